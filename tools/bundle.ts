@@ -8,6 +8,7 @@ import { dirname, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type BuildOptions, build } from 'esbuild'
 import { copyDeclarations } from './declarations.ts'
+import { lineTables } from './line-tables.ts'
 import { noticesOf } from './notices.ts'
 import { buildId } from './source-digest.ts'
 import { withConstants } from './with-constants.ts'
@@ -55,6 +56,9 @@ const COMMON_JS: BuildOptions = {
   define: { 'import.meta.dirname': '__dirname' },
 }
 
+/** Adds the tables with which stacks and profiles name source files (`line-tables.ts`). */
+const MAPPED: BuildOptions = { sourcemap: 'external', sourcesContent: false }
+
 interface Bundle extends BuildOptions {
   readonly entries: readonly string[]
   /**
@@ -67,7 +71,13 @@ interface Bundle extends BuildOptions {
 const BUNDLES: readonly Bundle[] = [
   // For the container images, npm packages aren't bundled, so that vulnerability scanners can find
   // them.
-  { entries: ['node/main.ts'], folder: 'node', packages: 'external', banner: { js: NEEDS_NODE } },
+  {
+    entries: ['node/main.ts'],
+    folder: 'node',
+    packages: 'external',
+    banner: { js: NEEDS_NODE },
+    ...MAPPED,
+  },
   {
     entries: ['operator/main.ts'],
     folder: 'operator',
@@ -85,7 +95,10 @@ const BUNDLES: readonly Bundle[] = [
     ],
     folder: 'cli',
     packages: 'external',
+    ...MAPPED,
   },
+  // The members of all bundles start this thread.
+  { entries: ['node/io/watchdog/watchdog-thread.ts'], folder: 'watchdog', target: 'node20' },
   // All other bundles start this program to get Kerberos tickets.
   { entries: ['lib/kerberos/io/ticket-process.ts'], folder: 'kerberos', target: 'node20' },
   // Everything is bundled, so that the npm package has no dependencies. Otherwise users of the
@@ -109,7 +122,7 @@ const BUNDLES: readonly Bundle[] = [
     external: ['@kubernetes/client-node'],
     banner: { js: REQUIRE },
   },
-  { entries: ['node/main.ts'], folder: 'bin', banner: { js: REQUIRE }, ...FOR_NODE_20 },
+  { entries: ['node/main.ts'], folder: 'bin', banner: { js: REQUIRE }, ...FOR_NODE_20, ...MAPPED },
 ]
 
 /** The command of the npm package. Without arguments it does the same as `npm start`. */
@@ -135,7 +148,11 @@ async function bundle({ entries, folder, ...options }: Bundle): Promise<void> {
     write: false,
     metafile: true,
   })
-  for (const { path, text } of outputFiles) write(path, await withConstants(text))
+  for (const { path, text } of outputFiles) {
+    // `withConstants` keeps all lines where they are, so the tables stay valid.
+    if (!path.endsWith('.map')) write(path, await withConstants(text))
+  }
+  for (const [path, table] of lineTables(outputFiles)) writeFileSync(path, table)
   const notices = noticesOf(ROOT, Object.keys(metafile.inputs))
   if (notices !== '') write(join(OUT, folder, 'NOTICES.txt'), notices)
 }

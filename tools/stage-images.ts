@@ -16,6 +16,7 @@ import {
 import { createRequire } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
+import { TABLE_SUFFIX } from '../lib/base/io/source-lines.ts'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
 import { stageScript } from './stage-script.ts'
 import { stageStandIns } from './stage-stand-ins.ts'
@@ -52,7 +53,7 @@ const IMAGES: readonly Image[] = [
       'zkSnapShotToolkit.sh': 'dist/cli/zk-snap-shot-toolkit.js',
       'zkTxnLogToolkit.sh': 'dist/cli/zk-txn-log-toolkit.js',
     },
-    programs: ['dist/kerberos/ticket-process.js'],
+    programs: ['dist/kerberos/ticket-process.js', 'dist/watchdog/watchdog-thread.js'],
     folders: ['dist/dashboard'],
     packages: ['@aws-sdk/client-s3', 'croner', 'jks-js', 'node-forge', 'prom-client', 'ws'],
     // This package is needed only outside Kubernetes. In a pod, `zk` reaches the API server without
@@ -150,7 +151,10 @@ function stage({ name, entry, packages, ...more }: Image): void {
   for (const found of wanted) {
     if (!packages.includes(found)) throw new Error(`${entry} imports ${found}: not for this image`)
   }
-  for (const file of reached.files) copy(file, join(out, relative(ROOT, file)))
+  const tables = [...reached.files]
+    .map(file => file + TABLE_SUFFIX)
+    .filter(file => existsSync(file))
+  for (const file of [...reached.files, ...tables]) copy(file, join(out, relative(ROOT, file)))
   for (const [name, file] of Object.entries(commands)) {
     chmodSync(join(out, file), 0o755)
     mkdirSync(join(out, 'bin'), { recursive: true })

@@ -64,7 +64,7 @@ void describe('the npm package', () => {
       .filter(entry => entry.isFile())
       .map(({ parentPath, name }) => relative(installed, join(parentPath, name)))
     const strange =
-      /^(package\.json|README\.md|LICENSE|NOTICE|bin\/.*\.js|dist\/.*(\.c?js|types\/package\.json|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
+      /^(package\.json|README\.md|LICENSE|NOTICE|bin\/.*\.js|dist\/.*(\.c?js|\.js\.lines|types\/package\.json|\.d\.ts|NOTICES\.txt)|dist\/dashboard\/.*)$/
     assert.ok(paths.length > 20)
     assert.deepEqual(
       paths.filter(path => !strange.test(path) || /\btest-|\.test\./.test(path)),

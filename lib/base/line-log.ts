@@ -25,6 +25,8 @@ interface LogOptions {
   readonly isJournal?: boolean
   /** Receives each line, including its line end. */
   readonly write: (line: string) => void
+  /** Also receives the lines, always as JSON, except those of `always` and the level `trace`. */
+  readonly keep?: (level: LogLevel, line: string) => void
   /** The present time in milliseconds since 1970. */
   readonly wallMs: () => number
   /** Fields that are added to every line, such as `myid`. */
@@ -45,7 +47,7 @@ export class LineLog implements Log {
   constructor(options: LogOptions) {
     this.#options = options
     this.#rank = RANKS[options.level]
-    this.#fixedFacts = options.isTerminal ? plainFacts(options.facts) : jsonFacts(options.facts)
+    this.#fixedFacts = jsonFacts(options.facts)
   }
 
   /** Changes the log level. A line below that level costs only one comparison. */
@@ -53,8 +55,12 @@ export class LineLog implements Log {
     this.#rank = RANKS[level]
   }
 
+  get isDebugging(): boolean {
+    return this.#rank <= RANKS.debug
+  }
+
   trace(event: string, facts?: Facts): void {
-    if (this.#rank <= 0) this.#write('trace', event, facts)
+    if (this.#rank <= 0) this.#write('trace', event, facts, false)
   }
 
   debug(event: string, facts?: Facts): void {
@@ -75,20 +81,24 @@ export class LineLog implements Log {
 
   /** Writes a line regardless of the configured level. */
   always(level: LogLevel, event: string, facts: Facts): void {
-    this.#write(level, event, facts)
+    this.#write(level, event, facts, false)
   }
 
-  #write(level: LogLevel, event: string, facts: Facts = {}): void {
-    const { isTerminal, isJournal, wallMs, write } = this.#options
+  #write(level: LogLevel, event: string, facts: Facts = {}, isKept: boolean = true): void {
+    const { isTerminal, isJournal, keep, wallMs, write } = this.#options
     const time = new Date(wallMs()).toISOString()
+    const head = `{"ts":"${time}","level":"${level}","event":${JSON.stringify(event)}`
+    const json = `${head}${this.#fixedFacts}${jsonFacts(facts)}}\n`
+    if (isKept) keep?.(level, json)
     if (isTerminal) {
       const name = level.toUpperCase().padEnd(5)
-      write(`${time.slice(11, 23)} ${name} ${event}${this.#fixedFacts}${plainFacts(facts)}\n`)
+      write(
+        `${time.slice(11, 23)} ${name} ${event}${plainFacts({ ...this.#options.facts, ...facts })}\n`,
+      )
       return
     }
-    const head = `{"ts":"${time}","level":"${level}","event":${JSON.stringify(event)}`
     const priority = isJournal === true ? `<${PRIORITIES[level]}>` : ''
-    write(`${priority}${head}${this.#fixedFacts}${jsonFacts(facts)}}\n`)
+    write(`${priority}${json}`)
   }
 }
 

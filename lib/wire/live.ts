@@ -153,6 +153,8 @@ export interface SessionRow {
   readonly member: number
   readonly session: string
   readonly address: string
+  /** The names under which the client has logged in. Absent if it hasn't. */
+  readonly user?: string
   readonly timeoutMs: number | null
   readonly idleMs: number | null
   readonly ephemerals: number | null
@@ -210,6 +212,8 @@ export interface LiveAnswer<Row> {
    * The number of sessions that are left out of `rows` because they aren't connected at the moment.
    */
   readonly unconnected?: number
+  /** The users with the most matching sessions, also beyond this page of rows. */
+  readonly users?: readonly { readonly user: string; readonly sessions: number }[]
 }
 
 /** The answer to an invalid query. */

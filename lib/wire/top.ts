@@ -23,6 +23,13 @@ export interface ClientRates extends Rates {
    * address that have no row of their own, because they have ended or there were too many.
    */
   readonly session: string | null
+  /** The names under which the client has logged in. Absent if it hasn't. */
+  readonly user?: string
+}
+
+export interface UserRates extends Rates {
+  /** Null for all clients that haven't logged in. */
+  readonly user: string | null
 }
 
 export interface PathRates extends Rates {
@@ -36,6 +43,7 @@ export interface MemberTop {
   /** The length of the measured period. It is 0 if the member has only just begun to count. */
   readonly seconds: number
   readonly clients: readonly ClientRates[]
+  readonly users: readonly UserRates[]
   readonly paths: readonly PathRates[]
 }
 
@@ -43,6 +51,8 @@ export interface Top {
   /** False if any member has only just begun to measure its load, and has no rates yet. */
   readonly isMeasured: boolean
   readonly clients: readonly (ClientRates & { readonly member: number })[]
+  /** The load by user. It is absent if no busy client has logged in. */
+  readonly users?: readonly UserRates[]
   readonly paths: readonly PathRates[]
   /** Members whose clients are not counted. */
   readonly missing: readonly { readonly member: number; readonly reason: string }[]
@@ -56,6 +66,11 @@ export const COUNTS_FOR_MS = 10_000
 /** For each of the `FIGURES`, a member reports at most this many of its busiest clients. */
 export const CLIENTS_MAX = 50
 
+/** Stands for the users of load that a member hasn't divided by user. */
+export const UNKNOWN_USER = '(unknown)'
+/** How tables show the clients that haven't logged in. */
+export const NO_USER = '(not logged in)'
+
 type Json = Readonly<Record<string, unknown>>
 
 /** Each member's answer to `top`, or undefined if it didn't answer. */
@@ -64,6 +79,7 @@ export type TopAnswers = Iterable<readonly [member: number, answer: Json | undef
 export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
   const clients: Top['clients'][number][] = []
   const paths = new Map<string, PathRates>()
+  const users = new Map<string | null, UserRates>()
   const missing: Top['missing'][number][] = []
   let isMeasured = true
   for (const [member, answer] of answers) {
@@ -73,7 +89,14 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
     if (answer['seconds'] === 0) isMeasured = false
     for (const row of rowsOf(answer['clients'])) {
       const session = typeof row['session'] === 'string' ? row['session'] : null
-      clients.push({ member, address: String(row['address']), session, ...sumOf(row) })
+      const user = typeof row['user'] === 'string' && { user: row['user'] }
+      clients.push({ member, address: String(row['address']), session, ...user, ...sumOf(row) })
+    }
+    const hasUsers = answer['users'] !== undefined
+    for (const row of rowsOf(answer[hasUsers ? 'users' : 'clients'])) {
+      const name = typeof row['user'] === 'string' ? row['user'] : null
+      const user = hasUsers ? name : UNKNOWN_USER
+      users.set(user, { user, ...sumOf(row, users.get(user)) })
     }
     for (const row of rowsOf(answer['paths'])) {
       const [path, below] = [String(row['path']), row['below'] === true]
@@ -81,10 +104,12 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
       paths.set(key, { path, below, ...sumOf(row, paths.get(key)) })
     }
   }
+  const hasLogins = [...users.keys()].some(user => user !== null && user !== UNKNOWN_USER)
   const sizeOf = (rates: Rates): number => rates[by]
   return {
     isMeasured,
     clients: largest(clients, count, sizeOf),
+    ...(hasLogins && { users: largest([...users.values()], count, sizeOf) }),
     paths: largest(grouped([...paths.values()], ''), count, sizeOf),
     missing,
   }

@@ -14,7 +14,10 @@ export const CLIENT_COMMANDS: readonly Command[] = [
       return {}
     }),
   ),
-  command('connections', ['cons'], view => connectionLists(view, false)),
+  command('connections', ['cons'], (view, query) =>
+    // The dashboard sets `users=true`. Apache's answer has no such field.
+    connectionLists(view, false, query.get('users') === 'true'),
+  ),
   command('dump', [], view => ({
     expiry_time_to_session_ids: expiryTimes(view),
     session_id_to_ephemeral_paths: keyed(view.ephemerals()),
@@ -65,9 +68,16 @@ function expiryTimes(view: AdminView): JsonValue {
  * Lists the connections of the plain and the secure client port. `isBrief` leaves out the fields of
  * each connection's session.
  */
-export function connectionLists(view: AdminView, isBrief: boolean): JsonObject {
+export function connectionLists(
+  view: AdminView,
+  isBrief: boolean,
+  hasUsers: boolean = false,
+): JsonObject {
   const list = (isSecure: boolean): JsonValue =>
-    mapped(view.connections(isSecure), connection => connectionFields(connection, isBrief))
+    mapped(view.connections(isSecure), connection => {
+      const fields = connectionFields(connection, isBrief)
+      return hasUsers ? { ...fields, user: connection.user?.() ?? '' } : fields
+    })
   return { connections: list(false), secure_connections: list(true) }
 }
 

@@ -7,6 +7,7 @@ import type { Pieces } from '../../lib/base/slices.ts'
 import { CAUSE_COMMANDS } from './cause-commands.ts'
 import { CLIENT_COMMANDS } from './client-commands.ts'
 import type { Command, Query } from './command.ts'
+import { PROCESS_COMMANDS } from './diagnostics.ts'
 import { JsonEntries, type JsonValue, printJson } from './json.ts'
 import { LOAD_COMMANDS } from './load-commands.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
@@ -45,6 +46,7 @@ export const COMMAND_NAMES: readonly string[] = [
   'restore',
   SHED,
   ...OWN_COMMANDS.keys(),
+  ...PROCESS_COMMANDS,
 ].sort()
 
 export const NOT_SERVING = 'This ZooKeeper instance is not currently serving requests'

@@ -9,18 +9,19 @@ import type { AdminView } from './view.ts'
 
 export const LOAD_COMMANDS: readonly Command[] = [
   command('top', [], view => {
-    const { seconds, clients, paths } = view.top()
+    const { seconds, clients, users, paths } = view.top()
     return {
       server_id: view.configuration().serverId,
       seconds,
       clients: clients.map(row => ({ ...row })),
+      users: users.map(row => ({ ...row })),
       paths: paths.map(row => ({ ...row })),
     }
   }),
   command('outlook', [], outlookFields),
 ]
 
-function outlookFields(view: AdminView): JsonObject {
+export function outlookFields(view: AdminView): JsonObject {
   const outlook = view.outlook()
   const { lostAcls, mostWatches, mostEphemerals } = outlook
   const { watchesBytes, watchesMaxBytes } = view.memory()

@@ -332,6 +332,7 @@ export class MemberView implements AdminView {
       yield {
         remote: connection.remote,
         secure: listener.secure,
+        user: () => this.#pipeline.userOf(connection),
         // Report 0 for a connection that has sent a four-letter word, because the member no longer
         // reads from it.
         interestOps: session === undefined && stats.received > 0 ? 0 : 1,

@@ -335,6 +335,8 @@ export interface CallerView extends RemoteView {
 export interface ConnectionView {
   readonly remote: RemoteView
   readonly secure: boolean
+  /** Returns the names under which the client has logged in, or '' if it hasn't. */
+  readonly user?: () => string
   /**
    * Imitates `interestOps` of Java's SelectionKey. The value is 1 while the connection is readable,
    * and 4 is added while replies are waiting to be written to the socket. It is 0 for the

@@ -88,7 +88,19 @@ export class Schemes {
   userName(id: Id): string {
     return this.#byName.get(id.scheme)?.userName(id.id) ?? ''
   }
+
+  /** Like `userName`, for places that everybody may read. */
+  publicName(id: LoginId): string {
+    return id.isNameless === true ? '(no user name)' : this.userName(id)
+  }
 }
+
+interface LoginId extends Id {
+  /** Set if digest credentials had no colon. What counts as the name is probably a password. */
+  readonly isNameless?: boolean
+}
+
+const COLON = 0x3a
 
 function ipScheme(): Scheme {
   return {
@@ -114,9 +126,9 @@ function digestScheme(options: SchemeOptions): Scheme {
     authenticate: credentials => {
       if (credentials === null) return FAILED
       const id = digestId(options.hash, options.digestAlgorithm, credentials)
-      const ids: Id[] = []
+      const ids: LoginId[] = []
       if (id === options.superDigest) ids.push({ scheme: 'super', id: '' })
-      ids.push({ scheme: 'digest', id })
+      ids.push({ scheme: 'digest', id, ...(!credentials.includes(COLON) && { isNameless: true }) })
       return { outcome: 'ok', ids }
     },
   }

@@ -100,6 +100,7 @@ const OWN: ReadonlySet<string> = new Set([
   'dashboard.links',
   'dashboard.compression',
   'memoryLimitInMb',
+  'watchdog.timeoutMs',
   'client.tlsRequired',
   'client.unreadMaxBytes',
   'session.maxWatches',

@@ -10,6 +10,7 @@ import type { Gateway } from './gateway/gateway.ts'
 import type { GatewayAddress } from './gateway/gateway-port.ts'
 import type { PodFacts } from './http/health-pages.ts'
 import { listen, type RunningServer } from './http/http-listen.ts'
+import type { RecentLog } from './log/recent-log.ts'
 import { ClientListener } from './net/client-listener.ts'
 import { type Listening, MovingPort } from './net/moving-port.ts'
 import { EXIT_ADMIN, EXIT_UNEXPECTED } from './process/exit-codes.ts'
@@ -27,6 +28,7 @@ export interface OpenMember extends Pick<MemberSettings, 'config' | 'isLaptop'> 
   readonly server: Server
   readonly security: MemberSecurity
   readonly log: Log
+  readonly recentLog?: RecentLog
 }
 
 interface HttpPorts {
@@ -165,7 +167,7 @@ async function startAdmin(
   pod: PodFacts | undefined,
   gateway: Gateway | undefined,
 ): Promise<RunningServer | undefined> {
-  const { config, isLaptop, server, security, log } = member
+  const { config, isLaptop, server, security, log, recentLog } = member
   const { admin, quorum } = config
   const { startAdminServer } = await import('./http/admin-server.ts')
   const options = {
@@ -174,6 +176,7 @@ async function startAdmin(
     log,
     slices: server.pipeline.ports.slices,
     pod,
+    process: recentLog && { config, recentLog },
     trustsForwardedFor: config.auth.ipUsesForwardedFor,
     subjectOf: security.adminSubject,
     commandUrl: admin.commandUrl,

@@ -4,8 +4,10 @@ import { statSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
+import { withSourceLines } from '../../lib/base/io/source-lines.ts'
 import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
 import type { Log, LogLevel } from '../../lib/base/ports.ts'
+import { identityFields } from '../admin/diagnostics.ts'
 import { LOAD_SAMPLE_MS } from '../admin/load-meter.ts'
 import { SAMPLE_MS } from '../admin/trend.ts'
 import type { Config } from '../config/config.ts'
@@ -40,6 +42,7 @@ import {
 } from './listening.ts'
 import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
 import { lineWriter, standardOutput, writesToJournal } from './log/log-output.ts'
+import { RecentLog } from './log/recent-log.ts'
 import { IP_STACK } from './net/member-lookup.ts'
 import { followOwnLine, type MovingPort } from './net/moving-port.ts'
 import { cpuTimes } from './process/cpu-times.ts'
@@ -62,6 +65,7 @@ import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
 import { reportStarted } from './process/service-manager.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
+import { Watchdog } from './watchdog/watchdog.ts'
 
 /** The version in the answers to `srvr` and similar commands. */
 const PROTOCOL_VERSION = '3.9.6'
@@ -79,7 +83,8 @@ const FOREIGN: ReadonlySet<string> = new Set(['EADDRNOTAVAIL', 'ENOTFOUND', 'EAI
 
 export async function runMember(settings: MemberSettings, version: string): Promise<void> {
   const { config, isLaptop } = settings
-  const log = makeLog()
+  const recentLog = new RecentLog()
+  const log = makeLog(recentLog)
   stopOnMistakes(log)
   log.info('starting', { version, node: process.versions.node, config: config.configPath })
   IP_STACK.isIpv4Only = config.features.isIpv4Only
@@ -101,11 +106,16 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     process.once('exit', code => (process.exitCode = code || EXIT_RESTART))
     stop()
   })
-  // Handle SIGQUIT and SIGUSR1, so that they do no harm. Administrators send SIGQUIT (`kill -3`) to
+  const watchdog = new Watchdog(config.features.watchdogTimeoutMs, recentLog, log)
+  watchdog.start(log.isDebugging)
+  // Administrators send SIGQUIT (`kill -3`) to
   // make a Java server print its threads, and expect the server to continue. Without a handler for
   // SIGUSR1, Node.js would open its debugger to every user of this machine.
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {
-    process.on(signal, () => log.info('alive', { ...process.memoryUsage() }))
+    process.on(signal, () => {
+      log.info('alive', { ...process.memoryUsage() })
+      watchdog.logStack()
+    })
   }
   // A member that was launched by `npm start` stops when that parent process ends, for whatever
   // reason.
@@ -176,7 +186,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   )
   // Lock again, because some directories have only just been created.
   await takeDirectories(locks, config, log)
-  const member = { config, isLaptop, server, security, log }
+  const member = { config, isLaptop, server, security, log, recentLog }
   clients = await listenToClients(member)
   const secureClients = await listenToSecureClients(member)
   await checkMetricsPort(member)
@@ -198,6 +208,10 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   // loading everything that clients need, so it would keep clients waiting.
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))
   const listeners: Listeners = { clients, secureClients, ...http }
+  // The watchdog may tell local users only what the AdminServer would tell them too.
+  if (http.adminPort !== undefined && !config.admin.needClientAuth) {
+    watchdog.describe(JSON.stringify(identityFields(server.view)))
+  }
   audit.record({ operation: 'serverStart', result: 'success' })
   stop = () => {
     stop = () => {}
@@ -222,12 +236,13 @@ export async function runMember(settings: MemberSettings, version: string): Prom
 /** Stops the member and logs the reason when an invariant is violated. */
 function stopOnMistakes(log: Log): void {
   process.on('uncaughtException', error => {
-    log.error('internal error, the member stops', { error: error.message, stack: error.stack })
+    const stack = withSourceLines(error.stack ?? '')
+    log.error('internal error, the member stops', { error: error.message, stack })
     process.exit(EXIT_UNEXPECTED)
   })
 }
 
-function makeLog(): LineLog {
+function makeLog(recentLog: RecentLog): LineLog {
   const wanted = process.env['ZK_LOG_LEVEL'] || 'info'
   const level = parseLogLevel(wanted)
   const log: LineLog = new LineLog({
@@ -235,6 +250,7 @@ function makeLog(): LineLog {
     isTerminal: process.stdout.isTTY,
     isJournal: writesToJournal(),
     write: lineWriter(standardOutput(), lines => log.warn('log lines were lost', { lines })),
+    keep: (lineLevel, line) => recentLog.add(lineLevel, line),
     wallMs: () => Date.now(),
     facts: {},
   })

@@ -164,7 +164,7 @@ export function zabOptions(
  */
 const LEADER_TIMEOUT_LEAST_MS = 1000
 
-function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): number {
+export function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): number {
   if (configuredMs === 0) return 0
   return Math.max(configuredMs < 0 ? 2 * tickTimeMs : configuredMs, LEADER_TIMEOUT_LEAST_MS)
 }

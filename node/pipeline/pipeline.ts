@@ -265,7 +265,7 @@ export class Pipeline implements ConnectionOwner {
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
     const onFreed = (): void => this.turn(() => {})
     this.limits = new Limits(config, ports, this.memory, this.queue, metrics, onFreed)
-    this.ranking = new Ranking(ports)
+    this.ranking = new Ranking(ports, client => this.userOf(client as Connection))
     this.whereabouts = new Whereabouts({
       me: config.quorum?.serverId ?? 0,
       clock: ports.clock,
@@ -555,12 +555,18 @@ export class Pipeline implements ConnectionOwner {
     else this.ports.log.debug('connection closed', facts)
   }
 
-  #factsOf({ client, establishedAtMs, ids }: Connection): OwnConnection {
+  /** The names under which a client has logged in, or '' if it hasn't. */
+  userOf({ ids }: Connection): string {
+    const names = ids.filter(({ scheme }) => scheme !== 'ip').map(id => this.schemes.publicName(id))
+    return names.filter(Boolean).join(',').slice(0, NOTE_TEXT_MAX)
+  }
+
+  #factsOf(connection: Connection): OwnConnection {
+    const { client, establishedAtMs } = connection
     const { clock } = this.ports
-    const names = ids.filter(({ scheme }) => scheme !== 'ip').map(id => this.schemes.userName(id))
     return {
       address: client,
-      identity: names.filter(Boolean).join(',').slice(0, NOTE_TEXT_MAX),
+      identity: this.userOf(connection),
       connectedAtMs: clock.monotonicMs() - (clock.wallMs() - establishedAtMs),
     }
   }

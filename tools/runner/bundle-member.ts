@@ -2,8 +2,9 @@
  * Bundles the member for the behaviour tests. They start about fifty servers, and a bundle starts
  * much faster than the sources.
  */
-import { rmSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { lineTables } from '../line-tables.ts'
 
 /**
  * The path of the bundle. It must be as many levels deep as node/io, because a member finds
@@ -11,17 +12,24 @@ import { dirname, resolve } from 'node:path'
  */
 export const BUNDLED_MEMBER: string = resolve('build', 'test-member', 'main.js')
 
-export async function bundleMember(): Promise<void> {
+/** Returns the path of the bundle. A test can pass a folder of its own in build/. */
+export async function bundleMember(outdir: string = dirname(BUNDLED_MEMBER)): Promise<string> {
   const { build } = await import('esbuild')
-  const outdir = dirname(BUNDLED_MEMBER)
   rmSync(outdir, { recursive: true, force: true })
-  await build({
+  const options = { bundle: true, format: 'esm', platform: 'node', packages: 'external' } as const
+  const { outputFiles } = await build({
+    ...options,
     entryPoints: ['node/main.ts'],
     outdir,
-    bundle: true,
     splitting: true,
-    format: 'esm',
-    platform: 'node',
-    packages: 'external',
+    sourcemap: 'external',
+    sourcesContent: false,
+    write: false,
   })
+  mkdirSync(outdir, { recursive: true })
+  for (const { path, text } of outputFiles) writeFileSync(path, text)
+  for (const [path, table] of lineTables(outputFiles)) writeFileSync(path, table)
+  const entryPoints = ['node/io/watchdog/watchdog-thread.ts']
+  await build({ ...options, entryPoints, outdir: resolve(outdir, '..', 'watchdog') })
+  return resolve(outdir, 'main.js')
 }

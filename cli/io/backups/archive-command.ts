@@ -6,6 +6,7 @@ import { type MemberAccess, membersAt, membersOf } from '../../../archive/io/mem
 import { openStore } from '../../../archive/io/open-store.ts'
 import { serveStatus } from '../../../archive/io/status-server.ts'
 import { keyOf, parseKey } from '../../../archive/names.ts'
+import { withSourceLines } from '../../../lib/base/io/source-lines.ts'
 import { LineLog } from '../../../lib/base/line-log.ts'
 import type { Log } from '../../../lib/base/ports.ts'
 import { shownName } from '../../../lib/base/shown.ts'
@@ -46,7 +47,7 @@ export async function archive({ words, values }: CommandArgs, world: ToolWorld):
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => ending.abort())
   log.info('archiver', { archive: store.location })
   const isComplete = await archiver.run(ending.signal).catch((error: unknown) => {
-    const stack = error instanceof Error ? error.stack : String(error)
+    const stack = withSourceLines((error instanceof Error && error.stack) || String(error))
     log.error('the archiver stops because of an internal error', { error: stack })
     return false
   })

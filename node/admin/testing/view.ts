@@ -227,7 +227,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
       value: { path: '/state', bytes: 50_000 },
       childList: undefined,
     }),
-    top: () => ({ seconds: 0, clients: [], paths: [] }),
+    top: () => ({ seconds: 0, clients: [], users: [], paths: [] }),
     outlook: () => ({
       lostAcls: undefined,
       isPurging: true,

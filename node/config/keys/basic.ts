@@ -128,5 +128,13 @@ export class FeatureKeys {
    * members.
    */
   isIpv4Only: Key<boolean> = jvm('java.net.preferIPv4Stack', booleanValue(false))
+  /**
+   * How long the member's main thread may make no progress before its stack is logged. 0 turns the
+   * watchdog off, which saves its memory. Values below 1000 count as 1000.
+   */
+  watchdogTimeoutMs: Key<number> = property(
+    'watchdog.timeoutMs',
+    integerValue(3000, 'ms', { min: 0 }),
+  )
   pauseMonitor: PauseMonitorKeys = new PauseMonitorKeys()
 }

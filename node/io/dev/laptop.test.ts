@@ -79,6 +79,13 @@ test('a killed leader is restarted, with all data', {
   ok(await writer.create('/greeting', { data: 'hello' }))
   await writer.close()
 
+  const [slowId, slow] = [...before].find(([, { state }]) => state === 'follows')!
+  process.kill(slow.pid, 'SIGSTOP')
+  const late = await lineWith(line => !line.includes(`${slowId} follows`))
+  process.kill(slow.pid, 'SIGCONT')
+  match(late, new RegExp(`${slowId} does not answer`))
+  await allServe()
+
   process.kill(leader.pid, 'SIGKILL')
   match(await lineWith(line => line.includes('SIGKILL')), new RegExp(`member ${id} ended`))
   notEqual((await allServe()).get(id)?.pid, leader.pid)

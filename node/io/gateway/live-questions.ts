@@ -1,5 +1,6 @@
 /** Answers the dashboard's queries about sessions and watches, one page of rows at a time. */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
+import { largest } from '../../../lib/base/largest.ts'
 import type { Pieces } from '../../../lib/base/slices.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import type { Missing, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
@@ -13,7 +14,7 @@ export interface ParsedQuestion {
   readonly id: number
   readonly from: number
   readonly count: number
-  /** For a query about sessions, a part of an address or session id. */
+  /** For a query about sessions, a part of an address, session id or user name. */
   readonly filter: string
   /** For a query about watches, the root of the subtree. */
   readonly path: string
@@ -26,6 +27,7 @@ export interface ParsedQuestion {
 
 const ROWS_MAX = 1000
 const ROWS = 100
+const USERS_MAX = 20
 /**
  * Paths in a result are cut to this length, because a client may watch a path that is a megabyte
  * long.
@@ -87,7 +89,9 @@ function answerText(
   rows: readonly object[],
   missing: Missing[],
   unconnected: number = 0,
+  users: ReadonlyMap<string, number> = new Map(),
 ): string {
+  const most = largest([...users], USERS_MAX, ([, sessions]) => sessions)
   return JSON.stringify({
     type: 'answer',
     id,
@@ -95,6 +99,7 @@ function answerText(
     rows,
     ...(missing.length > 0 && { missing }),
     ...(unconnected > 0 && { unconnected }),
+    ...(most.length > 0 && { users: most.map(([user, sessions]) => ({ user, sessions })) }),
   })
 }
 
@@ -112,14 +117,18 @@ function* sessionRows(
   const missing: Missing[] = []
   let total = 0
   let seen = 0
-  const isShown = (): boolean => total++ >= from && found.length < count
+  const users = new Map<string, number>()
+  const isShown = (user: string = ''): boolean => {
+    if (user !== '') users.set(user, (users.get(user) ?? 0) + 1)
+    return total++ >= from && found.length < count
+  }
   for (const connection of view.connections()) {
     if (++seen % STEP === 0) yield ''
     if (connection.sessionId === 0n) continue
     // Build the text to search only if there is a filter, because building it is the slowest part
     // of this loop.
     if (wanted !== '' && !nameOf(sessionOf(connection)).includes(wanted)) continue
-    if (!isShown()) continue
+    if (!isShown(count > 0 ? connection.user?.() : '')) continue
     const { lastResponseAtMs: atMs } = connection
     const idleMs = atMs === 0 ? null : Math.max(0, Math.round(nowMs - atMs))
     found.push({ ...sessionOf(connection), member: self, idleMs, watches: null })
@@ -128,7 +137,7 @@ function* sessionRows(
     if ('reason' in sessions) missing.push(sessions)
     for (const session of 'reason' in sessions ? [] : sessions) {
       if (++seen % STEP === 0) yield ''
-      if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown()) continue
+      if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown(session.user)) continue
       const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
       // We can't compute the idle time of a session on another member. That member records the time
       // of the last reply with its own clock, which can't be compared with ours.
@@ -151,20 +160,27 @@ function* sessionRows(
     }),
   )
   const isComplete = count > 0 && wanted === '' && missing.length === 0
-  yield answerText(id, total, rows, missing, isComplete ? view.sessionCounts().global - total : 0)
+  const unconnected = isComplete ? view.sessionCounts().global - total : 0
+  yield answerText(id, total, rows, missing, unconnected, users)
 }
 
 function watchCount({ data, children }: RemoteWatches, session: string): number {
   return (data.get(session)?.length ?? 0) + (children?.get(session)?.length ?? 0)
 }
 
-function sessionOf({ sessionId, remote, sessionTimeoutMs }: ConnectionView): RemoteSession {
+function sessionOf({
+  sessionId,
+  remote,
+  sessionTimeoutMs,
+  user: userOf,
+}: ConnectionView): RemoteSession {
   const address = hostAndPort(remote.address, remote.port)
-  return { sessionId, address, timeoutMs: sessionTimeoutMs }
+  const user = userOf?.()
+  return { sessionId, address, ...(user && { user }), timeoutMs: sessionTimeoutMs }
 }
 
-function nameOf({ sessionId, address }: RemoteSession): string {
-  return `${hex(sessionId)} ${address}`
+function nameOf({ sessionId, address, user = '' }: RemoteSession): string {
+  return `${hex(sessionId)} ${address} ${user.toLowerCase()}`
 }
 
 function* countOf(

@@ -3,10 +3,12 @@ import { askHttp } from '../../../lib/base/io/ask.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import { type Missing, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'
+import { UNKNOWN_USER } from '../../../lib/wire/top.ts'
 
 export interface RemoteSession {
   readonly sessionId: SessionId
   readonly address: string
+  readonly user?: string
   readonly timeoutMs: number | null
 }
 
@@ -86,7 +88,7 @@ async function clientsOf(member: number, url: string | undefined): Promise<Clien
     }
   }
   const [sessions, watches] = await Promise.all([
-    ask('connections', sessionsOf),
+    ask('connections?users=true', sessionsOf),
     ask('watches?children=true', watchesOf),
   ])
   return { member, sessions, watches }
@@ -95,9 +97,10 @@ async function clientsOf(member: number, url: string | undefined): Promise<Clien
 function sessionsOf(answer: Json): readonly RemoteSession[] {
   const connections = [answer['connections'], answer['secure_connections']].flat() as Json[]
   return connections
-    .map(({ session_id: id, remote_socket_address: address, session_timeout: timeout }) => ({
+    .map(({ session_id: id, remote_socket_address: address, session_timeout: timeout, user }) => ({
       sessionId: sessionIdOf(String(id)),
       address: String(address),
+      ...(user !== '' && { user: typeof user === 'string' ? user : UNKNOWN_USER }),
       timeoutMs: typeof timeout === 'number' ? timeout : null,
     }))
     .filter(({ sessionId }) => sessionId !== 0n)

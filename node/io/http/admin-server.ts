@@ -16,6 +16,7 @@ import {
   runCommand,
   SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
+import { PROCESS_COMMANDS } from '../../admin/diagnostics.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
 import { IntervalLimiter } from '../../admin/rate-limiter.ts'
 import { SHED, SHED_BODY_MAX_BYTES, SHED_NAMES, shedConnections } from '../../admin/shed-command.ts'
@@ -26,6 +27,7 @@ import { healthPage, type PodFacts } from './health-pages.ts'
 import { sendPieces, sendWhole } from './http-answers.ts'
 import type { RunningServer } from './http-listen.ts'
 import { parseUrl } from './parse-url.ts'
+import { diagnostics, type ProcessSources, profile } from './process-commands.ts'
 
 export interface AdminServerOptions extends AdminGuardOptions {
   readonly clock: Clock
@@ -36,6 +38,8 @@ export interface AdminServerOptions extends AdminGuardOptions {
   readonly slices: Slices
   /** Only set for a member in a pod. */
   readonly pod?: PodFacts | undefined
+  /** Only set if the member has the process to itself. */
+  readonly process?: ProcessSources | undefined
   /** `admin.commandURL`, such as `/commands`. */
   readonly commandUrl: string
   /** Serves the dashboard. It is set only if the dashboard uses the AdminServer's port. */
@@ -111,6 +115,8 @@ class AdminHttp {
     }
     if (name === '' && method !== 'POST') return this.#list(response)
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
+    const sources = PROCESS_COMMANDS.includes(name) ? this.#options.process : undefined
+    if (sources !== undefined) return this.#lookInside(name, sources, request, response, query)
     if (SHED_NAMES.includes(name)) return this.#shed(name, request, response)
     const operation = SNAPSHOT_COMMANDS.get(name)
     if (operation !== undefined)
@@ -219,6 +225,26 @@ class AdminHttp {
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const outcome = await OWN_COMMANDS.get(name)?.(this.#options.view, query)
     sendAnswer(response, outcome?.status ?? 404, name, outcome?.error ?? null)
+  }
+
+  async #lookInside(
+    name: string,
+    sources: ProcessSources,
+    request: IncomingMessage,
+    response: ServerResponse,
+    query: Query,
+  ): Promise<void> {
+    const { view, log } = this.#options
+    if (name !== 'profile') {
+      const fields =
+        name === 'diagnostics' ? diagnostics(view, sources) : { lines: sources.recentLog.lines() }
+      return this.#send(response, commandAnswer(name, Object.entries(fields), null))
+    }
+    const refused = this.#refusePost(name, request)
+    if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
+    log.info('a profile was requested', { client: request.socket.remoteAddress })
+    const { status, ...answer } = await profile(view, sources, query)
+    sendJson(response, status, JSON.stringify({ ...answer, command: name }))
   }
 
   async #shed(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -202,3 +202,19 @@ test('restored watches count as watches of their paths, and as one request of th
     ['2 4', '0 2', '0 2'],
   )
 })
+
+test("a user's load includes closed connections, and those beyond the limit", () => {
+  const counts = new Counts(0, ({ remote }) => (remote.port % 2 === 0 ? 'ann' : ''))
+  const count = CONNECTIONS_MAX + 100
+  for (let port = 0; port < count; port++) {
+    const client = { remote: { address: '10.0.0.1', port }, sessionId: 1n, isOpen: port % 3 > 0 }
+    counts.request(client as never, OpCode.closeSession, false, new Uint8Array(0), 0, 0, 0)
+  }
+  assert.deepEqual(
+    new Map(counts.top(1).users.map(({ user, requests }) => [user, requests])),
+    new Map([
+      ['ann', count / 2],
+      [null, count / 2],
+    ]),
+  )
+})

@@ -14,6 +14,8 @@ import {
   COUNTS_FOR_MS,
   FIGURES,
   type MemberTop,
+  UNKNOWN_USER,
+  type UserRates,
 } from '../../../lib/wire/top.ts'
 import { PathTallies } from './path-tallies.ts'
 import { pathsOf } from './request-paths.ts'
@@ -42,7 +44,16 @@ const EVENT_PATH_AT = 28
 /** The size of a request's frame length, xid and type. */
 const REQUEST_HEAD_BYTES = 12
 
-const NOTHING: MemberTop = { seconds: 0, clients: [], paths: [] }
+const NOTHING: MemberTop = { seconds: 0, clients: [], users: [], paths: [] }
+
+/** Returns the names under which a client has logged in, or '' if it hasn't. */
+type UserOf = (client: Client) => string
+
+/** The connections of one user from one IP address that aren't counted separately. */
+interface Group {
+  readonly address: string
+  readonly user: string
+}
 
 export class Ranking {
   /**
@@ -52,13 +63,15 @@ export class Ranking {
   counts: Counts | undefined = undefined
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
+  readonly #userOf: UserOf
   #last: MemberTop = NOTHING
   #askedAtMs = 0
 
-  constructor({
-    clock,
-    timers,
-  }: { readonly clock: Clock; readonly timers: Pick<Timers, 'after'> }) {
+  constructor(
+    { clock, timers }: { readonly clock: Clock; readonly timers: Pick<Timers, 'after'> },
+    userOf: UserOf = () => '',
+  ) {
+    this.#userOf = userOf
     this.#clock = clock
     this.#timers = timers
   }
@@ -74,7 +87,7 @@ export class Ranking {
     if (counts === undefined) this.#endIfUnasked()
     else if (nowMs - counts.beganMs < MEASURED_MIN_MS) return this.#last
     else this.#last = counts.top((nowMs - counts.beganMs) / 1000)
-    this.counts = new Counts(nowMs)
+    this.counts = new Counts(nowMs, this.#userOf)
     return this.#last
   }
 
@@ -94,9 +107,11 @@ export class Counts {
   readonly beganMs: number
   readonly paths: PathTallies = new PathTallies()
   readonly #connections = new Map<Client, Tally>()
-  readonly #addresses = new Map<string, Tally>()
+  readonly #addresses = new Map<string, [Group, Tally]>()
+  readonly #userOf: UserOf
 
-  constructor(beganMs: number) {
+  constructor(beganMs: number, userOf: UserOf = () => '') {
+    this.#userOf = userOf
     this.beganMs = beganMs
   }
 
@@ -144,7 +159,7 @@ export class Counts {
 
   /** Returns the ranking of the period. Call this only once. */
   top(seconds: number): MemberTop {
-    const tallies: [Client | string, Tally][] = []
+    const tallies: [Client | Group, Tally][] = []
     for (const [client, tally] of this.#connections) {
       // Count the load of a closed connection under its IP address. A client may open thousands of
       // short connections. Each of them is too small to appear in the ranking, but their total can
@@ -152,19 +167,40 @@ export class Counts {
       if (client.isOpen) tallies.push([client, tally])
       else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
     }
-    tallies.push(...this.#addresses)
+    tallies.push(...this.#addresses.values())
     const first = FIGURES.flatMap(name => largest(tallies, CLIENTS_MAX, ([, each]) => each[name]))
     const clients = [...new Set(first)].map(([client, tally]): ClientRates => {
       const rates = tally.per(seconds)
-      if (typeof client === 'string') return { address: client, session: null, ...rates }
+      const name = this.#nameOf(client)
+      const user = name !== '' && { user: name }
+      if ('address' in client) return { address: client.address, session: null, ...user, ...rates }
       const { remote, sessionId } = client
       return {
         address: hostAndPort(remote.address, remote.port),
         session: hex(sessionId),
+        ...user,
         ...rates,
       }
     })
-    return { seconds: Math.round(seconds * 1000) / 1000, clients, paths: this.paths.rows(seconds) }
+    const [users, paths] = [this.#users(tallies, seconds), this.paths.rows(seconds)]
+    return { seconds: Math.round(seconds * 1000) / 1000, clients, users, paths }
+  }
+
+  /** Adds up the load of each user. Many small clients of one application only show up here. */
+  #users(tallies: readonly [Client | Group, Tally][], seconds: number): UserRates[] {
+    const sums = new Map<string, Tally>()
+    for (const [client, tally] of tallies) {
+      const name = this.#nameOf(client)
+      if (!sums.has(name)) sums.set(name, new Tally())
+      sums.get(name)?.add(tally)
+    }
+    const all = [...sums]
+    const first = FIGURES.flatMap(name => largest(all, CLIENTS_MAX, ([, each]) => each[name]))
+    return [...new Set(first)].map(([user, sum]) => ({ user: user || null, ...sum.per(seconds) }))
+  }
+
+  #nameOf(client: Client | Group): string {
+    return 'address' in client ? client.user : this.#userOf(client)
   }
 
   #of(client: Client): Tally {
@@ -176,15 +212,20 @@ export class Counts {
   }
 
   /**
-   * Returns the counters for the client's IP address. Only `ADDRESSES_MAX` addresses get their own
-   * counters, and all further addresses share one set. `more` raises that limit for this call.
+   * Returns the counters for the client's IP address and user. Only `ADDRESSES_MAX` of these get
+   * their own counters, and all others share one set. `more` raises that limit for this call.
    */
-  #ofAddress({ remote: { address } }: Client, more: number): Tally {
+  #ofAddress(client: Client, more: number): Tally {
     const addresses = this.#addresses
-    const key =
-      addresses.size < ADDRESSES_MAX + more || addresses.has(address) ? address : OTHER_ADDRESSES
-    let tally = addresses.get(key)
-    if (tally === undefined) addresses.set(key, (tally = new Tally()))
-    return tally
+    const [{ address }, user] = [client.remote, this.#userOf(client)]
+    const own = user === '' ? address : `${address} ${user}`
+    const fits = addresses.size < ADDRESSES_MAX + more || addresses.has(own)
+    const key = fits ? own : OTHER_ADDRESSES
+    let entry = addresses.get(key)
+    if (entry === undefined) {
+      const group = fits ? { address, user } : { address: OTHER_ADDRESSES, user: UNKNOWN_USER }
+      addresses.set(key, (entry = [group, new Tally()]))
+    }
+    return entry[1]
   }
 }

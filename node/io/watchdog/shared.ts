@@ -1,0 +1,89 @@
+/** What the main thread, the watchdog's thread and `zk report` know of each other. */
+import type { LogLevel } from '../../../lib/base/ports.ts'
+
+/** The main thread reports progress at this interval, and the watchdog looks just as often. */
+export const BEAT_MS = 250
+
+export const STUCK_EVENT = 'the main thread is stuck'
+export const RESUMED_EVENT = 'the main thread runs again'
+export const STACK_EVENT = 'stack of the main thread'
+
+/**
+ * While a member is stuck, its watchdog answers on an abstract Unix socket. The socket's name is
+ * this prefix and the process id.
+ */
+export const SOCKET_PREFIX = 'zkcluster-stuck-'
+
+export interface WatchdogData {
+  readonly timeoutMs: number
+  readonly beats: SharedArrayBuffer
+  readonly recentLog: SharedArrayBuffer
+  readonly isTerminal: boolean
+  readonly isJournal: boolean
+}
+
+/**
+ * Tells the watchdog to log the stack now, or gives it the JSON that describes the member to
+ * `zk report`. Without that description, the watchdog opens no socket.
+ */
+export type ToWatchdog = 'stack' | { readonly identity: string }
+
+/** A line that the watchdog has logged, for the main thread's `RecentLog`. */
+export type FromWatchdog = readonly [LogLevel, string]
+
+/** A monotonic time that is the same on all threads. */
+export function sharedNowMs(): number {
+  return Number(process.hrtime.bigint() / 1_000_000n)
+}
+
+/** A period in which the main thread made no progress. */
+export interface Stall {
+  readonly fromMs: number
+  /** Undefined while the thread is still stuck. */
+  readonly untilMs: number | undefined
+}
+
+const [LAST_BEAT, STALL_FROM, STALL_UNTIL] = [0, 1, 2]
+
+/** The main thread's signs of progress, in shared memory. */
+export class Beats {
+  readonly memory: SharedArrayBuffer
+  readonly #times: BigInt64Array
+  readonly #timeoutMs: number
+
+  constructor(timeoutMs: number, memory: SharedArrayBuffer = new SharedArrayBuffer(3 * 8)) {
+    this.memory = memory
+    this.#times = new BigInt64Array(memory)
+    this.#timeoutMs = timeoutMs
+  }
+
+  get lastMs(): number {
+    return this.#get(LAST_BEAT)
+  }
+
+  /**
+   * Called by the main thread. It records a stall itself, because the watchdog can't see one during
+   * which the whole process was paused.
+   */
+  beat(nowMs: number): void {
+    const { lastMs } = this
+    if (lastMs > 0 && nowMs - lastMs >= this.#timeoutMs) {
+      Atomics.store(this.#times, STALL_UNTIL, BigInt(nowMs))
+      Atomics.store(this.#times, STALL_FROM, BigInt(lastMs))
+    }
+    Atomics.store(this.#times, LAST_BEAT, BigInt(nowMs))
+  }
+
+  /** The first known stall that began after `afterMs`. */
+  stallAfter(afterMs: number, nowMs: number): Stall | undefined {
+    const { lastMs } = this
+    const fromMs = this.#get(STALL_FROM)
+    if (fromMs > afterMs) return { fromMs, untilMs: this.#get(STALL_UNTIL) }
+    const isStuck = lastMs > afterMs && nowMs - lastMs >= this.#timeoutMs
+    return isStuck ? { fromMs: lastMs, untilMs: undefined } : undefined
+  }
+
+  #get(index: number): number {
+    return Number(Atomics.load(this.#times, index))
+  }
+}

@@ -1,0 +1,108 @@
+import assert from 'node:assert/strict'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, mkdtempSync, openSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { type TestContext, test } from 'node:test'
+import { setTimeout as pause } from 'node:timers/promises'
+import { RESUMED_EVENT, STACK_EVENT, STUCK_EVENT } from './shared.ts'
+import { activityOf } from './thread-state.ts'
+
+const SLOW = { tags: ['slow'], timeout: 120_000 }
+
+/** A program with a watchdog, which gets stuck in the way that a line of its input names. */
+const PROGRAM = `
+import { closeSync, existsSync, openSync, readSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { RecentLog } from '${import.meta.resolve('../log/recent-log.ts')}'
+import { Watchdog } from '${import.meta.resolve('./watchdog.ts')}'
+const watchdog = new Watchdog(Number(process.argv[2]), new RecentLog(), console)
+process.on('SIGQUIT', () => watchdog.logStack())
+const ways = {
+  spin() { for (let i = 1; i % 1e8 !== 0 || !existsSync('end'); i++); },
+  read() { readSync(openSync('pipe'), Buffer.alloc(1)); closeSync(openSync('.')) },
+  exit() { watchdog.logStack(); setTimeout(() => process.exit(7), 1) },
+}
+createInterface(process.stdin).on('line', way => ways[way]())
+console.log('{"event":"ready"}')
+`
+
+async function start(t: TestContext, timeoutMs: number) {
+  const folder = realpathSync(mkdtempSync(join(tmpdir(), 'zkcluster-watchdog-')))
+  writeFileSync(join(folder, 'main.mjs'), PROGRAM)
+  const child = spawn(process.execPath, ['main.mjs', String(timeoutMs)], { cwd: folder })
+  t.after(() => {
+    child.kill('SIGKILL')
+    rmSync(folder, { recursive: true })
+  })
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]()
+  const next = async () => JSON.parse(String((await lines.next()).value)) as Record<string, unknown>
+  await next()
+  // The first signal starts the thread.
+  child.kill('SIGQUIT')
+  return { child, folder, lines, next }
+}
+
+void test('a stuck thread is reported once, with what it does and where', SLOW, async t => {
+  const { child, folder, next } = await start(t, 2000)
+  const expect = async (event: string, facts: object = {}) => {
+    const line = await next()
+    assert.partialDeepStrictEqual(line, { event, ...facts })
+    return String(line['stack'])
+  }
+  await expect(STACK_EVENT)
+
+  child.stdin.write('spin\n')
+  assert.match(await expect(STUCK_EVENT, { activity: 'computing' }), /spin \(.*main\.mjs:9:/)
+  if (process.platform === 'linux') {
+    // A second report of the same episode would arrive in this time.
+    await pause(2500)
+    child.kill('SIGQUIT')
+    assert.match(await expect(STACK_EVENT), /spin \(/)
+  }
+  writeFileSync(join(folder, 'end'), '')
+  // The main thread now handles the signal too, before or after the watchdog sees that it runs.
+  const after = process.platform === 'linux' ? [await next(), await next()] : [await next()]
+  assert.ok(after.some(({ event }) => event === RESUMED_EVENT))
+
+  child.kill('SIGSTOP')
+  await pause(2500)
+  child.kill('SIGCONT')
+  await expect(STUCK_EVENT, { activity: 'not scheduled' })
+  await expect(RESUMED_EVENT)
+
+  if (process.platform === 'linux') {
+    const file = join(folder, 'pipe')
+    execFileSync('mkfifo', [file])
+    const pipe = openSync(file, 'r+')
+    child.stdin.write('read\n')
+    await expect(STUCK_EVENT, { activity: 'waiting for a disk', file })
+    closeSync(pipe)
+    assert.match(await expect(RESUMED_EVENT), /Object\.read \(.*main\.mjs:10:/)
+  }
+
+  child.stdin.write('exit\n')
+  assert.deepEqual(await once(child, 'exit'), [7, null])
+})
+
+void test('a watchdog that is turned off logs nothing', SLOW, async t => {
+  const { child, lines } = await start(t, 0)
+  child.stdin.write('spin\n')
+  await pause(2500)
+  child.kill('SIGKILL')
+  assert.equal((await lines.next()).done, true)
+})
+
+for (const [name, runMs, queuedMs, state, expected] of [
+  ['spinning under a low CPU limit', 750, 0, 'R', 'computing'],
+  ['starved by other processes', 30, 2900, 'R', 'not scheduled'],
+  ['in an uninterruptible write', 400, 0, 'D', 'waiting for a disk'],
+  ['waiting for a lock', 0, 0, 'S', 'blocked'],
+] as const) {
+  void test(`a thread that is ${name} is ${expected}`, () => {
+    const wait = { state, file: undefined, kernelFunction: undefined }
+    assert.equal(activityOf(3000, { runMs, queuedMs }, wait, 0), expected)
+  })
+}

@@ -1,0 +1,93 @@
+/** Starts the watchdog's thread, and shows it that the main thread makes progress. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Worker } from 'node:worker_threads'
+import type { Log } from '../../../lib/base/ports.ts'
+import { writesToJournal } from '../log/log-output.ts'
+import type { RecentLog } from '../log/recent-log.ts'
+import {
+  BEAT_MS,
+  Beats,
+  type FromWatchdog,
+  sharedNowMs,
+  type ToWatchdog,
+  type WatchdogData,
+} from './shared.ts'
+
+/** Starting a thread takes CPU time, which a starting member needs to get back to its clients. */
+const START_AFTER_MS = 2000
+
+export class Watchdog {
+  readonly #timeoutMs: number
+  readonly #recentLog: RecentLog
+  readonly #log: Log
+  #worker: Worker | undefined = undefined
+  #identity: string | undefined = undefined
+
+  /** With a `timeoutMs` of 0, the watchdog is off, and its methods do nothing. */
+  constructor(timeoutMs: number, recentLog: RecentLog, log: Log) {
+    this.#timeoutMs = timeoutMs && Math.max(timeoutMs, 4 * BEAT_MS)
+    this.#recentLog = recentLog
+    this.#log = log
+  }
+
+  start(isUrgent: boolean): void {
+    if (isUrgent) this.#startThread()
+    else setTimeout(() => this.#startThread(), START_AFTER_MS).unref()
+  }
+
+  logStack(): void {
+    this.#startThread()
+    this.#post('stack')
+  }
+
+  /** Allows `zk report` to ask the watchdog while the member is stuck. */
+  describe(identity: string): void {
+    this.#identity = identity
+    this.#post({ identity })
+  }
+
+  #post(message: ToWatchdog): void {
+    this.#worker?.postMessage(message)
+  }
+
+  #startThread(): void {
+    if (this.#worker !== undefined || this.#timeoutMs === 0) return
+    const beats = new Beats(this.#timeoutMs)
+    const workerData: WatchdogData = {
+      timeoutMs: this.#timeoutMs,
+      beats: beats.memory,
+      recentLog: this.#recentLog.memory,
+      isTerminal: process.stdout.isTTY,
+      isJournal: writesToJournal(),
+    }
+    const onError = (error: unknown): void =>
+      this.#log.warn('the watchdog has failed, the member runs without it', {
+        error: String(error),
+      })
+    try {
+      this.#worker = new (process.getBuiltinModule('node:worker_threads').Worker)(threadPath(), {
+        workerData,
+        // Don't load the main thread's loaders and preloaded modules a second time.
+        execArgv: [],
+        env: {},
+        resourceLimits: { maxYoungGenerationSizeMb: 1 },
+      })
+    } catch (error) {
+      onError(error)
+      return
+    }
+    this.#worker.on('error', onError)
+    this.#worker.on('message', ([level, line]: FromWatchdog) => this.#recentLog.add(level, line))
+    this.#worker.unref()
+    if (this.#identity !== undefined) this.describe(this.#identity)
+    beats.beat(sharedNowMs())
+    setInterval(() => beats.beat(sharedNowMs()), BEAT_MS).unref()
+  }
+}
+
+/** The thread's source, or its bundle in a folder beside that of the member's bundle. */
+function threadPath(): string {
+  const source = join(import.meta.dirname, 'watchdog-thread.ts')
+  return existsSync(source) ? source : join(import.meta.dirname, '../watchdog/watchdog-thread.js')
+}
