@@ -1,8 +1,8 @@
-/** The tables of clients and paths in `zk top`. */
+/** The tables of users, clients and paths in `zk top`. */
 
 import { shownBytes } from '../lib/base/amounts.ts'
 import { shownName } from '../lib/base/shown.ts'
-import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../lib/wire/top.ts'
+import { FIGURES, type Figure, NO_USER, type Rates, shownPath, type Top } from '../lib/wire/top.ts'
 import { tableOf } from './table.ts'
 
 /**
@@ -25,23 +25,29 @@ export function rankingLines(
   const cells = (rates: Rates): readonly string[] =>
     figures.map(name => (name === 'bytes' ? shownBytes(rates[name]) : shownRate(rates[name])))
   const notes = notesOf(top)
-  const each = Math.floor((rows - notes.length) / 2) - 2
+  const shownUsers = top.users?.slice(0, Math.max(1, Math.floor((rows - notes.length) / 4) - 2))
+  const users = (shownUsers ?? []).map(row => [...cells(row), shownName(row.user ?? NO_USER)])
+  const userLines = users.length === 0 ? [] : ['', ...tableOf([[...heads, 'USER'], ...users])]
+  const userHead = users.length === 0 ? [] : ['USER']
+  const each = Math.floor((rows - notes.length - userLines.length) / 2) - 2
   const clients = top.clients.slice(0, Math.max(1, each)).map(row => {
-    const { member, session, address } = row
+    const { member, session, address, user = '-' } = row
     return [
       ...cells(row),
       String(member || '-'),
       shownName(session ?? 'several'),
       shownName(address),
+      ...userHead.map(() => shownName(user)),
     ]
   })
   const paths = top.paths
     .slice(0, Math.max(1, 2 * each - clients.length))
     .map(row => [...cells(row), shownName(shownPath(row))])
   return [
+    ...userLines,
     ...(clients.length === 0
       ? []
-      : ['', ...tableOf([[...heads, 'MEMBER', 'SESSION', 'CLIENT'], ...clients])]),
+      : ['', ...tableOf([[...heads, 'MEMBER', 'SESSION', 'CLIENT', ...userHead], ...clients])]),
     ...(paths.length === 0 ? [] : ['', ...tableOf([[...heads, 'PATH'], ...paths])]),
     ...notes,
   ].slice(0, Math.max(0, rows))

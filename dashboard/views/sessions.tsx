@@ -25,10 +25,10 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
     <div class="two">
       <Pages
         title="Sessions"
-        label="Session or address"
+        label="Session, address or user"
         text={filter}
         onText={setFilter}
-        heads={['Session', 'Address', 'Member', 'Idle', 'Timeout', 'Ephemerals', 'Watches']}
+        heads={['Session', 'Address', 'Member', 'Idle', 'Timeout', 'Ephemerals', 'Watches', 'User']}
         ask={from => link.ask({ ask: 'sessions', from, count: ROWS, filter })}
         isLive={isLive}
         row={row => [
@@ -39,6 +39,7 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
           shownDuration(row.timeoutMs),
           row.ephemerals ?? '–',
           row.watches ?? '–',
+          shownName(row.user ?? '–'),
         ]}
       />
       <Pages
@@ -94,7 +95,7 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
   const { title, label, text, onText, heads, row } = props
   const [from, setFrom] = useState(0)
   const answer = useAnswer(props, from)
-  const { total = 0, rows = [], missing = [], unconnected = 0 } = answer ?? {}
+  const { total = 0, rows = [], missing = [], unconnected = 0, users = [] } = answer ?? {}
   return (
     <section class="panel" aria-label={title}>
       <header class="tools">
@@ -123,6 +124,14 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
           No data from member {member}: {shownName(reason)}.
         </p>
       ))}
+      {users.length > 0 && (
+        <p class="hint">
+          By user:{' '}
+          {users
+            .map(({ user, sessions }) => `${shownName(user)} (${sessions.toLocaleString('en')})`)
+            .join(', ')}
+        </p>
+      )}
       {unconnected > 0 && (
         <p class="hint">
           Disconnected sessions, which are not listed: {unconnected.toLocaleString('en')}.

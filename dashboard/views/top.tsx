@@ -1,8 +1,15 @@
-/** Shows the clients and paths that cause the most load in the whole ensemble. */
+/** Shows the users, clients and paths that cause the most load in the whole ensemble. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { shownName } from '../../lib/base/shown.ts'
-import { FIGURES, type Figure, type Rates, shownPath, type Top } from '../../lib/wire/top.ts'
+import {
+  FIGURES,
+  type Figure,
+  NO_USER,
+  type Rates,
+  shownPath,
+  type Top,
+} from '../../lib/wire/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { capital } from '../state/ensemble.ts'
 import { shownFigure } from '../state/load.ts'
@@ -40,15 +47,25 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
           No data from member {member}: {shownName(reason)}.
         </p>
       ))}
+      {top?.users !== undefined && (
+        <Ranking
+          {...shared}
+          title="Users"
+          heads={['User']}
+          rows={top.users}
+          cells={({ user }) => [shownName(user ?? NO_USER)]}
+        />
+      )}
       <Ranking
         {...shared}
         title="Clients"
-        heads={['Address', 'Session', 'Member']}
+        heads={['Address', 'Session', 'Member', 'User']}
         rows={top?.clients ?? []}
-        cells={({ address, session, member }) => [
+        cells={({ address, session, member, user }) => [
           shownName(address),
           session === null ? 'several' : <code>{shownName(session)}</code>,
           member || '–',
+          shownName(user ?? '–'),
         ]}
       />
       <Ranking

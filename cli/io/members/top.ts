@@ -94,8 +94,8 @@ function textOf({ members, ranking, by }: Frame, size: TerminalSize): string {
   return [...lines, ...more.map(line => line.slice(0, size.columns))].join('\n')
 }
 
-function jsonOf({ members, ranking: { clients, paths, missing } }: Frame): object {
-  return { members, clients, paths, unranked: missing }
+function jsonOf({ members, ranking: { clients, users, paths, missing } }: Frame): object {
+  return { members, clients, ...(users && { users }), paths, unranked: missing }
 }
 
 /** Waits for `work`, but rejects as soon as the signal is aborted. */

@@ -242,7 +242,7 @@ void describe('the dashboard in a browser', () => {
     await zk.getChildren('/zookeeper', { watch: () => {} })
     const session = hex(other.session!.id)
     await page.getByRole('link', { name: 'Sessions' }).click()
-    await page.getByLabel('Session or address').fill(session.toUpperCase())
+    await page.getByLabel('Session, address or user').fill(session.toUpperCase())
     await page.getByRole('heading', { name: 'Sessions 1', exact: true }).waitFor()
     await page.getByRole('row', { name: `/watched ${session} ${id}` }).waitFor()
     for (const row of [`${session} ${id}`, `${hex(zk.session!.id)} ${own.id}`]) {
@@ -275,6 +275,31 @@ void describe('the dashboard in a browser', () => {
       end.abort()
       await loading
     }
+  })
+
+  void test('load and sessions are grouped by user, across members', async t => {
+    const auth = [{ scheme: 'digest', auth: 'billing:password' }]
+    const two = scene.ensemble.members.filter(member => member !== own).slice(0, 2)
+    for (const { port } of two) {
+      const client = await connect(`127.0.0.1:${port}`, { auth })
+      const timer = setInterval(() => void client.exists('/').catch(() => undefined), 100)
+      t.after(() => {
+        clearInterval(timer)
+        return client.close()
+      })
+    }
+    await page.getByRole('link', { name: 'Top', exact: true }).click()
+    for (const name of ['Users', 'Clients']) {
+      await page
+        .getByRole('region', { name })
+        .getByRole('cell', { name: 'billing' })
+        .first()
+        .waitFor()
+    }
+    await page.getByRole('link', { name: 'Sessions' }).click()
+    await page.getByLabel('Session, address or user').fill('Billing')
+    await page.getByRole('heading', { name: 'Sessions 2', exact: true }).waitFor()
+    await page.getByText('By user: billing (2)').waitFor()
   })
 
   void test('the page works below the path of a proxy', async t => {

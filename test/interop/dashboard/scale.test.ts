@@ -128,7 +128,7 @@ void describe('the dashboard with many znodes and clients', () => {
     const rows = await page.getByRole('row').count()
     ok(rows <= 202, `${rows} rows`)
     const last = `0x${clients.at(-1)?.session?.id.toString(16)}`
-    await page.getByLabel('Session or address').fill(last)
+    await page.getByLabel('Session, address or user').fill(last)
     await page.getByRole('cell', { name: last }).waitFor()
     await page.getByRole('heading', { name: 'Sessions 1', exact: true }).waitFor()
     t.diagnostic(`busy for ${Math.round(await longest())} ms at a time at most`)
