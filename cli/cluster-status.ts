@@ -129,6 +129,14 @@ function isGood({ type, status }: ClusterCondition): boolean {
   return status === (BAD.has(type) ? 'False' : 'True')
 }
 
+/** Describes the conditions that aren't healthy. */
+export function conditionTexts(conditions: readonly ClusterCondition[]): readonly string[] {
+  const bad = conditions.filter(condition => !isGood(condition))
+  return bad.map(({ type, status, reason, message, lastTransitionTime }) => {
+    return `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
+  })
+}
+
 /** Formats the status. Healthy conditions are only counted, not listed. */
 export function clusterText({ summary, members, conditions, gap, split }: ClusterStatus): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
@@ -140,11 +148,8 @@ export function clusterText({ summary, members, conditions, gap, split }: Cluste
     if (joinProblem !== undefined) return [`${pod} cannot join: ${joinProblem}.`]
     return refusal === null ? [] : [`${pod} stays out because of its disk: ${refusal}`]
   })
-  const bad = conditions.filter(condition => !isGood(condition))
-  const notes = bad.map(({ type, status, reason, message, lastTransitionTime }) => {
-    return `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
-  })
-  const good = conditions.length - bad.length
+  const notes = conditionTexts(conditions)
+  const good = conditions.length - notes.length
   return [
     ...tableOf([head, ...rows]),
     '',

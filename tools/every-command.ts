@@ -102,6 +102,7 @@ async function runOnMembers(zk: Zk, ensemble: Ensemble): Promise<void> {
   await zk.expect(`health ${first.server.configFile}`, /serves/)
   await zk.expect(`status ${admin}`, /leader/)
   await zk.expect(`expiries ${admin}`, /expired session|SESSION/)
+  await zk.expect('report --profile 1', /Wrote zk-report-/)
   await zk.expect(`top --once ${admin}`, /ROLE/)
   await zk.expect(`rebalance --dry-run ${admin}`, /client|connection/i)
   await zk.expect(`recover ${admin}`, /ZXID/i)

@@ -114,7 +114,9 @@ export function checkEnsemble({
     findings.push({
       level: 'problem',
       check: 'quorum',
-      text: 'No quorum was found, so clients cannot write.',
+      text: members.every(({ role }) => role.startsWith('not reachable'))
+        ? 'No member can be reached from here, so it is unknown whether there is a quorum.'
+        : `No quorum was found${gap === undefined ? ', so clients cannot write' : ' among the members that are known'}.`,
       remedy,
     })
   }

@@ -59,11 +59,13 @@ export function reportText({ findings, unchecked }: Report): string {
     const { length } = findings.filter(each => each.level === level)
     return `${length === 0 ? 'no' : length} ${level}${length === 1 ? '' : 's'}`
   })
+  const isClear = findings.every(({ level }) => level !== 'problem')
+  const scope = isClear && unchecked.length > 0 ? ' in what was checked' : ''
   const gaps = unchecked.map(text => `Not checked: ${shownName(text)}`)
   return [
     ...findings.map(({ level, text, remedy }) => {
       return `${level === 'problem' ? 'Problem' : 'Warning'}: ${shownName(text)}\n  ${shownName(remedy)}`
     }),
-    [...gaps, `Found ${counts.join(' and ')}.`].join('\n'),
+    [...gaps, `Found ${counts.join(' and ')}${scope}.`].join('\n'),
   ].join('\n\n')
 }

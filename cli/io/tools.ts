@@ -92,7 +92,7 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
   top: {
     usage:
       '[--once] [--interval seconds] [--by requests|writes|bytes|watches|events] [--rows count] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
-    does: 'shows the live load of members, clients and paths; press s to change the order, q to quit',
+    does: 'shows the live load of members, users, clients and paths; press s to change the order, q to quit',
     options: {
       once: flag('prints the tables once'),
       interval: valued('seconds', 'the time between updates; default: 1'),
@@ -157,6 +157,30 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     run: async (given, world) => {
       const { expiries } = await import('./members/expiries-command.ts')
       return await expiries(given, world, givenAdminPorts(given))
+    },
+  },
+  report: {
+    usage:
+      '[--output file] [--profile seconds] [--log file,file] [--time-limit seconds] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
+    does: "writes an archive for a bug report, with each member's state, settings, metrics and log",
+    options: {
+      output: valued(
+        'file',
+        'the archive, or - for the standard output; default: zk-report-TIME.tar.gz',
+      ),
+      profile: valued('seconds', 'also records CPU and heap profiles for this long, up to 60'),
+      log: valued('file,file', 'adds the end of these log files, such as that of a crashed member'),
+      'time-limit': valued(
+        'seconds',
+        'ends after this long, plus the time of --profile; default: 40',
+      ),
+      ...PLACES,
+    },
+    words: [0, 1],
+    run: async (given, world) => {
+      const { report } = await import('./report/report-command.ts')
+      const places = { adminPorts: givenAdminPorts(given), namespace: namespaceOf(given) }
+      return await report(given, world, places)
     },
   },
   migrate: {

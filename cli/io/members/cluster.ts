@@ -22,16 +22,16 @@ const POLICY_ADVICE = 'if the pod runs, add the API server to spec.networkPolicy
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** A ZkCluster in a Kubernetes cluster. All methods report failures as CommandError. */
+/** A ZkCluster in a Kubernetes cluster. Unless noted, its methods fail with CommandError. */
 export class Cluster {
   readonly #kube: ApiServer
-  readonly #namespace: string
-  readonly #name: string
+  readonly namespace: string
+  readonly name: string
 
   private constructor(kube: ApiServer, namespace: string, name: string) {
     this.#kube = kube
-    this.#namespace = namespace
-    this.#name = name
+    this.namespace = namespace
+    this.name = name
   }
 
   /** Opens a ZkCluster. Without `namespace`, the namespace of the current context is used. */
@@ -59,14 +59,17 @@ export class Cluster {
 
   /** The status that the operator has written. */
   async report(): Promise<ClusterReport> {
+    return (await this.object()).status ?? {}
+  }
+
+  /** The whole ZkCluster. */
+  async object(): Promise<{ readonly status?: ClusterReport }> {
     const kube = this.#kube
-    const namespace = this.#namespace
-    const name = this.#name
+    const { name, namespace } = this
     try {
       const found = await unless('NotFound', kube.get(`${clustersPath(namespace)}/${name}`))
       if (found === undefined) throw await missing(kube, name, namespace)
-      const { status = {} } = found as { readonly status?: ClusterReport }
-      return status
+      return found as object
     } catch (error) {
       throw explained(error)
     }
@@ -77,7 +80,7 @@ export class Cluster {
    * member can't be queried.
    */
   async ask(pod: string): Promise<AdminAnswers | string> {
-    const ask = (command: string): Promise<Answer> => this.#command(pod, command)
+    const ask = (command: string): Promise<Answer> => this.command(pod, command)
     try {
       const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
       return { monitor, zabState }
@@ -93,17 +96,30 @@ export class Cluster {
    * Returns the member's busiest clients and paths, or undefined if the member cannot be queried.
    */
   async top(pod: string): Promise<Answer | undefined> {
-    return await this.#command(pod, 'top').catch(() => undefined)
+    return await this.command(pod, 'top').catch(() => undefined)
   }
 
-  async #command(pod: string, command: string): Promise<Answer> {
-    const proxy = `/api/v1/namespaces/${this.#namespace}/pods/http:${pod}:${PORTS.admin}/proxy`
+  /** Lists objects of the core API, in one namespace or in all. Rejects with KubeError. */
+  async list<T>(namespace: string | undefined, path: string): Promise<readonly T[]> {
+    const scope = namespace === undefined ? '' : `namespaces/${namespace}/`
+    return ((await this.#kube.get(`/api/v1/${scope}${path}`)) as { items?: T[] }).items ?? []
+  }
+
+  /** Reads a text of the core API, such as the log of a pod. Rejects with KubeError. */
+  async text(namespace: string, path: string): Promise<string> {
+    const call = { method: 'GET', path: `/api/v1/namespaces/${namespace}/${path}` }
+    return (await this.#kube.call(call)).body
+  }
+
+  /** Runs a command of a member's AdminServer. Rejects with KubeError. */
+  async command(pod: string, command: string): Promise<Answer> {
+    const proxy = `/api/v1/namespaces/${this.namespace}/pods/http:${pod}:${PORTS.admin}/proxy`
     return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as Answer
   }
 
-  async status(): Promise<ClusterStatus> {
+  /** The members' answers are added to `words`. */
+  async status(words: Map<string, AdminAnswers> = new Map()): Promise<ClusterStatus> {
     const report = await this.report()
-    const words = new Map<string, AdminAnswers>()
     let gap: string | null = null
     await Promise.all(
       (report.members ?? []).map(async ({ pod }) => {

@@ -36,7 +36,7 @@ import {
   type SizeSources,
   unlessDenied,
 } from '../../doctor/znodes.ts'
-import { type MemberStatus, UNLOCATED } from '../../status.ts'
+import { type EnsembleStatus, type MemberStatus, UNLOCATED } from '../../status.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolWorld } from '../tool.ts'
 import { adminPortsOf, ensembleStatus, portFor, tlsOf } from './members.ts'
@@ -53,11 +53,31 @@ export async function doctor(
   world: ToolWorld,
   adminPorts: readonly number[] | undefined,
 ): Promise<Result> {
-  const { settings } = world
-  const tls = tlsOf(settings.options)
-  const listed = await ensembleStatus(settings, zooCfg, adminPorts)
+  const listed = await ensembleStatus(world.settings, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await withUnlisted(listed, ports)
+  const report = await examineEnsemble(world, { listed, status, ports, zooCfg }, flags.has('quick'))
+  const hasProblem = report.findings.some(({ level }) => level === 'problem')
+  return { text: reportText(report), json: report, exitCode: hasProblem ? 1 : 0 }
+}
+
+interface FoundEnsemble {
+  /** The status of the members that have a `server.N` line. */
+  readonly listed: EnsembleStatus
+  /** The same with the other observers. */
+  readonly status: EnsembleStatus
+  /** The ports of the AdminServers. */
+  readonly ports: readonly number[]
+  readonly zooCfg: string | undefined
+}
+
+export async function examineEnsemble(
+  world: ToolWorld,
+  { listed, status, ports, zooCfg }: FoundEnsemble,
+  isQuick: boolean,
+): Promise<Report> {
+  const { settings } = world
+  const tls = tlsOf(settings.options)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(
     status.members.flatMap((member, i) => {
@@ -70,21 +90,22 @@ export async function doctor(
   const servers = serversOf(members, settings.options.requestMaxBytes)
   // Use the addresses from zoo.cfg, unless the user has also named servers with -server.
   const isFromFile = zooCfg !== undefined && settings.isNamed !== true
-  const addresses = isFromFile
-    ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
-    : undefined
+  // The server that the user has named may be the one that is down.
+  const isAnyDown = listed.members.some(each => !each.isServing) && !settings.server.includes('/')
+  const addresses =
+    isFromFile || isAnyDown
+      ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
+      : undefined
   const reported = members.flatMap(({ outlook }) => reportedSizes(outlook))
-  const report = merged([
+  return merged([
     checkEnsemble(status),
     checkMembers(members, Date.now()),
     checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)
-      ? await checkZnodes(world, addresses, servers, reported, flags.has('quick'))
+      ? await checkZnodes(world, addresses, servers, reported, isQuick)
       : [{ findings: [], unchecked: ['znodes, because no member serves.'] }]),
   ])
-  const hasProblem = report.findings.some(({ level }) => level === 'problem')
-  return { text: reportText(report), json: report, exitCode: hasProblem ? 1 : 0 }
 }
 
 async function checkZnodes(

@@ -9,6 +9,8 @@ import {
   type ZkError,
 } from '../../../client/io/index.ts'
 import { askWord } from '../../../client/io/sockets.ts'
+import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { asText } from '../../../lib/wire/admin-answers.ts'
 import {
   addLine,
   completeMembership,
@@ -30,6 +32,7 @@ import {
   judge,
   type MemberReplies,
   type MemberStatus,
+  type StatusContext,
   UNLOCATED,
 } from '../../status.ts'
 import type { Settings } from '../settings.ts'
@@ -61,9 +64,11 @@ export async function ensembleStatus(
   const { server, options } = settings
   const tls = tlsOf(options)
   const given = namedIn(server)
-  const first = await askAll(given, tls, { given: adminPorts })
-  const serving = first.filter(({ srvr }) => srvr !== '' && !saysNotServing(srvr))
-  if (serving.length === 0) return judge(first, { gap: NOT_ALL })
+  const named = await askAll(given, tls, { given: adminPorts })
+  const known = named.some(isServing) ? undefined : await askKnown(named, settings, adminPorts)
+  const first = known?.answers ?? named
+  const serving = first.filter(isServing)
+  if (serving.length === 0) return judge(first, known?.context ?? { gap: NOT_ALL })
   if (serving.every(({ srvr }) => isStandalone(srvr))) return judge(first)
   let membership: Membership
   try {
@@ -83,6 +88,37 @@ export async function ensembleStatus(
     return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
   const voterIds = votersOf(membership).map(({ id }) => id)
   return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
+}
+
+function isServing({ srvr }: MemberReplies): boolean {
+  return srvr !== '' && !saysNotServing(srvr)
+}
+
+/**
+ * Queries the members that a member without a quorum knows of. Such a member opens no session, but
+ * its AdminServer still lists them. Returns undefined if that doesn't lead to these members.
+ */
+async function askKnown(
+  named: readonly MemberReplies[],
+  settings: Settings,
+  adminPorts: readonly number[] | undefined,
+): Promise<{ answers: readonly MemberReplies[]; context: StatusContext } | undefined> {
+  const source = named.find(({ adminPort }) => adminPort !== undefined)
+  const at = source === undefined ? named.findIndex(({ srvr }) => srvr !== '') : -1
+  const port = source?.adminPort ?? (adminPorts && at >= 0 ? portFor(adminPorts, at) : undefined)
+  if (port === undefined) return undefined
+  const place = parseAddresses((source ?? named[at]!).server).servers[0]!
+  const answer = await askAdmin(printHostPort({ host: place.host, port }), 'diagnostics')
+  const text = asText(answer?.['membership'])
+  if (text === undefined) return undefined
+  const membership = withOwnHost(parseMembership(text, true), place.host)
+  const listed = membersOf(membership, place.port)
+  const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
+  const answers = await askAll(members, tlsOf(settings.options), { given: adminPorts }, named)
+  // The addresses in the configuration may be valid only inside the ensemble's network.
+  const reached = (all: readonly MemberReplies[]): number => all.filter(({ srvr }) => srvr).length
+  if (reached(answers) < Math.min(reached(named), members.length)) return undefined
+  return { answers, context: { hasGroups: membership.groups.length > 0 } }
 }
 
 /**
@@ -232,7 +268,7 @@ export function withOwnHost(membership: Membership, host: string): Membership {
  * Returns the members with their client addresses. `port` is used for `server.N` lines without a
  * client port.
  */
-function membersOf(
+export function membersOf(
   { members }: Pick<Membership, 'members'>,
   port: number | undefined,
 ): readonly MemberAddress[] {
@@ -294,7 +330,11 @@ export function adminPortsOf(
 ): readonly number[] {
   if (given !== undefined) return given
   const usual = zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
-  return members.map(({ adminPort }) => adminPort ?? usual)
+  // If all members that have answered use one port, a silent member probably does too.
+  const [told, ...others] = new Set(members.flatMap(({ adminPort }) => adminPort ?? []))
+  const isCommon = others.length === 0 && members.filter(each => each.adminPort).length > 1
+  const fallback = isCommon && zooCfg === undefined ? told : undefined
+  return members.length === 0 ? [usual] : members.map(each => each.adminPort ?? fallback ?? usual)
 }
 
 /** Like `adminPortsOf`, for members that haven't been queried yet. */

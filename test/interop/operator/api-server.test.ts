@@ -11,6 +11,7 @@ import { testCluster, testInput } from '../../../operator/desired/testing/input.
 import { type Rendered, render } from '../charts/render.ts'
 import { until } from '../harness/wait.ts'
 import { ApiServer } from './api-server.ts'
+import { checkReport } from './report.ts'
 
 function objectsIn(pattern: string): readonly Manifest[] {
   return globSync(pattern)
@@ -55,6 +56,8 @@ void describe('Kubernetes 1.29', () => {
     await apply(objectsIn('manifests/install.yaml'), '--warnings-as-errors')
     await server.retry('wait --for=condition=Established crd --all')
   })
+
+  void test('zk report --cluster names the problems, and hides secrets', () => checkReport(server))
 
   void test('stores the examples and both charts unchanged', async () => {
     const values = [

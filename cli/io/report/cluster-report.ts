@@ -1,0 +1,274 @@
+/** Collects the report of a ZkCluster through the Kubernetes API. */
+import { GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
+import {
+  type AdminAnswers,
+  type Answer,
+  asText,
+  readZabState,
+} from '../../../lib/wire/admin-answers.ts'
+import { mergedFindings } from '../../../lib/wire/slow-members.ts'
+import { shownValue } from '../../../node/config/shown-settings.ts'
+import { RESUMED_EVENT, STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
+import { type ClusterStatus, clusterText, conditionTexts } from '../../cluster-status.ts'
+import { checkEnsemble, checkMembers, type Examined } from '../../doctor/members.ts'
+import { merged, type Report, reportText } from '../../doctor/report.ts'
+import type { Subject } from '../../report/evidence.ts'
+import { redactObject } from '../../report/redact.ts'
+import { framesText, logEntry } from '../../report/summary.ts'
+import type { Cluster } from '../members/cluster.ts'
+import { problemsOf } from '../members/member-reports.ts'
+import type { Collection } from './collection.ts'
+import { collectMember } from './member-files.ts'
+import { fileName } from './server-report.ts'
+
+const OPERATOR_PODS = 'pods?labelSelector=app.kubernetes.io%2Fname%3Dzkcluster-operator'
+/** The namespace of the operator in `install.yaml`. */
+const OPERATOR_NAMESPACE = 'zk-system'
+const LOG_LINES = 2000
+const EVENTS_MAX = 5
+const RECENT_MS: number = 15 * 60_000
+
+interface Container {
+  readonly name: string
+  readonly restartCount?: number
+  readonly state?: { readonly waiting?: Answer }
+  readonly lastState?: { readonly terminated?: Answer }
+}
+
+interface Pod {
+  readonly metadata: {
+    readonly name: string
+    readonly namespace: string
+    readonly labels?: Readonly<Record<string, string>>
+    readonly deletionTimestamp?: string
+  }
+  readonly spec: { readonly nodeName?: string; readonly containers: readonly Answer[] }
+  readonly status?: {
+    readonly phase?: string
+    readonly conditions?: readonly Answer[]
+    readonly containerStatuses?: readonly Container[]
+    readonly initContainerStatuses?: readonly Container[]
+  }
+}
+
+export async function collectCluster(collection: Collection, cluster: Cluster): Promise<void> {
+  const { name, namespace } = cluster
+  const object = await cluster.object()
+  collection.addJson('kubernetes/zkcluster.json', redactObject(object, shownValue))
+  const list = <T>(path: string): Promise<readonly T[]> => cluster.list<T>(namespace, path)
+  const labelled = `labelSelector=${encodeURIComponent(`${GROUP}/cluster=${name}`)}`
+  const members = object.status?.members ?? []
+  const subjects = new Map<string, Subject>()
+  const subjectOf = (pod: string): Subject => {
+    if (!subjects.has(pod)) subjects.set(pod, collection.subject(pod, `members/${fileName(pod)}`))
+    return subjects.get(pod)!
+  }
+  const diagnostics = new Map<string, Answer | undefined>()
+  const asked = new Map<string, Promise<void>>()
+  const askOnce = (pod: string): Promise<void> => {
+    const work = async (): Promise<void> => {
+      const ask = (command: string): Promise<Answer> => cluster.command(pod, command)
+      diagnostics.set(pod, await collectMember(collection, subjectOf(pod), undefined, ask))
+    }
+    if (!asked.has(pod))
+      asked.set(pod, collection.step(`${pod}'s state, settings and metrics`, work))
+    return asked.get(pod)!
+  }
+  await Promise.all([
+    collection.step('The status and the findings of zk doctor', async () => {
+      const answers = new Map<string, AdminAnswers>()
+      const [status] = await Promise.all([
+        cluster.status(answers),
+        ...members.map(({ pod }) => askOnce(pod)),
+      ])
+      collection.status = clusterText(status)
+      collection.addText('status.txt', collection.status)
+      collection.problems.push(...conditionTexts(status.conditions))
+      collection.doctor = examineCluster(status, answers, diagnostics)
+      collection.addText('doctor.txt', reportText(collection.doctor))
+    }),
+    collection.step('The pods and their logs', async () => {
+      // Don't rely on the ZkCluster's status, which is outdated if the operator is down.
+      const pods = await list<Pod>(`pods?${labelled}`)
+      collection.addJson('kubernetes/pods.json', pods.map(podFields))
+      await Promise.all(
+        pods.flatMap(pod => {
+          const { name: podName, labels } = pod.metadata
+          const isMember = labels?.[`${GROUP}/backup-of`] === undefined
+          const logs = collectPod(collection, cluster, subjectOf(podName), pod)
+          return isMember && pod.status?.phase === 'Running' ? [logs, askOnce(podName)] : [logs]
+        }),
+      )
+    }),
+    collection.step('The volume claims', async () => {
+      const claims = await list(`persistentvolumeclaims?${labelled}`)
+      collection.addJson('kubernetes/claims.json', redactObject(claims, shownValue))
+    }),
+    collection.step('The events', async () => addEvents(collection, name, await list('events'))),
+    collection.step("The operator's log", () => collectOperator(collection, cluster)),
+  ])
+}
+
+/** Leaves out the pod's variables and commands, which can hold secrets. */
+function podFields({ metadata, spec, status }: Pod): object {
+  const { name, labels, deletionTimestamp } = metadata
+  const containers = spec.containers.map(({ name, image, resources }) => {
+    return { name, image, resources }
+  })
+  return { name, labels, deletionTimestamp, node: spec.nodeName, containers, status }
+}
+
+async function collectPod(
+  collection: Collection,
+  cluster: Cluster,
+  subject: Subject,
+  { metadata: { name, namespace }, spec, status = {} }: Pod,
+): Promise<void> {
+  const { conditions = [], containerStatuses = [], initContainerStatuses = [] } = status
+  const unscheduled = conditions.find(
+    each => each['type'] === 'PodScheduled' && each['status'] === 'False',
+  )
+  if (unscheduled !== undefined) {
+    collection.problems.push(`${name} cannot be scheduled: ${asText(unscheduled['message'])}`)
+  }
+  for (const container of [...initContainerStatuses, ...containerStatuses]) {
+    const text = containerText(container)
+    if (text !== undefined)
+      collection.problems.push(`The container ${container.name} of ${name} ${text}`)
+  }
+  // Take only the log of our own container. Nobody knows what a sidecar logs.
+  const own = asText(spec.containers[0]?.['name']) ?? ''
+  const hasRestarted = containerStatuses.some(each => each.name === own && each.restartCount !== 0)
+  const read = (file: string, query: string): Promise<void> =>
+    collection.step(`${name}'s ${file}`, async () => {
+      const path = `pods/${name}/log?container=${own}&tailLines=${LOG_LINES}${query}`
+      const text = await cluster.text(namespace, path)
+      collection.addLog(subject, file, text)
+      const last = text.split('\n').map(logEntry).findLast(isAboutProgress)
+      if (query !== '' || last?.['event'] !== STUCK_EVENT) return
+      const what = `${String(last['activity'])}${framesText(last['stack'])}`
+      collection.problems.push(`${name} is stuck since ${String(last['ts'])}. It is ${what}.`)
+    })
+  if (spec.nodeName === undefined) return
+  await Promise.all([
+    read('output.log', ''),
+    hasRestarted && read('previous.log', '&previous=true'),
+  ])
+}
+
+function isAboutProgress(entry: Answer | undefined): boolean {
+  return entry?.['event'] === STUCK_EVENT || entry?.['event'] === RESUMED_EVENT
+}
+
+function containerText({ state, lastState, restartCount }: Container): string | undefined {
+  const { reason, exitCode, finishedAt } = lastState?.terminated ?? {}
+  const waitsFor = asText(state?.waiting?.['reason'])
+  const isRecent = Date.now() - Date.parse(String(finishedAt)) < RECENT_MS
+  const ending = `has restarted ${restartCount} times. It last ended at ${String(finishedAt)} with ${String(reason)}, exit code ${String(exitCode)}.`
+  if (isRecent) return ending
+  if (waitsFor === undefined) return undefined
+  return `is waiting (${waitsFor}). ${asText(state?.waiting?.['message']) ?? ''}`.trimEnd()
+}
+
+function addEvents(collection: Collection, cluster: string, all: readonly Answer[]): void {
+  const events = all
+    .map(event => {
+      const { kind, name } = Object(event['involvedObject']) as Answer
+      const { type, reason, message, count, lastTimestamp, eventTime } = event
+      const time = asText(lastTimestamp) ?? asText(eventTime) ?? ''
+      return { time, type, reason, kind, name: String(name), count, message }
+    })
+    // The names of pods begin with the cluster's name, and the names of claims contain it.
+    .filter(({ name }) => `-${name}-`.includes(`-${cluster}-`))
+    .sort((a, b) => a.time.localeCompare(b.time))
+  collection.addJson('kubernetes/events.json', events)
+  const warnings = events.filter(
+    ({ type, time }) => type === 'Warning' && Date.now() - Date.parse(time) < RECENT_MS,
+  )
+  for (const { name, reason, message, time } of warnings.slice(-EVENTS_MAX)) {
+    collection.problems.push(`Event for ${name} at ${time} (${String(reason)}): ${String(message)}`)
+  }
+}
+
+async function collectOperator(collection: Collection, cluster: Cluster): Promise<void> {
+  // Many accounts may list pods only in some namespaces.
+  const pods = await cluster.list<Pod>(undefined, OPERATOR_PODS).catch(async (error: unknown) => {
+    const spaces = [...new Set([cluster.namespace, OPERATOR_NAMESPACE])]
+    const lists = spaces.map(each => cluster.list<Pod>(each, OPERATOR_PODS).catch(() => []))
+    const found = (await Promise.all(lists)).flat()
+    if (found.length === 0) throw error
+    return found
+  })
+  if (pods.length === 0) {
+    collection.problems.push(
+      "No pod of the operator was found, so the ZkCluster's status may be outdated.",
+    )
+  }
+  collection.addJson('operator/pods.json', pods.map(podFields))
+  await Promise.all(
+    pods.map(pod => {
+      const { name } = pod.metadata
+      const subject = collection.subject(`The operator ${name}`, `operator/${fileName(name)}`)
+      return collectPod(collection, cluster, subject, pod)
+    }),
+  )
+}
+
+/** Runs the checks of `zk doctor` that need no session. */
+function examineCluster(
+  { members, hasQuorum, split }: ClusterStatus,
+  answers: ReadonlyMap<string, AdminAnswers>,
+  diagnostics: ReadonlyMap<string, Answer | undefined>,
+): Report {
+  const states = new Map([...answers].map(([pod, { zabState }]) => [pod, readZabState(zabState)]))
+  const examined = members.map(({ id, pod, role, isVoter, refusal }): Examined => {
+    const state = states.get(pod)
+    const outlook = diagnostics.get(pod)?.['outlook'] as Answer | undefined
+    const status = {
+      id,
+      server: pod,
+      isVoter,
+      role,
+      zxid: undefined,
+      behind: undefined,
+      isServing: ['leader', 'follower', 'observer', 'standalone'].includes(role),
+      connections: undefined,
+      refusal: refusal === null ? undefined : { admin: pod, id, reason: refusal },
+      ...(state && problemsOf(state, pod, id)),
+    }
+    const isPurging = outlook && outlook['purging'] === true
+    const { monitor } = answers.get(pod) ?? {}
+    return {
+      status,
+      admin: pod,
+      monitor,
+      outlook,
+      isPurging,
+      properties: undefined,
+      certificate: undefined,
+    }
+  })
+  const statuses = examined.map(({ status }) => status)
+  const voters = statuses.filter(({ isVoter }) => isVoter)
+  const servingVoters = voters.filter(({ isServing }) => isServing).length
+  const margin = servingVoters - Math.floor(voters.length / 2) - 1
+  const ensemble = {
+    members: statuses,
+    voters: voters.length,
+    servingVoters,
+    // Believe the members rather than the operator, which may be down.
+    hasQuorum: answers.size === members.length && members.length > 0 ? margin >= 0 : hasQuorum,
+    margin,
+    gap: undefined,
+    slow: mergedFindings([...states.values()].flatMap(({ slow }) => slow)),
+    ...(split !== undefined && { split }),
+  }
+  return merged([
+    checkEnsemble(ensemble),
+    checkMembers(
+      examined.filter(({ monitor }) => monitor !== undefined),
+      Date.now(),
+    ),
+    { findings: [], unchecked: ['znodes, because --cluster opens no session.'] },
+  ])
+}

@@ -1,0 +1,117 @@
+/** Collects what a member's AdminServer tells about it. */
+import { setTimeout as pause } from 'node:timers/promises'
+import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { largest } from '../../../lib/base/largest.ts'
+import { type Answer, asList, asText } from '../../../lib/wire/admin-answers.ts'
+import type { Subject } from '../../report/evidence.ts'
+import type { Collection } from './collection.ts'
+
+/** Runs a command of one member's AdminServer. Rejects if no answer comes. */
+export type Ask = (command: string) => Promise<Answer>
+
+export const ANSWER_MS = 5000
+const TOP_MS = 1000
+const ADDRESSES_MAX = 50
+
+/** Only these commands are copied. Others, such as Apache's `system_properties`, show passwords. */
+const COPIED = ['zabstate', 'delays', 'expiries', 'disks', 'watch_summary', 'observers']
+
+export function askerOf(admin: string): Ask {
+  return async command => {
+    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_MS).catch(
+      (error: NodeJS.ErrnoException) => {
+        const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
+        throw new Error(`no AdminServer answers at ${admin} (${reason})`)
+      },
+    )
+    if (status === 200 && text.startsWith('{')) return JSON.parse(text) as Answer
+    throw new Error(`${admin} answers with the HTTP status ${status}`)
+  }
+}
+
+/**
+ * Collects a member's files, and returns its answer to `diagnostics` if it knows that command.
+ * Rejects if the AdminServer doesn't answer, or belongs to a member other than `id`.
+ */
+export async function collectMember(
+  collection: Collection,
+  subject: Subject,
+  id: number | undefined,
+  ask: Ask,
+): Promise<Answer | undefined> {
+  const { folder, name } = subject
+  const diagnostics = await ask('diagnostics')
+  const isOurs = diagnostics['error'] === null
+  const first = isOurs ? diagnostics : await ask('configuration')
+  const answeredId = first['server_id']
+  if (id !== undefined && answeredId !== undefined && answeredId !== id) {
+    throw new Error(`member ${Number(answeredId)} answered in its place; see --admin-port`)
+  }
+  if (isOurs) {
+    const { metrics, settings, ...state } = diagnostics
+    subject.process = state['process'] as Answer
+    for (const [file, value] of Object.entries({ state, settings, metrics })) {
+      collection.addJson(`${folder}/${file}.json`, value)
+    }
+  } else {
+    collection.addJson(`${folder}/settings.json`, first)
+    const reason = 'it is Apache ZooKeeper or an earlier release. Add its log with --log'
+    collection.gaps.push(`${name}'s log and most of its settings: ${reason}`)
+  }
+  const take = (command: string, use: (answer: Answer) => void): Promise<void> =>
+    collection.step(`${name}'s answer to ${command}`, async () => {
+      // The first `top` only starts the measurement.
+      if (command === 'top') await ask(command).then(() => pause(TOP_MS))
+      const { command: _name, error, token: _token, ...answer } = await ask(command)
+      // Some commands need a quorum, and other servers lack some. The summary says both already.
+      if (error === null) use(answer)
+    })
+  const copy = (command: string, file = command): Promise<void> =>
+    take(command, answer => {
+      collection.addJson(`${folder}/${file}.json`, answer)
+      if (command === 'top') subject.busiest = asList(answer['clients'], each => each as Answer)[0]
+      subject.expiries.push(...asList(answer['expiries'], each => each as Answer))
+    })
+  await Promise.all([
+    ...[...COPIED, 'top'].map(command => copy(command)),
+    take('stats', answer => collection.addJson(`${folder}/clients.json`, clientsOf(answer))),
+    isOurs
+      ? take('recent_log', ({ lines }) => {
+          collection.addLog(subject, 'log.jsonl', asList(lines, asText).join('\n'))
+        })
+      : copy('monitor', 'metrics'),
+  ])
+  return isOurs ? diagnostics : undefined
+}
+
+/** Counts the connections of the addresses that have the most. */
+function clientsOf(stats: Answer): object {
+  const counts = new Map<string, number>()
+  const all = ['connections', 'secure_connections'].flatMap(list =>
+    asList(stats[list], each => asText((each as Answer)['remote_socket_address'])),
+  )
+  for (const address of all.map(each => each.replace(/:\d+$/, ''))) {
+    counts.set(address, (counts.get(address) ?? 0) + 1)
+  }
+  const most = largest([...counts], ADDRESSES_MAX, ([, count]) => count)
+  return { connections: all.length, by_address: Object.fromEntries(most) }
+}
+
+export async function collectProfiles(
+  collection: Collection,
+  { folder }: Subject,
+  admin: string,
+  seconds: number,
+  auth: string,
+): Promise<void> {
+  const url = commandUrl(admin, `profile?seconds=${seconds}`)
+  const { status, text } = await askHttp(url, seconds * 1000 + 2 * ANSWER_MS, auth)
+  const { cpu_profile: cpu, heap_profile: heap, error } = JSON.parse(text) as Answer
+  if (cpu === undefined) {
+    const advice = status === 401 || status === 403 ? '. Set ZK_AUTH, as for zk hand-over' : ''
+    throw new Error(`${String(error)}${advice}`)
+  }
+  // Profiles have only the names and places of functions.
+  collection.files.set(`${folder}/cpu.cpuprofile`, JSON.stringify(cpu))
+  collection.files.set(`${folder}/heap.heapprofile`, JSON.stringify(heap))
+}

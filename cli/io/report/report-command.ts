@@ -1,0 +1,122 @@
+/** `zk report`: writes one archive with everything that is needed to understand an incident. */
+import { accessSync, constants, existsSync, writeFileSync } from 'node:fs'
+import { basename, dirname } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { parseAddresses } from '../../../client/addresses.ts'
+import { shownBytes } from '../../../lib/base/amounts.ts'
+import { shownName } from '../../../lib/base/shown.ts'
+import type { CommandArgs, Result } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { integerOf } from '../../given.ts'
+import { summaryText } from '../../report/summary.ts'
+import { tarOf } from '../../report/tar.ts'
+import { findEnsemble } from '../members/members.ts'
+import type { ToolWorld } from '../tool.ts'
+import { Collection } from './collection.ts'
+import { tailOf } from './local-machine.ts'
+import { collectServers, fileName } from './server-report.ts'
+
+const LIMIT_SECONDS = '40'
+const PROFILE_MAX_SECONDS = 60
+
+export interface ReportPlaces {
+  readonly adminPorts: readonly number[] | undefined
+  readonly namespace: string | undefined
+}
+
+export async function report(
+  given: CommandArgs,
+  world: ToolWorld,
+  places: ReportPlaces,
+): Promise<Result> {
+  const { values } = given
+  const { terminal, isShell } = world
+  const profile = values.get('profile')
+  const profileSeconds =
+    profile === undefined ? 0 : integerOf('--profile', profile, 1, PROFILE_MAX_SECONDS)
+  const limitSeconds =
+    integerOf('--time-limit', values.get('time-limit') ?? LIMIT_SECONDS, 1, 3600) + profileSeconds
+  const beganMs = Date.now()
+  const time = new Date(beganMs).toISOString().slice(0, 19)
+  const folder = `zk-report-${time.replace(/[-:]/g, '')}Z`
+  const output = values.get('output') ?? `${folder}.tar.gz`
+  checkOutput(output, isShell)
+  const collection = new Collection()
+  const { target, collect } = await sourceOf(given, world, places, profileSeconds)
+  terminal.printError(`Collecting the report, which takes at most ${limitSeconds} seconds.`)
+  const logs = (values.get('log')?.split(',') ?? []).map((path, i) =>
+    collection.step(`The file ${path}`, async () => {
+      const subject = collection.subject(`The file ${path}`, 'logs')
+      collection.addLog(subject, `${i + 1}-${fileName(basename(path))}`, await tailOf(path))
+    }),
+  )
+  const work = Promise.all([collect(collection), ...logs]).then(() => undefined)
+  const hasEnded = await collection.within(beganMs + limitSeconds * 1000 - Date.now(), work)
+  world.signal.throwIfAborted()
+  const title = `Report of ${shownName(target)} at ${time.replace('T', ' ')} UTC`
+  const summary = summaryText(collection, title, Date.now())
+  const sorted = [...collection.files].sort(([a], [b]) => a.localeCompare(b))
+  const files = new Map([['summary.txt', `${summary}\n`], ...sorted])
+  const archive = gzipSync(Buffer.concat(tarOf(folder, files, beganMs)))
+  if (output === '-') await new Promise(done => process.stdout.write(archive, done))
+  else writeFileSync(output, archive, { flag: 'wx', mode: 0o600 })
+  // Requests that are still pending must not keep the program beyond its time limit.
+  if (!hasEnded && !isShell) setTimeout(() => process.exit(), 500).unref()
+  const text = `${summary}\n\nWrote ${shownName(output)} (${shownBytes(archive.length)}).`
+  if (output !== '-') return { text, json: { output, summary, files: [...files.keys()] } }
+  terminal.printError(summary)
+  return { isPrinted: true }
+}
+
+/** Fails before anything is collected if the archive can't be written. */
+function checkOutput(output: string, isShell: boolean): void {
+  if (output === '-') {
+    if (!isShell && !process.stdout.isTTY) return
+    throw new CommandError(
+      'The archive is not text',
+      'redirect it, as in --output - > report.tar.gz',
+    )
+  }
+  const advice =
+    'choose another file with --output, or write to the standard output with --output -'
+  if (existsSync(output)) throw new CommandError(`${shownName(output)} exists already`, advice)
+  try {
+    accessSync(dirname(output), constants.W_OK)
+  } catch {
+    throw new CommandError(`${shownName(output)} cannot be written`, advice)
+  }
+}
+
+async function sourceOf(
+  { values, words: [zooCfg] }: CommandArgs,
+  world: ToolWorld,
+  { adminPorts, namespace }: ReportPlaces,
+  profileSeconds: number,
+): Promise<{ readonly target: string; readonly collect: (into: Collection) => Promise<void> }> {
+  const name = values.get('cluster')
+  if (name === undefined) {
+    // A mistake in the arguments is an error, and not a gap in the report.
+    parseAddresses(world.settings.server)
+    if (zooCfg !== undefined) await findEnsemble(world.settings, zooCfg)
+    const request = { zooCfg, adminPorts, profileSeconds }
+    return {
+      target: zooCfg ?? world.settings.server,
+      collect: into => collectServers(into, world, request),
+    }
+  }
+  if (profileSeconds > 0) {
+    throw new CommandError(
+      '--profile does not work with --cluster, because the API server does not pass credentials on',
+      `run it in a pod: kubectl exec ${name}-0 -- zk report --profile 10 --output - > report.tar.gz`,
+    )
+  }
+  const [{ Cluster }, { collectCluster }] = await Promise.all([
+    import('../members/cluster.ts'),
+    import('./cluster-report.ts'),
+  ])
+  const cluster = await Cluster.open(name, namespace, process.env)
+  return {
+    target: `the ZkCluster ${cluster.namespace}/${name}`,
+    collect: into => collectCluster(into, cluster),
+  }
+}

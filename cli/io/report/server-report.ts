@@ -1,0 +1,177 @@
+/** Collects the report of an ensemble whose members this machine can reach. */
+import { parseAddresses } from '../../../client/addresses.ts'
+import { shownDuration } from '../../../lib/base/amounts.ts'
+import { asText } from '../../../lib/wire/admin-answers.ts'
+import { type HostPort, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
+import { STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
+import { threadWait } from '../../../node/io/watchdog/thread-state.ts'
+import { reportText } from '../../doctor/report.ts'
+import type { Subject } from '../../report/evidence.ts'
+import { framesText, logEntry } from '../../report/summary.ts'
+import { type MemberStatus, statusText, UNLOCATED } from '../../status.ts'
+import { examineEnsemble } from '../members/doctor-command.ts'
+import { adminAuth } from '../members/member-commands.ts'
+import { adminPortsOf, ensembleStatus, membersOf, portFor } from '../members/members.ts'
+import { withUnlisted } from '../members/unlisted-observers.ts'
+import type { ToolWorld } from '../tool.ts'
+import type { Collection } from './collection.ts'
+import {
+  acceptsConnections,
+  journalLines,
+  listenerOf,
+  localAddresses,
+  type StuckMember,
+  stuckMembers,
+  tailOf,
+} from './local-machine.ts'
+import { askerOf, collectMember, collectProfiles } from './member-files.ts'
+
+export interface ServerRequest {
+  readonly zooCfg: string | undefined
+  readonly adminPorts: readonly number[] | undefined
+  /** 0 if no profiles are wanted. */
+  readonly profileSeconds: number
+}
+
+export async function collectServers(
+  collection: Collection,
+  world: ToolWorld,
+  request: ServerRequest,
+): Promise<void> {
+  const { zooCfg, adminPorts, profileSeconds } = request
+  const stuck = await stuckMembers()
+  const server = await withPeersOfStuck(world.settings.server, stuck)
+  const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
+  const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
+  const status = await withUnlisted(listed, ports)
+  collection.status = statusText(status)
+  collection.addText('status.txt', collection.status)
+  collection.addJson('status.json', status)
+  const members = status.members.map(async (member, i) => {
+    const { id, unlisted } = member
+    const place = parseAddresses(member.server).servers[0]!
+    const subject =
+      id === undefined
+        ? collection.subject(`Server ${member.server}`, `members/${fileName(member.server)}`)
+        : collection.subject(`Member ${id}`, `members/${id}`)
+    const admin = unlisted?.admin ?? printHostPort({ host: place.host, port: portFor(ports, i) })
+    const { name } = subject
+    const fromAdmin = collection.step(`${name}'s state, settings, metrics and log`, async () => {
+      // On a shared machine, the default port would belong to another member or another ensemble.
+      const isShared = status.members.some(
+        each => each.adminPort !== undefined && each.server.startsWith(`${place.host}:`),
+      )
+      if (member.role.startsWith('not reachable') && isShared) throw new Error('it does not answer')
+      const isOurs = (await collectMember(collection, subject, id, askerOf(admin))) !== undefined
+      if (profileSeconds === 0) return
+      await collection.step(`${name}'s profiles`, async () => {
+        if (!isOurs) throw new Error('its version cannot record them')
+        // Anybody can connect as an observer, so one without a server line gets no credentials.
+        if (unlisted !== undefined) throw new Error('it has no server line; name it with -server')
+        await collectProfiles(collection, subject, admin, profileSeconds, adminAuth(world.settings))
+      })
+    })
+    if (unlisted === undefined && member.role !== UNLOCATED) {
+      await collection.step(`${name}'s process`, () =>
+        inspectProcess(collection, subject, member, place),
+      )
+    }
+    await fromAdmin
+  })
+  const doctor = collection.step('The findings of zk doctor', async () => {
+    const { findings, unchecked } = await examineEnsemble(
+      world,
+      { listed, status, ports, zooCfg },
+      true,
+    )
+    const explained = unchecked.map(text =>
+      text.replace('of --quick', 'reading all znodes adds load'),
+    )
+    collection.doctor = { findings, unchecked: explained }
+    collection.addText('doctor.txt', reportText(collection.doctor))
+  })
+  const journal = collection.step('The journal', async () => {
+    const hosts = status.members.map(each => parseAddresses(each.server).servers[0]!.host)
+    const isHere = (await Promise.all(hosts.map(localAddresses))).flat().length > 0
+    const text = isHere ? await journalLines() : ''
+    if (text === '') return
+    collection.addLog(collection.subject('The unit zkcluster', 'logs'), 'journal.log', text)
+  })
+  await Promise.all([...members, doctor, journal])
+}
+
+export function fileName(text: string): string {
+  return text.replace(/[^\w.-]/g, '_').slice(-60)
+}
+
+/** If the user has named only a stuck member, its watchdog can still list the other members. */
+async function withPeersOfStuck(server: string, stuck: readonly StuckMember[]): Promise<string> {
+  const [only, ...others] = parseAddresses(server).servers
+  if (only === undefined || others.length > 0 || stuck.length === 0) return server
+  const own = (await localAddresses(only.host)).length > 0 ? stuckAt(only, stuck) : undefined
+  const text = asText(own?.identity['membership'])
+  if (text === undefined) return server
+  const members = membersOf(parseMembership(text, true), only.port)
+  return members.map(({ place }) => printHostPort(place)).join()
+}
+
+function stuckAt(
+  { port }: HostPort,
+  stuck: readonly StuckMember[],
+  id?: number,
+): StuckMember | undefined {
+  return stuck.find(
+    ({ identity }) =>
+      [identity['client_port'], identity['secure_client_port']].includes(port) &&
+      (id ?? identity['server_id']) === identity['server_id'],
+  )
+}
+
+/** Adds what can be seen of a member from the outside. */
+async function inspectProcess(
+  collection: Collection,
+  subject: Subject,
+  { id, role }: MemberStatus,
+  place: HostPort,
+): Promise<void> {
+  const { name, folder } = subject
+  const addresses = await localAddresses(place.host)
+  const pid = addresses.length > 0 ? listenerOf(addresses, place.port) : undefined
+  // If the member writes its log to a file, that file also shows how its earlier runs ended.
+  const output = pid === undefined ? '' : await tailOf(`/proc/${pid}/fd/1`).catch(() => '')
+  const hasOutput = output.split('\n').some(logEntry)
+  if (hasOutput) collection.addLog(subject, 'output.log', output)
+  if (!role.startsWith('not reachable')) return
+  const stuck = addresses.length > 0 ? stuckAt(place, await stuckMembers(), id) : undefined
+  const state = pid === undefined ? '' : threadWait(pid).state
+  if (stuck !== undefined) {
+    collection.addLog(subject, 'log.jsonl', stuck.lines.join('\n'))
+    collection.addJson(`${folder}/stuck.json`, { ...stuck.identity, stack: stuck.stack })
+    collection.problems.push(`${name} ${stuckText(stuck)}. See ${folder}/stuck.json and log.jsonl.`)
+  } else if (/^t$/i.test(state)) {
+    collection.problems.push(
+      `${name} is paused: its process ${pid} was stopped by SIGSTOP, Ctrl-Z or a debugger.`,
+    )
+  } else if (role.includes('no answer') && (await acceptsConnections(place))) {
+    const seen = pid === undefined ? undefined : threadWait(pid)
+    const hint =
+      seen === undefined
+        ? 'Its log says where: run zk report on its machine, or add the log with --log'
+        : `Its process ${pid} is in the state ${seen.state}, at ${seen.file ?? seen.kernelFunction ?? 'its own code'}`
+    collection.problems.push(
+      `${name} accepts connections, but does not answer. It is probably stuck or paused. ${hint}.`,
+    )
+  } else if (role.includes('ECONNREFUSED') || role.includes('refused')) {
+    const advice = 'Its log says why it has ended: add that with --log'
+    collection.problems.push(`${name} is not running, or not on port ${place.port}. ${advice}.`)
+  }
+}
+
+function stuckText({ lines, stack }: StuckMember): string {
+  const entry = lines.map(logEntry).findLast(each => each?.['event'] === STUCK_EVENT) ?? {}
+  const { activity, forMs, ts, file, kernelFunction } = entry
+  const sinceMs = Date.now() - Date.parse(String(ts)) + Number(forMs)
+  const at = asText(file) ?? asText(kernelFunction)
+  const where = framesText(stack) || (at === undefined ? '' : ` (${at})`)
+  return `has been stuck for ${shownDuration(sinceMs)}. Its main thread is ${String(activity)}${where}`
+}

@@ -1,0 +1,132 @@
+/** The first file of a report, which says what is wrong and what is missing. */
+import { shownDuration } from '../../lib/base/amounts.ts'
+import { shownName, shownText } from '../../lib/base/shown.ts'
+import { type Answer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
+import type { Evidence, Subject } from './evidence.ts'
+import { redactText } from './redact.ts'
+
+const RECENT_MS: number = 15 * 60_000
+const EVENTS_MAX = 5
+const FACTS_MAX = 300
+const FRAMES_MAX = 3
+const CLOCK_SKEW_MS: number = 2 * 60_000
+/** The rates per second from which a single client is worth mentioning. */
+const HEAVY = { requests: 500, bytes: 5_000_000 }
+
+const CONTENTS = `This archive has no passwords, keys, session passwords, audit log or znode data. It does
+have host names, IP addresses, file paths, user names and session ids, and the paths of busy,
+large and slow znodes. Read it before you publish it.`
+
+export function summaryText(evidence: Evidence, title: string, nowMs: number): string {
+  const { doctor, gaps, problems, status, subjects } = evidence
+  const findings = (level: string): string[] =>
+    (doctor?.findings ?? []).filter(each => each.level === level).map(({ text }) => text)
+  // A member that doesn't serve is an incident, even if the others can do without it.
+  const isOutage = (text: string): boolean =>
+    doctor?.findings.some(each => each.text === text && each.check === 'quorum') === true
+  const wrong = [...problems, ...findings('problem'), ...findings('warning').filter(isOutage)]
+  const missing = [...gaps, ...(doctor?.unchecked ?? []).map(text => `zk doctor left out ${text}`)]
+  const sorted = [...subjects].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+  const sections = [
+    title,
+    listOf(
+      'What is wrong',
+      wrong,
+      status === undefined
+        ? 'Nothing could be checked.'
+        : 'Nothing was found in what could be checked.',
+    ),
+    listOf(
+      'The last 15 minutes',
+      sorted.flatMap(each => recentEvents(each, nowMs)),
+    ),
+    listOf('What could not be collected', missing, 'Everything was collected.'),
+    listOf(
+      'Other warnings',
+      findings('warning').filter(text => !isOutage(text)),
+    ),
+    status === undefined ? '' : shownText(status),
+    CONTENTS,
+  ]
+  return redactText(sections.filter(Boolean).join('\n\n'))
+}
+
+function listOf(heading: string, items: readonly string[], ifEmpty?: string): string {
+  if (items.length === 0 && ifEmpty === undefined) return ''
+  const lines = [...new Set(items)].map(item => `- ${shownName(item)}`)
+  return [`${heading}:`, ...(lines.length === 0 ? [`- ${ifEmpty}`] : lines)].join('\n')
+}
+
+/** Parses a line of a member or the operator. The journal's priority may precede it. */
+export function logEntry(line: string): Answer | undefined {
+  const text = line.replace(/^<\d>/, '')
+  try {
+    return text.startsWith('{"ts"') ? (JSON.parse(text) as Answer) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+function recentEvents(subject: Subject, nowMs: number): string[] {
+  const { name, process, busiest, logLines, expiries, folder } = subject
+  // Judge times by the member's own clock, which may differ from ours.
+  const ownMs = Date.parse(asText(process?.['time']) ?? '') || nowMs
+  const isRecent = (atMs: number): boolean => ownMs - atMs < RECENT_MS
+  const entries = [...logLines]
+    .map(logEntry)
+    .filter(entry => entry !== undefined)
+    .filter(({ ts }) => isRecent(Date.parse(String(ts))))
+    .sort((a, b) => String(a['ts']).localeCompare(String(b['ts'])))
+  const upMs = 1000 * (asNumber(process?.['uptime_seconds']) ?? Number.POSITIVE_INFINITY)
+  const starts = entries.filter(({ event }) => event === 'starting').length
+  const expired = expiries.filter(({ time }) => isRecent(Number(time)))
+  const fatal = [...logLines].findLast(line => line.startsWith('FATAL ERROR'))
+  const skewMs = Math.abs(ownMs - nowMs)
+  return [
+    starts > 1 && `${name} has started ${starts} times.`,
+    starts <= 1 && upMs < RECENT_MS && `${name} started ${shownDuration(upMs)} ago.`,
+    fatal !== undefined && `${name} has this crash in its log (${folder}): ${fatal}`,
+    skewMs > CLOCK_SKEW_MS && `${name} has a clock that differs by ${shownDuration(skewMs)}.`,
+    isHeavy(busiest) &&
+      `${name} has a busy client (${folder}/top.json): ${JSON.stringify(busiest)}`,
+    expired.length > 0 &&
+      `${name} expired ${expired.length} sessions (${folder}/expiries.json). The latest: ${asText(
+        expired
+          .slice()
+          .sort((a, b) => Number(a['time']) - Number(b['time']))
+          .at(-1)?.['why'],
+      )}`,
+    ...warningsOf(entries).map(text => `${name} logged ${text}`),
+  ].filter(text => text !== false)
+}
+
+function isHeavy(client: Answer | undefined): boolean {
+  return Number(client?.['requests']) >= HEAVY.requests || Number(client?.['bytes']) >= HEAVY.bytes
+}
+
+/** Describes the latest kinds of warnings and errors, each with its last example. */
+function warningsOf(entries: readonly Answer[]): string[] {
+  const kinds = new Map<unknown, { readonly count: number; readonly last: Answer }>()
+  for (const last of entries) {
+    if (last['level'] !== 'warn' && last['level'] !== 'error') continue
+    const count = (kinds.get(last['event'])?.count ?? 0) + 1
+    kinds.delete(last['event'])
+    kinds.set(last['event'], { count, last })
+  }
+  const all = [...kinds.values()].reverse()
+  const errorsFirst = ['error', 'warn'].flatMap(level =>
+    all.filter(each => each.last['level'] === level),
+  )
+  return errorsFirst.slice(0, EVENTS_MAX).map(({ count, last }) => {
+    const { ts, level: _level, event, stack, ...facts } = last
+    const when = `${count > 1 ? `${count} times, last ` : ''}at ${String(ts).slice(11, 19)}`
+    const details = JSON.stringify(facts).slice(0, FACTS_MAX)
+    return `"${String(event)}" ${when}${details === '{}' ? '' : `: ${details}`}${framesText(stack)}`
+  })
+}
+
+/** Formats the innermost frames of a stack, which is a list of frames or the text of an error. */
+export function framesText(stack: unknown): string {
+  const all = typeof stack === 'string' ? stack.split(/\n +at /).slice(1) : asList(stack, asText)
+  return all.length === 0 ? '' : ` in ${all.slice(0, FRAMES_MAX).join(', called by ')}`
+}
