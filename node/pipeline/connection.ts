@@ -13,6 +13,7 @@ import type { Subtrees } from '../auth/subtrees.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { AnyPath } from '../tree/encoded-path.ts'
+import type { Cursor } from '../tree/event-feed.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
@@ -137,6 +138,8 @@ const CHUNK_BYTES = 256
  * are sent when the member has finished handling the current I/O event.
  */
 const EVENTS_LEAVE_BYTES = 64 << 10
+/** A connection that is behind in this many feeds takes its events, to bound their cursors. */
+const FEEDS_MAX = 256
 
 /** The memory of a connection and its socket, in the process and in the kernel. */
 const PLAIN_BYTES: number = 10 << 10
@@ -288,6 +291,8 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   addId(id: Id): void {
     if (this.ids.some(own => own.scheme === id.scheme && own.id === id.id)) return
+    // Earlier events are judged by the identities that the client had when they happened.
+    this.takeEvents()
     this.ids.push(id)
     this.idBytes += ID_BYTES + id.id.length
   }
@@ -537,12 +542,34 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#owner.touch(this, session)
   }
 
-  notify(frame: Uint8Array, length: number): void {
+  notify(frame: Uint8Array, length: number, number: number): void {
     if (!this.isOpen || this.isDropped) return
-    const { output } = this
-    output.addEvent(frame, length)
+    this.output.addEvent(frame, length, number)
     this.stats.sent++
     this.#owner.ranking.counts?.event(this, frame, length)
+    this.#flushIfManyEvents()
+  }
+
+  follow(cursor: Cursor): boolean {
+    if ((this.output.events?.feedCount ?? 0) >= FEEDS_MAX) {
+      this.takeEvents()
+      this.#flushIfManyEvents()
+    }
+    return this.output.follow(cursor)
+  }
+
+  takeEvents(): void {
+    this.output.takeEvents()
+  }
+
+  countEvents(count: number, bytes: number): void {
+    this.stats.sent += count
+    this.#owner.traffic.notified(count, bytes - 4 * count)
+    this.#owner.ranking.counts?.eventsOfClient(this, count, bytes)
+  }
+
+  #flushIfManyEvents(): void {
+    const { output } = this
     // One transaction may cause thousands of events for thousands of clients. Send the events
     // early, so that the clients can read them while the rest are still being produced.
     if (output.length > EVENTS_LEAVE_BYTES) output.flush()
@@ -552,7 +579,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /** As `notify`, for an event that the client has missed while it was disconnected. */
   catchUp(frame: Uint8Array, length: number): void {
     this.#owner.traffic.notified(1, length - 4)
-    this.notify(frame, length)
+    this.notify(frame, length, 0)
   }
 
   mayRead(acl: readonly Acl[]): boolean {
@@ -586,6 +613,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()
+    else if (this.output.isBehind) this.#owner.outputs.flushAtEndOfTurn(this)
   }
 
   baseBytes(): number {

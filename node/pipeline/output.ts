@@ -4,12 +4,18 @@
  * can't be sent yet waits in a queue. It passes through these stages:
  *
  *   buffer -> withheld by the `SendGate` -> waiting for room in the socket -> socket
+ *
+ * Events that many connections share stay in their feeds (`EventBacklog`) until they can be sent,
+ * or until other output must follow them.
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { Ring } from '../../lib/base/ring.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
+import type { Cursor } from '../tree/event-feed.ts'
 import { type SharedBytes, SharedStream } from '../tree/shared-bytes.ts'
 import { ByteStream, type Stream } from '../tree/streams.ts'
+import type { Watcher } from '../tree/watch-table.ts'
+import { EventBacklog } from './event-backlog.ts'
 import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
@@ -34,7 +40,9 @@ interface Sink {
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
 }
 
-interface Receiver extends Holder {
+interface Receiver extends Holder, Watcher {
+  /** Called with the number and the size of the notifications that were taken from feeds. */
+  countEvents(count: number, bytes: number): void
   /**
    * Returns true if this connection must wait so that other clients can be served. The connection
    * then joins the `FairQueue` of waiting connections. When its turn comes, `sendQueued` or
@@ -66,6 +74,12 @@ export class Output<Client extends Receiver> {
   #buffer: Writer | undefined = undefined
   /** How many bytes of the buffer are notifications. */
   #eventBytes = 0
+  /** The number of the last event that didn't come from a feed. */
+  #lastEventNumber = 0
+  /** Undefined until the connection's first event in a feed. */
+  #events: EventBacklog | undefined = undefined
+  /** True while `#events` has events that weren't taken yet. */
+  #isBehind = false
   #inserts: Insert[] | undefined = undefined
   #queue: Ring<Stream> | undefined = undefined
   /**
@@ -93,8 +107,8 @@ export class Output<Client extends Receiver> {
    */
   #abandonedBytes = 0
   /**
-   * True if the buffer holds only notifications, and they won't be sent until the connection's next
-   * turn in the `FairQueue`.
+   * True if there are only notifications to send, and they wait for the connection's next turn in
+   * the `FairQueue`.
    */
   #isPostponed = false
   #isClosed = false
@@ -133,7 +147,8 @@ export class Output<Client extends Receiver> {
   /** Whether some output is produced only as fast as the client reads it. */
   get isStreaming(): boolean {
     if (this.#inserts !== undefined || this.#passedBytes > 0) return true
-    return this.#withheldBytes > this.#copiedBytes
+    // Withheld notifications don't count, because they may be waiting for the client's next request.
+    return this.#withholdsReply && this.#withheldBytes > this.#copiedBytes
   }
 
   /**
@@ -160,20 +175,82 @@ export class Output<Client extends Receiver> {
     return bytes
   }
 
-  /** The buffer for the next reply. */
+  /** The buffer for the next reply, which follows all events so far. */
   writer(): Writer {
+    if (this.#isBehind) this.takeEvents()
     if (this.#isPostponed) this.endPostponement()
+    return this.#borrow()
+  }
+
+  #borrow(): Writer {
     return (this.#buffer ??= this.#owner.outputs.borrow(this.#client))
   }
 
-  addEvent(frame: Uint8Array, length: number): void {
-    const buffer = this.#buffer ?? this.writer()
-    buffer.raw(frame, 0, length)
+  /** Adds an event that doesn't come from a feed. */
+  addEvent(frame: Uint8Array, length: number, number: number): void {
+    if (this.#isBehind) this.takeEvents()
+    if (number > 0) this.#lastEventNumber = number
+    this.#borrow().raw(frame, 0, length)
     this.#eventBytes += length
   }
 
+  get events(): Pick<EventBacklog, 'feedCount' | 'heldBytes'> | undefined {
+    return this.#events
+  }
+
+  /** Whether events are waiting in feeds. */
+  get isBehind(): boolean {
+    return this.#isBehind
+  }
+
+  /** Notes that a feed has events for this connection. Returns false if the output is closed. */
+  follow(cursor: Cursor): boolean {
+    if (this.#isClosed) return false
+    this.#events ??= new EventBacklog()
+    this.#events.add(cursor)
+    if (!this.#isBehind && this.#buffer === undefined && !this.#isPostponed) {
+      this.#owner.outputs.flushAtEndOfTurn(this.#client)
+    }
+    this.#isBehind = true
+    return true
+  }
+
+  /** Puts the events from feeds in front of all later output. Call this only between two frames. */
+  takeEvents(): void {
+    const events = this.#events
+    if (events === undefined || !this.#isBehind) return
+    this.#isBehind = false
+    events.skip(this.#lastEventNumber)
+    const stream = events.take(this.#client)
+    const { count, leftBytes } = stream
+    this.#client.countEvents(count, leftBytes)
+    const buffer = this.#borrow()
+    if (leftBytes <= SMALL_OUTPUT_BYTES) {
+      stream.writeTo(buffer, leftBytes)
+      this.#eventBytes += leftBytes
+      return
+    }
+    events.keep(stream)
+    this.#inserts ??= []
+    this.#inserts.push({ at: buffer.length, stream })
+    // Flush now, so that `insertedBytes` doesn't count the events as a part of the next reply.
+    this.flush()
+  }
+
+  /**
+   * Takes the events from feeds if they can be sent now. Otherwise they stay there, and the member
+   * tries again when the socket has room, or when the `SendGate` opens.
+   */
+  takeEventsIfSendable(): void {
+    if (!this.#isBehind || this.#queue !== undefined) return
+    const { gate, memory } = this.#owner
+    const client = this.#client
+    if (memory.socketBytesOf(client) >= SMALL_OUTPUT_BYTES) return
+    if (gate.isOpen(client) || gate.tryOpen(client, false)) this.takeEvents()
+  }
+
   get hasOnlyEvents(): boolean {
-    return this.#eventBytes > 0 && this.#eventBytes === this.length
+    return (this.#eventBytes > 0 || this.#isBehind) && this.#eventBytes === this.length
   }
 
   get isPostponed(): boolean {
@@ -181,7 +258,7 @@ export class Output<Client extends Receiver> {
   }
 
   /**
-   * If the member is busy and the buffer holds only notifications, postpones sending them until the
+   * If the member is busy and there are only notifications, postpones sending them until the
    * connection's next turn in the `FairQueue`. Returns whether it did so. The order of the output
    * doesn't change: later notifications are appended to the same buffer, and the next reply flushes
    * the whole buffer.
@@ -256,12 +333,13 @@ export class Output<Client extends Receiver> {
    * be served first. The rest then waits for this connection's next turn in the `FairQueue`.
    */
   sendQueued(): void {
-    const { memory } = this.#owner
+    const { memory, outputs } = this.#owner
     while (this.#passedBytes > 0) {
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
       if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
       if (this.#passedBytes > 0 && this.#client.yieldIfBusy()) break
     }
+    if (this.#isBehind && this.#queue === undefined) outputs.flushAtEndOfTurn(this.#client)
   }
 
   /**
@@ -273,6 +351,7 @@ export class Output<Client extends Receiver> {
    * connection closes right afterwards.
    */
   end(streamedMaxBytes: number): void {
+    this.takeEvents()
     this.flush()
     this.#passGate()
     const lastByte = this.#sentBytes + this.#copiedBytes + streamedMaxBytes
@@ -283,6 +362,8 @@ export class Output<Client extends Receiver> {
   /** Discards what has not been sent, and all later output. */
   close(): void {
     this.#isClosed = true
+    this.#isBehind = false
+    this.#events?.close()
     if (this.#isPostponed) this.endPostponement()
     this.#abandonedBytes += this.#lentShared?.bytes.length ?? 0
     this.#lentShared?.abandon()

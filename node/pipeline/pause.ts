@@ -21,5 +21,7 @@ export const Pause = {
   noRole: 32,
   /** The member is about to close the connection. */
   drain: 64,
+  /** The client's writes cause events faster than their watchers take them (`EventLag`). */
+  watchers: 128,
 } as const
 export type Pause = (typeof Pause)[keyof typeof Pause]

@@ -26,6 +26,7 @@ import {
   type Transport,
 } from './connection.ts'
 import { FairQueue, TIMELESS_LOOP } from './fair-queue.ts'
+import { EventLag } from './limits/event-lag.ts'
 import { Limits } from './limits/limits.ts'
 import { isUnread, limitUnread } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
@@ -184,6 +185,7 @@ export class Pipeline implements ConnectionOwner {
   readonly queue: FairQueue<Connection>
   /** The limits that provide back-pressure. */
   readonly limits: Limits
+  readonly eventLag: EventLag = new EventLag(this)
   readonly memory: MemoryBudget
   /** Decides when sessions end. It exists only while this member leads or runs standalone. */
   closer: Closer | undefined = undefined
@@ -301,6 +303,10 @@ export class Pipeline implements ConnectionOwner {
     this.checks = new WriteChecks(tree, schemes, sessions.global, config, traffic, limits, state)
     this.limits.sessions.startOver()
     traffic.follow(database)
+    database.watches.onShared = (feed, frame, bytes) => {
+      this.eventLag.stored(feed, bytes)
+      this.ranking.counts?.eventsOfPath(frame, frame.length, feed.subscriberCount)
+    }
   }
 
   /** How this member handles requests in its current role. */
@@ -366,8 +372,10 @@ export class Pipeline implements ConnectionOwner {
 
   /** Called when the operating system has accepted the pending output of this connection. */
   drained(connection: Connection): void {
-    connection.output.releaseSent()
-    if (!connection.hasLongReply && !connection.isPausedFor(Pause.backPressure)) return
+    const { output } = connection
+    output.releaseSent()
+    if (!output.isStreaming && !output.isBehind && !connection.isPausedFor(Pause.backPressure))
+      return
     this.turn(() => {
       connection.onSignOfLife()
       this.wake(connection)
@@ -386,7 +394,8 @@ export class Pipeline implements ConnectionOwner {
   }
 
   wake(connection: Connection): void {
-    if (connection.isQueued || (connection.hasWork && connection.yieldIfBusy())) return
+    const hasWork = connection.hasWork || connection.output.isBehind
+    if (connection.isQueued || (hasWork && connection.yieldIfBusy())) return
     this.turn(() => this.#stages.serve(this, connection))
   }
 
@@ -411,10 +420,11 @@ export class Pipeline implements ConnectionOwner {
     const { limits } = this
     for (;;) {
       this.proposals.flush()
+      this.eventLag.checkIfDue()
       const flushed = this.#flushConnections()
       const isReviewed = this.#isReviewed
       this.#isReviewed = false
-      if (limits.heldBack.size === 0) break
+      if (limits.heldBack.size === 0 && this.outputs.isEmpty) break
       if (isReviewed) limits.mayTakeThrottled = true
       if (flushed.length === 0 && !limits.mayTakeThrottled) break
       this.#stages.release(this, isReviewed ? [...limits.heldBack] : flushed)
@@ -455,6 +465,7 @@ export class Pipeline implements ConnectionOwner {
         connection.usage.joinCrowd()
         if (connection.output.postponeIfBusy()) continue
       }
+      connection.output.takeEventsIfSendable()
       connection.output.flush()
       limitUnread(connection)
       this.onFlushed?.(connection)

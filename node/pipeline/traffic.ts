@@ -60,9 +60,9 @@ export class Traffic {
 
   /** Starts counting the notifications that the watches of this database send. */
   follow({ watches }: Database): void {
-    watches.onFired((type, reached, sizeBytes) => {
-      this.#reached(type).observe(reached)
-      this.notified(reached, sizeBytes)
+    watches.onFired((type, notified, sizeBytes, shared) => {
+      this.#reached(type).observe(notified + shared)
+      this.notified(notified, sizeBytes)
     })
   }
 

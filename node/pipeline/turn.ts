@@ -99,6 +99,10 @@ export class Outputs<Connection> {
     return this.#toFlush.length > SENT_AT_ONCE
   }
 
+  get isEmpty(): boolean {
+    return this.#toFlush.length === 0
+  }
+
   /** Returns the connections that have had output to send since the last call of this method. */
   take(): readonly Connection[] {
     const connections = this.#toFlush

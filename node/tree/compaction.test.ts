@@ -129,7 +129,12 @@ test('a watch needs less than 150 bytes, and those that remain survive a compact
 }, () => {
   const database = new Database(TREE_OPTIONS)
   const { watches } = database
-  const [many, few] = [0, 1].map(() => ({ notify: () => {}, mayRead: () => true }))
+  const [many, few] = [0, 1].map(() => ({
+    notify: () => {},
+    follow: () => false,
+    takeEvents: () => {},
+    mayRead: () => true,
+  }))
   const pathOf = (i: number): string => `/service/instances/host-${String(i).padStart(8, '0')}`
   for (let i = 0; i < 250_000; i++) {
     watches.data.add(pathOf(i), i % 10_000 === 0 ? few! : many!, WatchMode.standard)

@@ -216,7 +216,9 @@ export class Database {
     }
     if (watches.size > 0) {
       const path = this.#path.ofRange(view, pathStart, pathLength)
-      watches.created(path, body.acl, clientPath(this.#parentOf(path)), tree.acl(parent), txn.zxid)
+      // The tree's list is one object for all znodes with this ACL, so a watcher checks it once.
+      const acl = tree.acl(node)
+      watches.created(path, acl, clientPath(this.#parentOf(path)), tree.acl(parent), txn.zxid)
     }
     return report(applied, body, node, ErrorCode.ok)
   }

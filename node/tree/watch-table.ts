@@ -11,13 +11,17 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
+import { EventFeed, type Subscriber } from './event-feed.ts'
 import { firstSlot, mixed, nextSlot, PathIndex } from './path-index.ts'
 import { blockBytes, Slabs } from './slabs.ts'
 
 /** A client connection, as watches see it. */
-export interface Watcher {
-  /** Sends one whole notification frame. The bytes are copied before the call returns. */
-  notify(frame: Uint8Array, length: number): void
+export interface Watcher extends Subscriber {
+  /**
+   * Sends one whole notification frame, after the events that wait in feeds. The bytes are copied
+   * before the call returns. If a feed then offers the event with the same `number`, it is skipped.
+   */
+  notify(frame: Uint8Array, length: number, number: number): void
   /**
    * Checks whether the connection is open and `acl` gives it read permission. addWatch doesn't
    * check any ACL, so without this check, events would reveal the paths of protected znodes
@@ -30,8 +34,32 @@ export interface Watcher {
 export const WatchMode = { standard: 1, persistent: 2, recursive: 4 } as const
 const ALL_MODES = WatchMode.standard | WatchMode.persistent | WatchMode.recursive
 
-/** The fields of the record of a watched path. `first` begins the list of its watches. */
-const Path = { ref: 0, length: 1, hash: 2, first: 3, count: 4, words: 5 } as const
+/**
+ * A path with at least this many persistent watches, or this many recursive ones, stores their
+ * events in an `EventFeed`. For fewer, copying each event is cheaper.
+ */
+export const SHARED_LEAST = 8
+
+/** Those whom an event reaches: single connections, and the feeds of many. */
+export interface Audience {
+  watchers: Watcher[]
+  feeds: EventFeed[]
+}
+
+/**
+ * The fields of the record of a watched path. `first` begins the list of its watches. The last
+ * three fields count the watches that have each mode.
+ */
+const Path = {
+  ref: 0,
+  length: 1,
+  hash: 2,
+  first: 3,
+  standard: 4,
+  persistent: 5,
+  recursive: 6,
+  words: 7,
+} as const
 /**
  * The fields of the record of a watch. Each watch is in two linked lists: one for its path, and one
  * for its connection.
@@ -99,6 +127,8 @@ export class WatchTable {
   readonly #holderOf = new Map<Watcher, Holder>()
   readonly #holders: (Holder | undefined)[] = []
   readonly #freeSlots: number[] = []
+  /** The feeds in which some watcher is behind, by `feedKey`. */
+  readonly #feeds = new Map<number, EventFeed>()
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
@@ -177,7 +207,7 @@ export class WatchTable {
     const before = id === NONE ? 0 : this.#watches.get(id, Watch.modes)
     if (id === NONE) this.#addWatch(pathId, holder, mode)
     else this.#watches.set(id, Watch.modes, before | mode)
-    if ((mode & ~before & WatchMode.recursive) !== 0) this.#countRecursive(pathId, 1)
+    this.#countModes(pathId, mode & ~before, watcher, 1)
   }
 
   /** Modes that this connection has at exactly this path. */
@@ -221,33 +251,66 @@ export class WatchTable {
   }
 
   /**
-   * Finds the connections that must be notified of a change of `path`, and adds each of them to
-   * `out` once. One-shot watches are removed. Recursive watches on ancestors of `path` are
-   * included, unless `exactOnly` is set.
+   * Finds those who must be notified of a change of `path`, and adds each of them to `out` once.
+   * One-shot watches are removed. Recursive watches on `path` and its ancestors are included,
+   * unless `exactOnly` is set.
    */
-  collect(path: AnyPath, out: Watcher[], exactOnly: boolean): void {
+  collect(path: AnyPath, out: Audience, exactOnly: boolean): void {
     if (this.size === 0) return
     this.#collections++
-    const watches = this.#watches
     const encoded = this.#encoded.of(path)
-    for (let id = this.#firstWatch(encoded); id !== NONE; ) {
-      const modes = watches.get(id, Watch.modes)
-      const next = watches.get(id, Watch.nextOfPath)
-      if (modes !== WatchMode.recursive || !exactOnly) this.#addOnce(id, out)
-      if ((modes & WatchMode.standard) !== 0) this.#removeModes(id, WatchMode.standard)
-      id = next
-    }
+    this.#collectAt(encoded, exactOnly ? ALL_MODES & ~WatchMode.recursive : ALL_MODES, out)
     if (this.#recursive === 0 || exactOnly) return
     const { view, start } = encoded
     for (let { length } = encoded; length > 1; ) {
       length = Math.max(1, parentLength(view, start, length))
       if (this.#recursiveByLength[length & LENGTH_MASK] === 0) continue
-      const first = this.#firstWatch(this.#ancestor.ofRange(view, start, length))
-      for (let id = first; id !== NONE; id = watches.get(id, Watch.nextOfPath)) {
-        const isRecursive = (watches.get(id, Watch.modes) & WatchMode.recursive) !== 0
-        if (isRecursive) this.#addOnce(id, out)
+      this.#collectAt(this.#ancestor.ofRange(view, start, length), WatchMode.recursive, out)
+    }
+  }
+
+  #collectAt(path: EncodedPath, wanted: number, out: Audience): void {
+    const pathId = this.#findPath(path)
+    if (pathId === NONE) return
+    // The modes that no feed covers, and how many of them the list has. Counting them ends the walk
+    // early, so that a few one-shot watches don't cost a visit of every persistent one.
+    let direct = 0
+    let left = 0
+    for (let mode = 1; mode <= wanted; mode <<= 1) {
+      const count = (wanted & mode) === 0 ? 0 : this.#paths.get(pathId, countField(mode))
+      if (count >= SHARED_LEAST && mode !== WatchMode.standard) {
+        out.feeds.push(this.#feed(pathId, mode))
+      } else if (count > 0) {
+        direct |= mode
+        left += count
       }
     }
+    const watches = this.#watches
+    for (let id = this.#paths.get(pathId, Path.first); left > 0; ) {
+      const modes = watches.get(id, Watch.modes) & direct
+      const next = watches.get(id, Watch.nextOfPath)
+      left -= (modes & 1) + ((modes >> 1) & 1) + (modes >> 2)
+      if (modes !== 0) this.#addOnce(id, out.watchers)
+      if ((modes & WatchMode.standard) !== 0) this.#removeModes(id, WatchMode.standard)
+      id = next
+    }
+  }
+
+  #feed(pathId: number, mode: number): EventFeed {
+    const key = feedKey(pathId, mode)
+    let feed = this.#feeds.get(key)
+    if (feed !== undefined) return feed
+    const watches = this.#watches
+    const subscribers: Watcher[] = []
+    for (let id = this.#paths.get(pathId, Path.first); id !== NONE; ) {
+      if ((watches.get(id, Watch.modes) & mode) !== 0) subscribers.push(this.#holder(id).watcher)
+      id = watches.get(id, Watch.nextOfPath)
+    }
+    feed = new EventFeed(subscribers, ended => {
+      if (this.#feeds.get(key) === ended) this.#feeds.delete(key)
+    })
+    this.#feeds.set(key, feed)
+    return feed
   }
 
   #addOnce(id: number, out: Watcher[]): void {
@@ -287,11 +350,6 @@ export class WatchTable {
     if (holder === undefined || holder.count === 0) return NONE
     const pathId = this.#findPath(this.#encoded.of(path))
     return pathId === NONE ? NONE : this.#findWatch(pathId, holder)
-  }
-
-  #firstWatch(path: EncodedPath): number {
-    const pathId = this.#findPath(path)
-    return pathId === NONE ? NONE : this.#paths.get(pathId, Path.first)
   }
 
   #findPath(path: EncodedPath): number {
@@ -390,7 +448,6 @@ export class WatchTable {
     if (firstOfPath !== NONE) watches.set(firstOfPath, Watch.previousOfPath, id)
     if (holder.first !== NONE) watches.set(holder.first, Watch.previousOfHolder, id)
     path[pathAt + Path.first] = id
-    path[pathAt + Path.count]!++
     holder.first = id
     this.#weigh(holder, path[pathAt + Path.length]!, 1)
     if (holder.count++ === 0) this.#watcherCount++
@@ -428,13 +485,13 @@ export class WatchTable {
     const at = this.#watches.base(id)
     const pathId = watch[at + Watch.path]!
     const before = watch[at + Watch.modes]!
-    if ((before & modes & WatchMode.recursive) !== 0) this.#countRecursive(pathId, -1)
+    const holder = this.#holders[watch[at + Watch.holder]!]!
+    this.#countModes(pathId, before & modes, holder.watcher, -1)
     watch[at + Watch.modes] = before & ~modes
     if ((before & ~modes) !== 0) return
     const path = this.#paths.page(pathId)
     const pathAt = this.#paths.base(pathId)
     const length = path[pathAt + Path.length]!
-    const holder = this.#holders[watch[at + Watch.holder]!]!
     if (holder.index !== undefined) {
       if (holder.count > UNINDEXED_MAX / 2) this.#unindex(holder.index, pathId, id)
       else this.#dropIndex(holder)
@@ -445,10 +502,25 @@ export class WatchTable {
     const first = path[pathAt + Path.first]!
     path[pathAt + Path.first] = this.#unlink(watch, at, Watch.nextOfPath, first)
     this.#watches.free(id)
-    if (--path[pathAt + Path.count]! > 0) return
+    if (path[pathAt + Path.first] !== NONE) return
     this.#pathIndex.remove(path[pathAt + Path.hash]!, pathId)
     this.#slabs.free(path[pathAt + Path.ref]!, length)
     this.#paths.free(pathId)
+  }
+
+  /** Records that a connection has gained or lost these modes on a path. */
+  #countModes(pathId: number, modes: number, watcher: Watcher, change: 1 | -1): void {
+    const path = this.#paths.page(pathId)
+    const pathAt = this.#paths.base(pathId)
+    if ((modes & WatchMode.standard) !== 0) path[pathAt + Path.standard]! += change
+    for (let mode: number = WatchMode.persistent; mode <= modes; mode <<= 1) {
+      if ((modes & mode) === 0) continue
+      path[pathAt + countField(mode)]! += change
+      const feed = this.#feeds.get(feedKey(pathId, mode))
+      if (change > 0) feed?.add(watcher)
+      else feed?.remove(watcher)
+    }
+    if ((modes & WatchMode.recursive) !== 0) this.#countRecursive(pathId, change)
   }
 
   #countRecursive(pathId: number, change: 1 | -1): void {
@@ -517,4 +589,12 @@ export class WatchTable {
     const offset = this.#slabs.offset(ref)
     return decodeUtf8(this.#slabs.bytes(ref), offset, offset + length)
   }
+}
+
+function countField(mode: number): number {
+  return Path.standard + (mode >> 1)
+}
+
+function feedKey(pathId: number, mode: number): number {
+  return 2 * pathId + (mode >> 2)
 }

@@ -32,6 +32,10 @@ class Client implements Watcher {
     this.events.push(`${type} ${reader.text()} ${zxid}`)
     assert.equal(reader.remaining, 0)
   }
+  follow(): boolean {
+    return assert.fail('so few watchers share no feed')
+  }
+  takeEvents(): void {}
   mayRead(acl: readonly Acl[]): boolean {
     return acl === OPEN_ACL || this.mayReadClosed
   }
@@ -252,7 +256,8 @@ test('a connection finds each of its watches while their number grows and shrink
   // These sizes cross the points at which an index is built, dropped and split into segments.
   for (const count of [8, 9, 4, 3, 9, 1000, 20, 13_000, 5, 0, 100]) {
     for (const path of paths.slice(0, count)) data.add(path, client, WatchMode.standard)
-    for (const path of paths.slice(count, data.countOf(client))) data.collect(path, [], true)
+    for (const path of paths.slice(count, data.countOf(client)))
+      data.collect(path, { watchers: [], feeds: [] }, true)
     assert.equal(data.countOf(client), count)
     const found = paths.filter(path => data.modes(path, client) === WatchMode.standard)
     assert.deepEqual(found, paths.slice(0, count))
@@ -267,7 +272,7 @@ test('a connection finds each of its watches while their number grows and shrink
 
 test('the memory of watches counts for their connection until it ends', () => {
   const watches = new Watches(1)
-  const [leaving, staying] = [0, 1].map(() => ({ notify() {}, mayRead: () => true }))
+  const [leaving, staying] = [0, 1].map(() => new Client('any', true))
   for (let i = 0; i < 100; i++)
     watches.data.add(`/${i}`.padEnd(500, 'x'), leaving!, WatchMode.standard)
   watches.child.add('/'.padEnd(5000, 'x'), staying!, WatchMode.standard)
@@ -286,7 +291,7 @@ test('the memory of watches counts for their connection until it ends', () => {
 
 test('watches are listed by path and by connection, without those that end meanwhile', () => {
   const { data } = new Watches(1)
-  const [a, b] = [0, 1].map(() => ({ notify() {}, mayRead: () => true }))
+  const [a, b] = [0, 1].map(() => new Client('any', true))
   for (const path of ['/x', '/y', '/z']) data.add(path, a!, WatchMode.standard)
   data.add('/y', b!, WatchMode.persistent)
   assert.deepEqual(

@@ -2,12 +2,14 @@ import { EventType, SYNC_CONNECTED, Xid } from '../../lib/wire/opcodes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { AnyPath } from './encoded-path.ts'
-import { type Watcher, WatchTable } from './watch-table.ts'
+import type { EventFeed } from './event-feed.ts'
+import { type Audience, type Watcher, WatchTable } from './watch-table.ts'
 
 /**
- * Reports to the metrics how many connections an event has reached, and how many bytes were sent.
+ * Reports to the metrics how many connections were notified of an event, and how many bytes they
+ * were sent. `shared` more connections will find the event in a feed.
  */
-type WatchFired = (type: EventType, notified: number, sizeBytes: number) => void
+type WatchFired = (type: EventType, notified: number, sizeBytes: number, shared: number) => void
 
 /**
  * The data watches and child watches, which fire the events of client.md "Events of each
@@ -17,7 +19,11 @@ export class Watches {
   readonly data: WatchTable
   readonly child: WatchTable
   readonly #frame = new Writer(256)
-  #reached: Watcher[] = []
+  /** Called when a notification was added to a feed, and has taken `bytes` of memory there. */
+  onShared: (feed: EventFeed, frame: Uint8Array, bytes: number) => void = () => {}
+  readonly #reached: Audience = { watchers: [], feeds: [] }
+  /** The number of the last event. */
+  #number = 0
   #onFired: WatchFired | undefined
 
   constructor(hashSeed: number) {
@@ -87,9 +93,10 @@ export class Watches {
     // Both watches are used up.
     const reached = this.#reached
     this.data.collect(path, reached, false)
-    const ofData = reached.length
+    const ofData = reached.watchers.length
     this.child.collect(path, reached, false)
-    if (ofData > 0 && reached.length > ofData) this.#reached = [...new Set(reached)]
+    const { watchers } = reached
+    if (ofData > 0 && watchers.length > ofData) reached.watchers = [...new Set(watchers)]
     this.#send(EventType.nodeDeleted, path, acl, zxid)
     this.#fire(this.child, EventType.nodeChildrenChanged, parent, parentAcl, zxid)
   }
@@ -108,21 +115,28 @@ export class Watches {
   }
 
   #send(type: EventType, path: AnyPath, acl: readonly Acl[], zxid: bigint): void {
-    const reached = this.#reached
-    if (reached.length === 0) return
+    const { feeds, watchers } = this.#reached
+    if (watchers.length + feeds.length === 0) return
+    const number = ++this.#number
     const frame = this.#frame
     frame.clear()
     writeNotification(frame, type, path, zxid)
     const bytes = frame.written()
     let notified = 0
-    for (const watcher of reached) {
+    for (const watcher of watchers) {
       if (!watcher.mayRead(acl)) continue
-      watcher.notify(bytes, bytes.length)
+      watcher.notify(bytes, bytes.length, number)
       notified++
     }
-    this.#reached = []
+    let shared = 0
+    for (const feed of feeds) {
+      this.onShared(feed, bytes, feed.append(bytes, acl, number))
+      shared += feed.subscriberCount
+    }
+    if (watchers.length > 0) this.#reached.watchers = []
+    if (feeds.length > 0) this.#reached.feeds = []
     // Like Apache, don't count the length field of each frame.
-    this.#onFired?.(type, notified, notified * (frame.length - 4))
+    this.#onFired?.(type, notified, notified * (frame.length - 4), shared)
   }
 }
 

@@ -53,6 +53,7 @@ interface Owner {
   readonly config: Config
   readonly database: Database
   readonly sessionCount: number
+  readonly eventLag: { measureBytes(): number }
   turn(work: () => void): void
   /** Called after each review, because the limits for clients may have changed. */
   onReview(): void
@@ -267,7 +268,8 @@ export class MemoryBudget {
     const nowMs = this.#ports.clock.monotonicMs()
     this.#reviewedAtMs = nowMs
     this.#measure(nowMs)
-    const decision = this.#decide(footprintBytes + replies.heldBytes + this.#sessions.bytes)
+    const sharedBytes = replies.heldBytes + this.#owner.eventLag.measureBytes()
+    const decision = this.#decide(footprintBytes + sharedBytes + this.#sessions.bytes)
     const freeBytes = decision.isCritical ? 0 : Math.max(0, decision.maxBytes - decision.usedBytes)
     replies.limit(Math.min(SHARED_MAX_BYTES, freeBytes * SHARED_PART), nowMs)
     this.#decision = decision

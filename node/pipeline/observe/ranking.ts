@@ -149,12 +149,21 @@ export class Counts {
 
   /** Counts a watch notification. `frame` must start with the length field. */
   event(client: Client, frame: Uint8Array, length: number): void {
+    this.eventsOfPath(frame, length, 1)
+    this.eventsOfClient(client, 1, length)
+  }
+
+  /** Counts a notification for `count` clients under its path only. */
+  eventsOfPath(frame: Uint8Array, length: number, count: number): void {
     const path = this.paths.of(frame, EVENT_PATH_AT + 4, intAt(frame, EVENT_PATH_AT))
+    path.events += count
+    path.bytes += count * length
+  }
+
+  eventsOfClient(client: Client, count: number, bytes: number): void {
     const own = this.#of(client)
-    path.events++
-    path.bytes += length
-    own.events++
-    own.bytes += length
+    own.events += count
+    own.bytes += bytes
   }
 
   /** Returns the ranking of the period. Call this only once. */

@@ -5,9 +5,9 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'events come after the replies of their turn',
     file: 'node/tree/watches.ts',
-    find: 'watcher.notify(bytes, bytes.length)',
+    find: 'watcher.notify(bytes, bytes.length, number)',
     replace: `const late = frame.bytes.slice(0, frame.length)
-      void Promise.resolve().then(() => watcher.notify(late, late.length))`,
+      void Promise.resolve().then(() => watcher.notify(late, late.length, number))`,
   },
   {
     name: 'an expiry is reported while the session is still being closed',
@@ -15,6 +15,21 @@ export const SERVICE: readonly Mutant[] = [
     find: '!pipeline.database.sessions.has(id) ||',
     replace: 'true ||',
     scene: 'clients return while many sessions expire',
+  },
+  {
+    name: 'a reply overtakes the events that wait in a feed',
+    file: 'node/pipeline/output.ts',
+    find: `if (this.#isBehind) this.takeEvents()
+    if (this.#isPostponed)`,
+    replace: 'if (this.#isPostponed)',
+    scene: 'a burst of writes meets many watchers',
+  },
+  {
+    name: 'a long run of commits is applied in one piece',
+    file: 'node/pipeline/commit-backlog.ts',
+    find: 'this.#waiting.length === 0 && this.#hasTime()',
+    replace: 'true',
+    scene: 'a burst of writes meets many watchers',
   },
   {
     name: 'a shared value outlives a setData',
