@@ -50,8 +50,9 @@ npm run bench -- apps [options]
   --alone            leaves Apache out and stores no results, which is useful for profiling
   --against FILE     also measures the dist/node/main.js of another build
 npm run bench -- overloads [options]
-  loads that saturate one member, also with a quarter of a core (needs root)
-  takes --only, --seconds, --alone, --against, --work and --out
+  loads that saturate one member, and bursts of writes with thousands of watchers on a follower
+  or an observer; also with a quarter of a core (needs root)
+  takes --only, --rounds, --seconds, --alone, --against, --work and --out
 npm run bench -- paired [options]
   light loads in 8 alternating rounds of 10 seconds, with intervals and a control
   --against FILE     compares with the dist/node/main.js of another build instead

@@ -24,6 +24,7 @@ const HEAD_BYTES = 256
 /** The frame's length, the xid, the zxid and the error code. */
 const HEADER_BYTES = 20
 const READ_BUFFER = Buffer.alloc(1 << 20)
+const READ_VIEW = new DataView(READ_BUFFER.buffer)
 
 export interface Address {
   readonly port: number
@@ -54,6 +55,7 @@ const repeated = new WeakMap<Frame, Frame>()
 
 export class Session {
   replies = 0
+  notifications = 0
   readonly #timeoutMs: number
   readonly #head = Buffer.alloc(HEAD_BYTES)
   readonly #calls: Call[] = []
@@ -145,6 +147,7 @@ export class Session {
 
   resetFigures(): void {
     this.replies = 0
+    this.notifications = 0
     this.#longestSilenceMs = 0
   }
 
@@ -190,6 +193,10 @@ export class Session {
     this.#silentSinceMs = performance.now()
     for (let at = 0; at < size; ) {
       const received = this.#receivedBytes
+      if (received === 0 && this.#greeting === undefined && this.#watchers.size === 0) {
+        at = this.#skipNotifications(at, size)
+        if (at === size) break
+      }
       const wanted = received < 4 ? 4 : 4 + this.#head.readInt32BE(0)
       const length = Math.min(wanted - received, size - at)
       if (received < HEAD_BYTES) READ_BUFFER.copy(this.#head, received, at, at + length)
@@ -201,6 +208,18 @@ export class Session {
       else this.#onGreeting(this.#greeting)
     }
     return true
+  }
+
+  /** Only counts whole notifications, because a burst has millions. Returns where they end. */
+  #skipNotifications(start: number, size: number): number {
+    let at = start
+    while (at + HEADER_BYTES <= size && READ_VIEW.getInt32(at + 4) === Xid.notification) {
+      const end = at + 4 + READ_VIEW.getInt32(at)
+      if (end > size) break
+      this.notifications++
+      at = end
+    }
+    return at
   }
 
   #onGreeting({ resolve, reject }: PromiseWithResolvers<void>): void {
@@ -216,6 +235,7 @@ export class Session {
     const xid = this.#head.readInt32BE(4)
     if (xid === Xid.ping) return
     if (xid === Xid.notification) {
+      this.notifications++
       this.#watchers.get(stringAt(this.#head, HEADER_BYTES + 8))?.()
       return
     }

@@ -5,7 +5,8 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout as pause } from 'node:timers/promises'
-import { times } from '../apps/requests.ts'
+import { CreateMode } from '../../../lib/wire/opcodes.ts'
+import { create, times } from '../apps/requests.ts'
 import { Session } from '../apps/session.ts'
 import { existsFrame } from '../load/frames.ts'
 import { endOnExit } from '../servers.ts'
@@ -14,46 +15,65 @@ import { endOnExit } from '../servers.ts'
 const CLIENTS = 20
 const ASK_EVERY_MS = 300
 
+export interface LightFigures {
+  /** All waits in milliseconds, the shortest first. */
+  readonly waits: readonly number[]
+  readonly lost: number
+}
+
 /**
- * Resolves once the clients are connected. The returned function lets them ask for a time, and
- * returns all their waits in milliseconds.
+ * Resolves once the clients are connected. The returned function lets them ask until `end`
+ * resolves. With `holdLocks`, each client owns an ephemeral znode.
  */
 export async function connectLightClients(
   port: number,
-): Promise<(ms: number) => Promise<number[]>> {
-  const child = fork(import.meta.filename, [String(port)])
+  holdLocks: boolean = false,
+): Promise<(end: Promise<unknown>) => Promise<LightFigures>> {
+  const child = fork(import.meta.filename, [String(port), String(holdLocks)])
   endOnExit(child)
-  const answer = async (): Promise<number[]> => {
-    const [waits] = await Promise.race([once(child, 'message'), once(child, 'exit')])
-    if (!Array.isArray(waits)) throw new Error('The process of the light clients has failed.')
-    return waits as number[]
+  const answer = async (): Promise<unknown> => {
+    const [message] = await Promise.race([once(child, 'message'), once(child, 'exit')])
+    if (typeof message === 'object' && message !== null) return message
+    throw new Error('The process of the light clients has failed.')
   }
   await answer()
-  return async ms => {
-    child.send(ms)
-    return answer().finally(() => child.kill('SIGKILL'))
+  return async end => {
+    child.send('begin')
+    await end
+    child.send('end')
+    return (await answer().finally(() => child.kill('SIGKILL'))) as LightFigures
   }
 }
 
-async function ask(port: number): Promise<void> {
+async function ask(port: number, holdLocks: boolean): Promise<void> {
   const sessions = await Promise.all(times(CLIENTS, () => Session.open({ port })))
+  const lock = create('/lock-', undefined, CreateMode.ephemeralSequential)
+  if (holdLocks) await Promise.all(sessions.map(session => session.call(lock)))
   const exists = existsFrame('/')
   // Their applications were running before the overload began.
   for (let i = 0; i < 5; i++) await Promise.all(sessions.map(session => session.call(exists)))
-  process.send?.([])
-  const endMs = Number((await once(process, 'message'))[0]) + performance.now()
   const waits: number[] = []
-  await Promise.all(
-    sessions.map(async (session, i) => {
-      await pause((i * ASK_EVERY_MS) / CLIENTS)
-      for (let sentMs = performance.now(); sentMs < endMs; sentMs = performance.now()) {
-        await session.call(exists)
-        waits.push(performance.now() - sentMs)
-        await pause(ASK_EVERY_MS)
-      }
-    }),
-  )
-  process.send?.(waits)
+  const openSinceMs = new Map<Session, number>()
+  const keepAsking = async (session: Session, i: number): Promise<void> => {
+    await pause((i * ASK_EVERY_MS) / CLIENTS)
+    while (!session.isLost) {
+      const sentMs = performance.now()
+      openSinceMs.set(session, sentMs)
+      // A broken connection shows in `isLost`.
+      await session.call(exists).catch(() => {})
+      openSinceMs.delete(session)
+      waits.push(performance.now() - sentMs)
+      await pause(ASK_EVERY_MS)
+    }
+  }
+  process.on('message', message => {
+    if (message === 'begin') return void Promise.all(sessions.map(keepAsking))
+    // A read that is still unanswered counts with the time that it has taken so far.
+    for (const sentMs of openSinceMs.values()) waits.push(performance.now() - sentMs)
+    const lost = sessions.filter(({ isLost }) => isLost).length
+    process.send?.({ waits: waits.toSorted((a, b) => a - b), lost } satisfies LightFigures)
+  })
+  process.send?.({})
 }
 
-if (import.meta.main) await ask(Number(process.argv[2]))
+if (import.meta.main) await ask(Number(process.argv[2]), process.argv[3] === 'true')

@@ -12,6 +12,7 @@ import { describeMachine, digits, thisMachine } from '../report.ts'
 import { build } from '../servers.ts'
 import { median } from '../statistics.ts'
 import { tableOf } from '../table.ts'
+import { BURSTS, benchBursts } from './burst.ts'
 import { connectLightClients } from './light-clients.ts'
 import { OVERLOADS, type Overload } from './loads.ts'
 
@@ -37,13 +38,25 @@ interface Row {
 }
 
 export async function benchOverloads(options: BenchOptions, command: string): Promise<void> {
-  const { only, isAlone, against, work, out, primeMs, timeMs } = options
+  const { only, isAlone, against } = options
   const names: Contender[] = isAlone ? ['ours'] : ['ours', 'apache']
   if (against !== undefined) names.push('other')
-  const wanted = OVERLOADS.filter(({ name }) => only.length === 0 || only.some(is => is.test(name)))
+  const isWanted = ({ name }: { readonly name: string }): boolean =>
+    only.length === 0 || only.some(pattern => pattern.test(name))
+  const [loads, bursts] = [OVERLOADS.filter(isWanted), BURSTS.filter(isWanted)]
+  await build()
+  if (loads.length > 0) await benchStandalone(loads, names, options, command)
+  if (bursts.length > 0) await benchBursts(bursts, names, options, command)
+}
+
+async function benchStandalone(
+  wanted: readonly Overload[],
+  names: readonly Contender[],
+  { isAlone, against, work, out, primeMs, timeMs }: BenchOptions,
+  command: string,
+): Promise<void> {
   const rows = CORES.flatMap(cores => wanted.map((load): Row => ({ load, cores, figures: {} })))
   const machine = thisMachine()
-  await build()
   rmSync(work, { recursive: true, force: true })
   for (const name of names) {
     const kind = name === 'apache' ? 'apache' : 'ours'
@@ -108,7 +121,7 @@ async function measure(
       if (!run.isOver && !sessions.some(({ isLost }) => isLost)) throw error
     })
   }
-  const waits = (await askLightly(timeMs).finally(removeLimit)).toSorted((a, b) => a - b)
+  const { waits, lost } = await askLightly(pause(timeMs)).finally(removeLimit)
   const endMs = performance.now()
   run.isOver = true
   const openMs = stepBeganMs === undefined ? 0 : endMs - stepBeganMs
@@ -116,7 +129,7 @@ async function measure(
     lightP99Ms: waits[Math.ceil(waits.length * 0.99) - 1]!,
     lightMaxMs: waits.at(-1)!,
     silenceMs: Math.max(...sessions.map(({ longestSilenceMs }) => longestSilenceMs)),
-    lost: sessions.filter(({ isLost }) => isLost).length,
+    lost: lost + sessions.filter(({ isLost }) => isLost).length,
     stepMs: stepsMs.length === 0 ? openMs : median(stepsMs),
     stepMaxMs: Math.max(openMs, ...stepsMs),
     repliesPerSecond:
