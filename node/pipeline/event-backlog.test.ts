@@ -37,7 +37,7 @@ function expectEvents({ database: { watches } }: TimedMember, clients: readonly 
       const ofChildren = type === nodeChildrenChanged
       let modes = ofChildren ? 0 : watches.data.modes(path, connection)
       if (ofChildren || type === nodeDeleted) modes |= watches.child.modes(path, connection)
-      for (let above = path; above !== '/' && !ofChildren; ) {
+      for (let above = ofChildren ? '/' : path; above !== '/'; ) {
         above = parentOf(above) || '/'
         modes |= watches.data.modes(above, connection) & WatchMode.recursive
       }

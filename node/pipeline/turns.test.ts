@@ -94,12 +94,14 @@ test('slow reads behind writes take turns as well, whatever the limit is', () =>
     for (const client of clients)
       for (const ask of [() => client.create('/n-', null, 2), list, list]) ask(client)
     member.setCost(10)
+    const { readlatency } = member.pipeline.metrics
+    const atStart = readlatency.count
     member.settle()
-    assert.equal(total(clients), 5 + 1)
+    assert.equal(readlatency.count, atStart + 1)
     for (let i = 0; i < 5; i++) {
-      const before = total(clients)
+      const before = readlatency.count
       member.loop.endRound()
-      assert.ok(total(clients) <= before + 2)
+      assert.ok(readlatency.count <= before + 2)
     }
     assertAnswered(member, clients, 3)
   }

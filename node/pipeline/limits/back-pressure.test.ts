@@ -13,6 +13,7 @@ import { fixedMemory } from '../memory/system-memory.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { type Keys, NO_LOG, TestMember } from '../testing/member.ts'
+import { addWatch } from '../testing/watchers.ts'
 import { FORWARDED_FULL_BYTES, UNREAD_REQUESTS_PAUSE_BYTES } from './limits.ts'
 import { UNREAD_REPLIES_MAX_BYTES, UNREAD_REPLIES_PAUSE_BYTES } from './unread-replies.ts'
 
@@ -305,16 +306,20 @@ test('large writes wait while much is in flight to the leader, small ones do not
   assert.ok(waiting.every(client => !client.isPaused))
 })
 
-/** Clients that watch one path and read nothing. The first one also has earlier output to read. */
+/**
+ * Clients that watch one path and read nothing. The first one also has earlier output to read. They
+ * use three kinds of watches, so that too few are alike to share their events.
+ */
 class LazyWatchers {
   readonly clients: readonly TestClient[]
   /** The most unread output of all of them together. */
   peakBytes = 0
 
   constructor(member: TestMember, path: string, count: number, firstBytes: number) {
-    this.clients = Array.from({ length: count }, () => {
+    this.clients = Array.from({ length: count }, (_, i) => {
       const client = member.connect()
-      client.ask(OpCode.addWatch, writer => writer.string(path).int(AddWatchMode.persistent))
+      const mode = i % 3 === 0 ? AddWatchMode.persistent : AddWatchMode.persistentRecursive
+      addWatch(client, i % 3 === 2 ? '/' : path, mode)
       client.isReading = false
       const send = client.send.bind(client)
       client.send = (bytes, length) => {
