@@ -61,8 +61,8 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
     // and for memory that is allocated but unused.
     clientBytes: Math.floor(Math.max(CLIENTS_LEAST_BYTES, dataBytes / 6)),
     bufferBytes: Math.floor(Math.min(64 * MIB, limitBytes / 64)),
-    // Keep this limit small. All writes in flight may be committed at once, and the member serves
-    // no client while it applies them.
+    // Keep this limit small. All writes in flight may be committed at once, and later writes wait
+    // until the member has applied them.
     laneBytes: Math.floor(Math.min(8 * MIB, limitBytes / 256)),
     backlogBytes: Math.floor(limitBytes / 8),
     safeBytes: Math.floor(
