@@ -235,6 +235,7 @@ test('a migration finds out permissions and settings without changing the config
     tickTimeMs: 500,
     hasAllKeys: true,
     keys: new Map(Object.entries({ 'a.b': '1', d: '4' })),
+    moreKeys: new Map(Object.entries({ maxClientCnxns: '0', minSessionTimeout: '1000' })),
   })
   deepEqual(await ask.session(placesIn(skipping.connectString)[0]!), {
     config: '',

@@ -89,6 +89,28 @@ const CASES: readonly (readonly [string, Case])[] = [
   ['PlugIns', { keys: { 'authProvider.1': 'com.example.Tokens' } }],
   ['Settings', { keys: { 'jute.maxbuffer': '4194304' } }],
   ['', { keys: { 'jute.maxbuffer': '0xfffff' } }],
+  ...Object.entries({
+    maxClientCnxns: ['0', '20'],
+    minSessionTimeout: ['10000', '-1'],
+    '4lw.commands.whitelist': ['srvr, cons', 'srvr, mntr, ruok'],
+    'znode.container.maxNeverUsedIntervalMs': ['1000', '0'],
+    emulate353TTLNodes: ['true', 'FALSE'],
+  }).flatMap(([key, [lost = '', harmless = '']]) => [
+    ['Settings', { keys: { [key]: lost } }] as const,
+    ['', { keys: { [key]: harmless } }] as const,
+    ['', { keys: { [key]: lost }, target: { keys: new Map([[key, lost]]) } }] as const,
+  ]),
+  ['Settings', { target: { keys: new Map([['maxCnxns', '100']]) } }],
+  [
+    'SettingsUnknown Settings',
+    {
+      settings: {
+        keys: undefined,
+        hasAllKeys: undefined,
+        moreKeys: new Map([['maxClientCnxns', '99']]),
+      },
+    },
+  ],
   ['NoAnswer', { state: { mode: 'read-only' } }],
   ['NoAnswer', { config: '', state: { version: '3.5.0' } }],
   ['', { down: 'zk3', target: { gone: new Set([3]) } }],

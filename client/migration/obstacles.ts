@@ -12,6 +12,7 @@ import {
   printHostPort,
 } from '../../lib/wire/config-string.ts'
 import type { OldEnsemble, OldServer } from './old-ensemble.ts'
+import { lostSettings, printSettings, type Settings } from './settings.ts'
 
 export interface Obstacle {
   /** The obstacle's name, which users can list in `migrateFrom.accept`. */
@@ -102,7 +103,7 @@ function isInBlock(id: number, firstId: number): boolean {
 export function findObstacles(old: OldEnsemble, target: TargetCluster): readonly Obstacle[] {
   const first = ensembleObstacle(old)
   if (first !== undefined) return [first]
-  const checks = [ofMembers, ofReconfig, ofTimes, ofAccess, ofSecurity, ofSettings]
+  const checks = [ofMembers, ofReconfig, ofTimes, ofAccess, ofSecurity, ofPlugIns, ofSettings]
   return checks.flatMap(check => [...check(old, target)])
 }
 
@@ -235,8 +236,12 @@ function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found
 /** The default of maxSessionTimeout, in ticks. */
 const SESSION_TICKS = 20
 
+function longestSessionMs(servers: readonly OldServer[]): number {
+  return Math.max(0, ...servers.map(({ session }) => session?.maxSessionTimeoutMs ?? 0))
+}
+
 function* ofTimes({ servers, settings }: OldEnsemble, { keys }: TargetCluster): Found {
-  const longestMs = Math.max(0, ...servers.map(({ session }) => session?.maxSessionTimeoutMs ?? 0))
+  const longestMs = longestSessionMs(servers)
   if (longestMs === 0 || settings === undefined) return
   const tickMs = Number(keys.get('tickTime') ?? DEFAULT_TIMES.tickTime)
   const given = Number(keys.get('maxSessionTimeout'))
@@ -290,7 +295,7 @@ function* ofAccess({ settings }: OldEnsemble): Found {
       'PravegaProbe',
       'Switch',
       "The readiness probe of pravega's pods gives an observer its vote back.",
-      "Stop pravega's operator, and replace that probe in its StatefulSet by a tcpSocket probe.",
+      "Stop pravega's operator, and follow status.migration.next. Never replace the probe of pods without a PVC: they need it to get their vote back after a restart.",
     )
   }
 }
@@ -349,24 +354,7 @@ const PLUG_IN =
 /** Matches Apache's own classes, whose features are built into zkcluster. */
 const BUILT_IN = /^org\.apache\.zookeeper\.(?!server\.auth\.KeyAuth)/
 
-/**
- * The keys that must be equal on all members, with their defaults. Otherwise members would treat
- * the same request differently.
- */
-const ALIKE: Readonly<Record<string, string>> = {
-  'jute.maxbuffer': '1048575',
-  extendedTypesEnabled: 'false',
-  localSessionsEnabled: 'false',
-  localSessionsUpgradingEnabled: 'false',
-  enforceQuota: 'false',
-  'multiAddress.enabled': 'false',
-  'DigestAuthenticationProvider.digestAlg': 'SHA1',
-}
-
-function* ofSettings(
-  { settings: { keys, hasAllKeys } = {} }: OldEnsemble,
-  target: TargetCluster,
-): Found {
+function* ofPlugIns({ settings: { keys } = {} }: OldEnsemble): Found {
   if (keys === undefined) return
   const plugIns = [...keys].filter(([key, name]) => PLUG_IN.test(key) && !BUILT_IN.test(name))
   if (plugIns.length > 0) {
@@ -377,18 +365,37 @@ function* ofSettings(
       'Move clients and ACLs to the schemes digest, sasl, x509 or ip, and do without the rest.',
     )
   }
-  const different = Object.entries(ALIKE).flatMap(([key, byDefault]) => {
-    if (hasAllKeys !== true && key.startsWith('localSessions')) return []
-    const [old, own] = [keys, target.keys].map(each => (each.get(key) ?? byDefault).toLowerCase())
-    const isSame = old === own || Number(old) === Number(own)
-    return isSame ? [] : [`${key}=${keys.get(key) ?? byDefault}`]
-  })
-  if (different.length > 0) {
-    yield obstacle(
-      'Settings',
-      'Switch',
-      `Only the old members have ${different.join(', ')}.`,
-      'Set the same in config, or as -D flags in the variable JVMFLAGS of pod.env.',
-    )
-  }
+}
+
+/** Returns the values of the old members that the new ones need, as far as they are known. */
+export function neededSettings({ servers, settings }: OldEnsemble, own: Settings): Settings {
+  if (settings === undefined) return new Map()
+  const { keys, hasAllKeys, moreKeys, tickTimeMs } = settings
+  const old = new Map([...(moreKeys ?? []), ...(keys ?? [])])
+  const longestMs = longestSessionMs(servers)
+  if (tickTimeMs !== undefined) old.set('tickTime', String(tickTimeMs))
+  if (longestMs > 0) old.set('maxSessionTimeout', String(longestMs))
+  return lostSettings(old, own, source =>
+    source === 'file' ? hasAllKeys === true : keys !== undefined,
+  )
+}
+
+/** Whether a setting has an obstacle of its own, instead of `Settings`. */
+export function hasOwnObstacle(key: string): boolean {
+  return key === 'tickTime' || key === 'maxSessionTimeout'
+}
+
+/** `lost` names the settings with their old values. */
+export function settingsObstacle(lost: string): Obstacle {
+  return obstacle(
+    'Settings',
+    'Switch',
+    `Only the old members have ${lost}.`,
+    'Set the same in config. Put jute.maxbuffer in maxBufferBytes, and znode.container.* and readonlymode.enabled in the variable JVMFLAGS of pod.env, as -D flags.',
+  )
+}
+
+function* ofSettings(old: OldEnsemble, target: TargetCluster): Found {
+  const lost = [...neededSettings(old, target.keys)].filter(([key]) => !hasOwnObstacle(key))
+  if (lost.length > 0) yield settingsObstacle(printSettings(lost))
 }

@@ -37,6 +37,11 @@ export interface OldSettings {
    * property.
    */
   readonly hasAllKeys?: boolean | undefined
+  /**
+   * Further values, which are known even without an AdminServer or which `keys` doesn't show. A
+   * setting that is missing here may have any value.
+   */
+  readonly moreKeys?: ReadonlyMap<string, string> | undefined
 }
 
 export interface QueryFailure {

@@ -31,3 +31,15 @@ export const PORTS = {
 
 /** Keys for the timeouts between members, with the values that members use by default. */
 export const DEFAULT_TIMES = { tickTime: 2000, initLimit: 10, syncLimit: 5 } as const
+
+/** The four-letter words that the operator and common tools use. Members always allow them. */
+export const FOUR_LETTER_WORDS: readonly string[] = [
+  'srvr',
+  'ruok',
+  'isro',
+  'mntr',
+  'conf',
+  'stat',
+  'wchs',
+  'dirs',
+]

@@ -8,6 +8,9 @@ spec:
   adoptFrom: Pravega
   # The old replicas.
   voters: 3
+  config:
+    # The four-letter words that pravega's servers allow, and ours don't by default.
+    4lw.commands.whitelist: cons,envi,crst
   pod:
     # For NetworkPolicies and monitors that select the old pods.
     labels:

@@ -7,10 +7,11 @@ import { unreachable } from '../../lib/base/invariant.ts'
 import type { Hash, Random } from '../../lib/base/ports.ts'
 import { hasReason, REFUSALS, unless } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
-import type { ObjectKey } from '../api/manifest.ts'
+import type { Labels, ObjectKey } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
+import { objectAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
-import { Annotation } from '../desired/labels.ts'
+import { Annotation, selectorText } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { readOldCredentials } from '../migration/credentials.ts'
 import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-ensemble.ts'
@@ -119,11 +120,8 @@ async function carryOut(ports: ActPorts, step: Change, cluster: SecretOwner): Pr
     }
     case 'growClaim':
       return growClaim(kube, step, namespace)
-    case 'releasePods': {
-      const { name, uid } = step.set
-      await kube.apply(step.present)
-      return remove(kube, { ...KINDS.statefulSet, namespace, name }, uid, { orphan: true })
-    }
+    case 'releasePods':
+      return releasePods(kube, step, namespace)
     case 'scalePool': {
       const key = { ...KINDS.pool, namespace, name: step.pool }
       const { uid, resourceVersion, replicas } = step
@@ -132,6 +130,28 @@ async function carryOut(ports: ActPorts, step: Change, cluster: SecretOwner): Pr
     default:
       return unreachable(step)
   }
+}
+
+/**
+ * Deletes a StatefulSet, and keeps its pods. Kubernetes finishes the deletion only after it has
+ * updated every pod, and replaces no pod until then. So this function first tries an update of the
+ * StatefulSet and of each pod, and fails if an admission policy refuses one.
+ */
+async function releasePods(
+  kube: KubeApi,
+  { set: { name, uid }, present }: Extract<Step, { step: 'releasePods' }>,
+  namespace: string,
+): Promise<void> {
+  await kube.apply(present)
+  const selector = objectAt(present, 'spec', 'selector', 'matchLabels') as Labels
+  const wanted = objectAt(present, 'spec', 'template', 'metadata', 'labels')
+  const shared = Object.entries(wanted).filter(([key]) => key in (present.metadata.labels ?? {}))
+  const metadata = { labels: Object.fromEntries(shared) }
+  for (const pod of await kube.list(KINDS.pod, namespace, selectorText(selector))) {
+    const key = { ...KINDS.pod, namespace, name: pod.metadata.name }
+    await unless('NotFound', kube.patch(key, { metadata }, { uid: pod.metadata.uid }))
+  }
+  await remove(kube, { ...KINDS.statefulSet, namespace, name }, uid, { orphan: true })
 }
 
 function growClaim(

@@ -59,7 +59,18 @@ async function prepareSet(
   if (found.metadata.generation !== generation) {
     throw new KubeError('Conflict', `StatefulSet ${set.metadata.name} has changed`)
   }
-  await kube.replaceTemplate(set, found.metadata.resourceVersion)
+  // The labels change in the same request, because an admission policy may demand a new label both
+  // on the StatefulSet and in its template. Labels that other tools have added stay.
+  const before = templateLabels(found)
+  const isDropped = (key: string): boolean => key in before && !(key in templateLabels(set))
+  const kept = Object.entries(found.metadata.labels ?? {}).filter(([key]) => !isDropped(key))
+  const labels = { ...Object.fromEntries(kept), ...set.metadata.labels }
+  const metadata = { ...set.metadata, labels }
+  await kube.replaceTemplate({ ...set, metadata }, found.metadata.resourceVersion)
+}
+
+function templateLabels(set: Manifest): JsonObject {
+  return objectAt(set, 'spec', 'template', 'metadata', 'labels')
 }
 
 /** Removes fields that other clients have added. Server-side apply leaves those alone. */

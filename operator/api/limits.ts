@@ -81,3 +81,9 @@ export const CONTAINER = 'zookeeper'
 
 /** The maximum number of folders that `status.setAside` lists for each member. */
 export const SET_ASIDE_MAX = 32
+
+/**
+ * The values of `spec.maxBufferBytes`. The minimum is ZooKeeper's default. It also catches a number
+ * that was meant as kB or MB.
+ */
+export const MAX_BUFFER_RANGE = { min: 0xfffff, max: 0x8000000 } as const

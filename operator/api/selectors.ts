@@ -35,12 +35,16 @@ export function selects(selector: unknown, labels: Labels = {}): boolean {
   )
 }
 
-/** Whether a node matches one of the `nodeSelectorTerms`. Without terms, every node matches. */
+/**
+ * Whether a node matches one of the `nodeSelectorTerms`. Without terms, every node matches. But
+ * unlike an empty label selector, an empty term matches nothing.
+ */
 export function matchesNode(
   terms: readonly Json[],
   { name, labels }: { readonly name: string; readonly labels?: Labels | undefined },
 ): boolean {
   const matches = (term: Json): boolean =>
+    ['matchExpressions', 'matchFields'].some(key => listAt(term, key).length > 0) &&
     selects(term, labels) &&
     listAt(term, 'matchFields').every(each => meets({ 'metadata.name': name }, each))
   return terms.length === 0 || terms.some(matches)

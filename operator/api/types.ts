@@ -930,6 +930,8 @@ export interface NextStep {
   readonly description: string
   /** A shell command that performs the step. */
   readonly command?: string
+  /** Identifies the step. */
+  readonly id?: string
 }
 
 /** A problem that blocks a stage of the migration. */
@@ -1075,6 +1077,8 @@ export interface ZkClusterStatus {
   readonly rebalance?: readonly RebalanceStatus[]
   /** Describes how the operator is freeing capacity for a voter. */
   readonly room?: RoomStatus
+  /** Since when a voter has had no pod. */
+  readonly voterMissingSince?: string
   /**
    * Members that saved a copy of their old data before they replaced it with the leader's,
    * for example after a recovery.

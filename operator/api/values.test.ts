@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { contentHash } from './manifest.ts'
 import { inBinaryUnits, parseQuantity } from './quantity.ts'
+import { matchesNode } from './selectors.ts'
 import { formatTime, parseTime } from './time.ts'
 
 test('times match those of Date', () => {
@@ -42,4 +43,13 @@ test('hashes of different values differ', () => {
       equal(contentHash(a) === contentHash(b), a === b)
     }),
   )
+})
+
+test('an empty node selector term matches no node, but no terms at all match every node', () => {
+  const node = { name: 'a', labels: { zone: 'b' } }
+  const inZone = { matchExpressions: [{ key: 'zone', operator: 'In', values: ['b'] }] }
+  const matches = [[], [{}], [{ matchExpressions: [] }], [{}, inZone]].map(terms =>
+    matchesNode(terms, node),
+  )
+  equal(matches.join(), 'true,false,false,true')
 })

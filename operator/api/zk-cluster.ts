@@ -18,6 +18,7 @@ import { KERBEROS } from './kerberos-fields.ts'
 import {
   CLUSTER_NAME_MAX,
   ID_MAX,
+  MAX_BUFFER_RANGE,
   POOL_NAME_MAX,
   REFUSED_CONFIG_KEYS,
   SET_ASIDE_MAX,
@@ -222,8 +223,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       newValueRules: [PASSWORD_RULE],
     },
     maxBufferBytes: {
-      // The minimum is ZooKeeper's default. It also catches a number that was meant as kB or MB.
-      ...integer(0xfffff, 128 << 20),
+      ...integer(MAX_BUFFER_RANGE.min, MAX_BUFFER_RANGE.max),
       description:
         "Sets `jute.maxbuffer`, the size limit of a request and so of a znode's data, for the " +
         'members and the archiver. Defaults to 1048575. It overrides a `-Djute.maxbuffer` flag ' +
@@ -487,6 +487,11 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     autoscaling: CLUSTER_AUTOSCALING,
     rebalance: REBALANCE_STATUS,
     room: ROOM_STATUS,
+    voterMissingSince: {
+      kind: 'string',
+      format: 'date-time',
+      description: "Since when a voter has had no pod. It is omitted while all voters' pods exist.",
+    },
     setAside: {
       kind: 'list',
       listType: 'map',

@@ -1,10 +1,15 @@
 /** spec.adoptFrom: the checks before the old ensemble stops, and the names that stay. */
 
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
+import { parse } from 'yaml'
+import { commandBlocks } from '../../tools/manual.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { listAt, textAt } from '../api/read.ts'
+import { listAt, objectAt, textAt } from '../api/read.ts'
+import { PRAVEGA_ZOO_CFG } from '../migration/testing/old-workload.ts'
+import { Administrator } from './testing/administrator.ts'
 import { assertHealthy, SEED, settled, voters } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 
@@ -94,21 +99,133 @@ test('owners of files, variables, quotas and kept objects are checked before the
   const world = beside({ ...BITNAMI, auth: {} }, THREE)
   const create = (kind: Kind, name: string, body: object, namespace = 'apps'): unknown =>
     world.kube.create({ ...kind, metadata: { name, namespace }, ...body })
-  const env = [{ name: 'ZOO_CFG_audit_enable' }, { name: 'ZOO_CFG_admin_serverPort' }]
+  const env = [
+    { name: 'ZOO_CFG_audit_enable', value: 'true' },
+    { name: 'ZOO_CFG_admin_serverPort' },
+  ]
   const containers = [{ env, envFrom: [{ configMapRef: { name: 'more' } }] }]
   create(KINDS.statefulSet, 'zk', { spec: { template: { spec: { containers } } } })
   create(KINDS.configMap, 'more', { data: { ZOO_CFG_maxCnxns: '9' } })
   create(KINDS.volume, 'data-zk-1', { spec: { hostPath: { path: '/zk' } } }, '')
   match(await verdict(world), /^ClaimInTheWay: .* data-zk-1 ignores fsGroup.* 1001, not 1000/)
   world.edit({ pod: { securityContext: { runAsUser: 1001 } } })
-  match(await verdict(world), /^SettingsDiffer: .* set audit.enable and maxCnxns by/)
+  match(
+    await verdict(world),
+    /^SettingsDiffer: .*: enforceQuota=false, maxCnxns=9, audit.enable=true\./,
+  )
   world.edit({ config: { 'audit.enable': 'true', maxCnxns: '9' } })
-  match(await verdict(world), /^SettingsDiffer: .* config.enforceQuota/)
+  match(await verdict(world), /^SettingsDiffer: .*: enforceQuota=false\./)
   world.edit({ config: { enforceQuota: 'false' } })
   match(await verdict(world), /^OldEnsembleExists/)
   const annotations = { 'helm.sh/resource-policy': 'keep' }
   world.kube.create({ ...KINDS.service, metadata: { name: 'zk', namespace: 'apps', annotations } })
   match(await verdict(world), /^NameTaken: Service\/zk would outlast helm uninstall/)
+})
+
+/** An adoption beside an old StatefulSet with this container, whose ConfigMap `conf` has `files`. */
+function besideServers(spec: JsonObject, container: object, files: object = {}): TestWorld {
+  const world = beside(spec, THREE)
+  const create = (kind: Kind, name: string, body: object): unknown =>
+    world.kube.create({ ...kind, metadata: { name, namespace: 'apps' }, ...body })
+  const containers = [{ volumeMounts: [{ name: 'conf', mountPath: '/conf' }], ...container }]
+  const volumes = [{ name: 'conf', configMap: { name: 'conf' } }]
+  create(KINDS.statefulSet, 'zk', { spec: { template: { spec: { containers, volumes } } } })
+  create(KINDS.configMap, 'conf', { data: files })
+  const flags = `${BUFFER} -Dzookeeper.SASLAuthenticationProvider.superPassword=hunter2`
+  create(KINDS.secret, 'flags', { data: { JVMFLAGS: btoa(flags) } })
+  return world
+}
+
+/** Runs the command of the status, after which the adoption must be able to go ahead. */
+async function followAdvice(world: TestWorld): Promise<Record<string, unknown>> {
+  match(await verdict(world), /^SettingsDiffer/)
+  const administrator = new Administrator(world)
+  const [command = ''] = administrator.advice
+  ok(administrator.run(command), command)
+  match(await verdict(world), /^OldEnsembleExists/)
+  equal(administrator.run(command), false, 'a second run could undo later edits')
+  const { adoptFrom: _from, ...added } = world.cluster.spec ?? {}
+  return added
+}
+
+const BUFFER = '-Djute.maxbuffer=10485760'
+const variable = (name: string, value: string) => ({ env: [{ name, value }] })
+const reference = (kind: string, name: string, key: string) => ({
+  env: [{ name: 'JVMFLAGS', valueFrom: { [kind]: { name, key } } }],
+})
+
+for (const [place, container, files] of [
+  ['JVMFLAGS', variable('JVMFLAGS', `-Xmx1g ${BUFFER}`)],
+  ['SERVER_JVMFLAGS', variable('SERVER_JVMFLAGS', BUFFER)],
+  ['JAVA_TOOL_OPTIONS', variable('JAVA_TOOL_OPTIONS', `-Djute.maxbuffer=1 ${BUFFER}`)],
+  [
+    'another variable',
+    { env: [...variable('A', BUFFER).env, ...variable('JVMFLAGS', '$(A)').env] },
+  ],
+  ['a ConfigMap', reference('configMapKeyRef', 'conf', 'flags'), { flags: BUFFER }],
+  ['a Secret', reference('secretKeyRef', 'flags', 'JVMFLAGS')],
+  ['envFrom', { envFrom: [{ secretRef: { name: 'flags' } }] }],
+  ['java.env', {}, { 'java.env': `export JVMFLAGS="${BUFFER}"\r\n# -Djute.maxbuffer=1\r\n` }],
+  ['the command', { command: ['sh', '-c', `JVMFLAGS='${BUFFER}' exec zkServer.sh`] }],
+] as const) {
+  test(`an adoption waits for a jute.maxbuffer in ${place}`, async () => {
+    for (const adoptFrom of ['Bitnami', 'Pravega']) {
+      const world = besideServers({ adoptFrom }, container, files)
+      doesNotMatch(await verdict(world), /hunter2/)
+      deepEqual(await followAdvice(world), { maxBufferBytes: 10_485_760 })
+    }
+  })
+}
+
+test('a jute.maxbuffer in zoo.cfg counts on neither side, because servers ignore it', async () => {
+  const line = { 'jute.maxbuffer': '10485760' }
+  const ignored = besideServers(BITNAMI, variable('ZOO_CFG_jute_maxbuffer', '10485760'))
+  match(await verdict(ignored), /^OldEnsembleExists/)
+  const misplaced = besideServers({ ...BITNAMI, config: line }, variable('JVMFLAGS', BUFFER))
+  match(await verdict(misplaced), /^SettingsDiffer/)
+})
+
+test("pravega's config and additionalConfig are translated, without its defaults", async () => {
+  const zooCfg = `extendedTypesEnabled=true\nssl.keyStore.password=hunter2\n${PRAVEGA_ZOO_CFG}`
+    .replace('snapRetainCount=3', 'snapRetainCount=10')
+    .replace('maxClientCnxns=60', 'maxClientCnxns=300')
+  const spec = { adoptFrom: 'Pravega', pod: variable('JVMFLAGS', '-Dmine=1') }
+  const container = variable('JVMFLAGS', '-Dznode.container.checkIntervalMs=5000')
+  deepEqual(await followAdvice(besideServers(spec, container, { 'zoo.cfg': zooCfg })), {
+    config: {
+      maxClientCnxns: '300',
+      extendedTypesEnabled: 'true',
+      '4lw.commands.whitelist': 'cons,envi,crst',
+      'autopurge.snapRetainCount': '10',
+    },
+    pod: variable('JVMFLAGS', '-Dmine=1 -Dznode.container.checkIntervalMs=5000'),
+  })
+})
+
+test("the manual's manifests adopt servers with default settings at once", async () => {
+  const example = readFileSync('manifests/examples/adopt-pravega.yaml', 'utf8')
+  const [block = ''] = commandBlocks('migrate/solr-operator.md', '3. Create the ZkCluster')
+  for (const manifest of [example, block.split(/<<EOF\n|\nEOF/)[1] ?? '']) {
+    const spec = objectAt(parse(manifest), 'spec')
+    const world = besideServers(spec, {}, { 'zoo.cfg': PRAVEGA_ZOO_CFG })
+    match(await verdict(world), /^OldEnsembleExists/)
+  }
+  const env = Object.entries({
+    ZOO_TICK_TIME: '2000',
+    ZOO_MAX_CLIENT_CNXNS: '60',
+    ZOO_MAX_SESSION_TIMEOUT: '40000',
+    ZOO_4LW_COMMANDS_WHITELIST: 'srvr, mntr, ruok',
+  }).map(([name, value]) => ({ name, value }))
+  match(await verdict(besideServers(BITNAMI, { env })), /^OldEnsembleExists/)
+})
+
+test('a secret value is named, but never printed', async () => {
+  const flag = '-Dzookeeper.SASLAuthenticationProvider.superPassword=hunter2'
+  const env = [{ name: 'ZOO_CFG_snapCount', valueFrom: { secretKeyRef: { name: 'flags' } } }]
+  const container = { env: [...env, ...variable('JVMFLAGS', flag).env] }
+  const said = await verdict(besideServers(BITNAMI, container))
+  match(said, /snapCount \(its value is secret\)/)
+  doesNotMatch(said, /hunter2/)
 })
 
 test('members start only when the objects and pods of the old ensemble are gone', async () => {
@@ -193,7 +310,7 @@ test("Pinot's claims are adopted with their logs and with its limit for znodes",
     metadata: { name: 'zk', namespace: 'apps' },
     spec: { template },
   })
-  match(await verdict(world), /^SettingsDiffer: .* -Djute.maxbuffer=4000000:/)
+  match(await verdict(world), /^SettingsDiffer: .* jute.maxbuffer=4000000\./)
   world.edit({ pod: { env } })
   match(await verdict(world), /^OldEnsembleExists/)
   deepEqual(namesOf(await adopted(spec), 'PersistentVolumeClaim'), claims)

@@ -21,7 +21,7 @@ function diskOf(world: TestWorld, pod: string): Disk {
 function decide(world: TestWorld, member: string): void {
   const disks = listAt(world.cluster, 'status', 'recovery', 'disks')
   const disk = disks.find(each => textAt(each, 'member') === member)
-  const command = /^kubectl -n apps patch zk zk --type=merge -p '(.*)'$/
+  const command = /^kubectl -n apps patch zkcluster zk --type=merge -p '(.*)'$/
   const [, patch = ''] = command.exec(textAt(disk, 'command') ?? '') ?? []
   world.edit(objectAt(JSON.parse(patch), 'spec'))
 }

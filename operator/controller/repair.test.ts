@@ -115,7 +115,7 @@ test('deleted claims of running voters are reported, and a restart replaces them
   equal(told['message'], claimsGone)
   equal(
     world.cluster.status?.['summary'],
-    `${claimsGone}; "kubectl rollout restart statefulset/zk" gives one voter after the other ` +
+    `${claimsGone}; "kubectl -n apps rollout restart statefulset/zk" gives one voter after the other ` +
       'a new disk with all data',
   )
   deepEqual(

@@ -2,6 +2,7 @@
  * Makes Kubernetes try again to create pods that it refused, for example because a quota may have
  * been raised since.
  */
+import { hasReason, REFUSALS } from '../../lib/kubernetes/errors.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { refusedPod } from '../plan/world.ts'
@@ -24,7 +25,10 @@ export async function retryRefusedPods(kube: KubeApi, observed: Observed): Promi
   for (const set of stuck) {
     if (Math.abs(observed.nowMs - (set.retriedAtMs ?? 0)) < POD_RETRY_MS) continue
     const marks = { [Annotation.touchedAt]: formatTime(observed.nowMs) }
-    await annotate(kube, { ...set, namespace: meta.namespace }, marks)
+    await annotate(kube, { ...set, namespace: meta.namespace }, marks).catch((error: unknown) => {
+      // The policy that refuses the pods may refuse this update too. The status names that policy.
+      if (!hasReason(error, ...REFUSALS)) throw error
+    })
   }
   return stuck.length > 0
 }

@@ -6,6 +6,7 @@ import { seeds } from '../../tools/seed.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
+import { Administrator, HABITS } from './testing/administrator.ts'
 import { assertHealthy, SEED } from './testing/story.ts'
 import { Traffic } from './testing/traffic.ts'
 import type { TestWorld } from './testing/world.ts'
@@ -75,7 +76,49 @@ async function assertUpdated(world: TestWorld) {
   assertHealthy(world)
 }
 
-for (const [name, limit] of Object.entries(LIMITS)) {
+/** Follows the status until all voters run the spec. */
+async function followAdvice(world: TestWorld, administrator = new Administrator(world)) {
+  await world.reconcile()
+  await administrator.workUntil(() => world.plan.step.step === 'settled' || isOnlyShort(world))
+  equal(placed(world)[0], 3)
+}
+
+function isOnlyShort(world: TestWorld) {
+  return placed(world)[0] === 3 && world.plan.rule === 'observersReady'
+}
+
+for (const habit of HABITS) {
+  test(`nodes: the status tells a ${habit} administrator how to free a voter's place`, async () => {
+    const traffic = await crowded(LIMITS.nodes, { backup: BACKUP })
+    const { world } = traffic
+    displaceVoter(world)
+    await traffic.run(80)
+    deepEqual([placed(world), stopped(world)], [[2, 3, 1], []])
+    equal(world.condition('Degraded')['reason'], 'ObserversInTheWay')
+    match(world.plan.step.message, /Once all voters run again, give the voters a PriorityClass/)
+    const administrator = new Administrator(world, habit)
+    await followAdvice(world, administrator)
+    await administrator.workFor(90)
+    deepEqual(placed(world), [3, 2, 1])
+    assertHealthy(world)
+  })
+}
+
+for (const [kind, observers] of Object.entries({
+  autoscaled: SPEC.observers,
+  fixed: { ...cpus(1), replicas: 2 },
+})) {
+  test(`nodes: the status leads to voters with more CPU, beside ${kind} observers`, async () => {
+    const { world } = await crowded(LIMITS.nodes, { backup: BACKUP, observers })
+    world.edit(cpus(1.5))
+    await followAdvice(world)
+    deepEqual([placed(world), stopped(world)], [[3, 0, 1], []])
+    equal(world.condition('UpgradeInProgress')['reason'], 'UpToDate')
+  })
+}
+
+const { nodes: _nodes, ...QUOTAS } = LIMITS
+for (const [name, limit] of Object.entries(QUOTAS)) {
   test(`${name}: an observer that has taken a voter's place gives it back`, async () => {
     const traffic = await crowded(limit, { backup: BACKUP })
     displaceVoter(traffic.world)
@@ -93,6 +136,24 @@ for (const [name, limit] of Object.entries(LIMITS)) {
     ok(!stopped(world).includes('zk-archiver'))
   })
 
+  test(`${name}: a fixed number of observers stays, and the status explains`, async () => {
+    const traffic = await crowded(limit, { observers: { ...cpus(1), replicas: 2 } })
+    const { world } = traffic
+    world.edit({ observers: { replicas: 3 } })
+    await traffic.run(20)
+    displaceVoter(world)
+    await traffic.run(60)
+    deepEqual(
+      [placed(world), world.condition('Degraded')['reason']],
+      [[2, 3, 0], 'ObserversInTheWay'],
+    )
+    match(world.plan.step.message, /voter zk-0.* lower replicas of the pool zk/)
+    world.edit({ observers: { replicas: 2 } })
+    await assertUpdated(world)
+  })
+}
+
+for (const [name, limit] of Object.entries(LIMITS)) {
   test(`${name}: a waiting observer doesn't hold up an upgrade`, async () => {
     const { world } = await crowded(limit)
     const serving = () =>
@@ -109,7 +170,7 @@ for (const [name, limit] of Object.entries(LIMITS)) {
     }
     world.edit({ image: 'node:better' })
     await assertUpdated(world)
-    deepEqual(placed(world), [3, 2, 0])
+    deepEqual([placed(world), stopped(world)], [[3, 2, 0], []])
   })
 
   test(`${name}: observers that fit nowhere don't replace those that run`, async () => {
@@ -131,22 +192,6 @@ for (const [name, limit] of Object.entries(LIMITS)) {
     world.edit(cpus(1))
     await traffic.run(80)
     deepEqual([placed(world), world.cluster.status?.['room']], [[3, 2, 0], undefined])
-  })
-
-  test(`${name}: a fixed number of observers stays, and the status explains`, async () => {
-    const traffic = await crowded(limit, { observers: { ...cpus(1), replicas: 2 } })
-    const { world } = traffic
-    world.edit({ observers: { replicas: 3 } })
-    await traffic.run(20)
-    displaceVoter(world)
-    await traffic.run(60)
-    deepEqual(
-      [placed(world), world.condition('Degraded')['reason']],
-      [[2, 3, 0], 'ObserversInTheWay'],
-    )
-    match(world.plan.step.message, /voter zk-0.* lower replicas of the pool zk/)
-    world.edit({ observers: { replicas: 2 } })
-    await assertUpdated(world)
   })
 }
 
@@ -183,10 +228,22 @@ test("a drain stops no pod on a node that the voter can't use anyway", async () 
   await assertUpdated(world)
 })
 
-test('the archiver fits beside three voters, and gives way if it is made larger', async () => {
+test('a voter gets its node back from pending observers, even after a long drain', async () => {
+  const traffic = await crowded()
+  const { world } = traffic
+  world.nodes.drain('node-3')
+  await traffic.run(150)
+  equal(world.kube.find('Pod', 'zk-observers-2'), undefined)
+  world.nodes.uncordon()
+  await assertUpdated(world)
+  deepEqual([placed(world), stopped(world)], [[3, 2, 0], []])
+})
+
+test('the archiver fits beside three voters, and can give way if it is made larger', async () => {
   const { world } = await crowded(({ nodes }) => nodes.add(1.9, 1.9, 1.9), { backup: BACKUP })
   deepEqual(placed(world), [3, 0, 1])
   world.edit({ ...cpus(1.5), backup: cpus(0.8) })
+  await followAdvice(world)
   await assertUpdated(world)
   deepEqual(placed(world), [3, 0, 0])
   equal(world.condition('BackupHealthy')['reason'], 'ArchiverDown')
@@ -237,6 +294,9 @@ for (const seed of seeds(4)) {
     }
     world.crashIn = undefined
     world.nodes.uncordon()
+    world.tick()
+    await world.settle(30)
+    await followAdvice(world)
     await assertUpdated(world)
     equal(placed(world)[0], 3)
   })

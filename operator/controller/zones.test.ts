@@ -1,11 +1,14 @@
 /** Voters whose volumes tie them to a zone or a node, when that place fails or is full. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { parse } from 'yaml'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { commandBlocks } from '../../tools/manual.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { textAt } from '../api/read.ts'
-import { Label } from '../desired/labels.ts'
+import { objectAt, textAt } from '../api/read.ts'
+import { Label, voterSelector, ZONE_LABEL } from '../desired/labels.ts'
+import { Administrator, HABITS } from './testing/administrator.ts'
 import { assertHealthy, SEED } from './testing/story.ts'
 import { Traffic } from './testing/traffic.ts'
 import type { TestWorld } from './testing/world.ts'
@@ -51,13 +54,8 @@ function stoppedByOperator({ kube }: TestWorld) {
   return events.map(event => event.message.split(' ')[1])
 }
 
+const isReady = (world: TestWorld) => world.condition('Ready')['status'] === 'True'
 const message = (world: TestWorld, type: string) => textAt(world.condition(type), 'message') ?? ''
-
-/** Runs the command of the status. */
-function replaceVolume(world: TestWorld) {
-  world.kube.terminate(world.kube.find('PersistentVolumeClaim', 'data-zk-2')!)
-  world.deletePod('zk-2')
-}
 
 test('a lost zone stops no pod in the healthy zones, and the status names the zone', async () => {
   const traffic = await threeZones()
@@ -104,17 +102,17 @@ test('an operator that may not read volumes stops no pod on a guess', async () =
   match(message(world, 'Ready'), /Insufficient cpu/)
 })
 
-test("when a voter's zone is full, the operator stops the observer in that zone", async () => {
+test("when a voter's zone is full, the operator stops nothing, and its advice works", async () => {
   const traffic = await threeZones()
   const { world } = traffic
-  const [, observer] = voterAndObserverOn(world, 'node-2')
   // Another team's pod takes the voter's place.
   world.kube.delete(world.kube.find('Pod', 'zk-1')!)
   const spec = { nodeName: 'node-2', containers: [cpus(1)] }
   const metadata = { name: 'other', namespace: 'team', labels: { [Label.backupOf]: 'nothing' } }
   world.kube.create({ ...KINDS.pod, metadata, spec })
   await traffic.run(100)
-  deepEqual(stoppedByOperator(world), [observer])
+  deepEqual(stoppedByOperator(world), [])
+  await new Administrator(world).workUntil(() => isReady(world))
   deepEqual(voterAndObserverOn(world, 'node-2'), ['other', 'zk-1'])
 })
 
@@ -165,9 +163,78 @@ test('a replaced node with a local volume: the command in the status repairs the
     message(world, 'Ready'),
     /kubectl -n apps delete pvc data-zk-2 --wait=false && kubectl -n apps delete pod zk-2$/,
   )
-  replaceVolume(world)
-  ok(await world.settle(), world.plan.step.message)
+  const administrator = new Administrator(world, 'repeating')
+  await administrator.workUntil(() => isReady(world))
+  const { uid } = world.kube.find('PersistentVolumeClaim', 'data-zk-2')!.metadata
+  await administrator.workFor(60)
+  equal(world.kube.find('PersistentVolumeClaim', 'data-zk-2')?.metadata.uid, uid)
   assertHealthy(world)
+})
+
+test('the command for a lost zone deletes no volume if the quorum has been lost since', async () => {
+  const traffic = await threeZones()
+  const { world } = traffic
+  const administrator = new Administrator(world)
+  world.nodes.loseZone('c')
+  await traffic.run(20)
+  const [command = ''] = administrator.advice
+  match(command, /delete pvc data-zk-2/)
+  world.loseDisk(1)
+  await traffic.run(20)
+  equal(administrator.run(command), false)
+})
+
+const STRICT = {
+  maxSkew: 1,
+  minDomains: 3,
+  topologyKey: ZONE_LABEL,
+  whenUnsatisfiable: 'DoNotSchedule',
+  labelSelector: { matchLabels: voterSelector('zk') },
+}
+
+for (const habit of HABITS) {
+  test(`with DoNotSchedule, a ${habit} administrator relaxes the rule first`, async () => {
+    const traffic = await threeZones({ placement: { topologySpreadConstraints: [STRICT] } })
+    const { world } = traffic
+    world.nodes.loseZone('c')
+    await traffic.run(30)
+    match(message(world, 'Ready'), /first change DoNotSchedule to ScheduleAnyway/)
+    doesNotMatch(message(world, 'Ready'), /delete pvc|minDomains/)
+    const administrator = new Administrator(world, habit)
+    await administrator.workUntil(() => isReady(world))
+    match(administrator.done.join('\n'), /ScheduleAnyway.*\n.*delete pvc data-zk-2/)
+    deepEqual(stoppedByOperator(world), [])
+  })
+}
+
+test('with DoNotSchedule, nothing is stopped for a voter whose volume was deleted first', async () => {
+  const traffic = await threeZones({ placement: { topologySpreadConstraints: [STRICT] } })
+  const { world } = traffic
+  const before = healthyPods(world)
+  world.nodes.loseZone('c')
+  await traffic.run(20)
+  world.loseDisk(2)
+  await traffic.run(400)
+  deepEqual(
+    healthyPods(world).filter(uid => before.includes(uid)),
+    before,
+  )
+  match(message(world, 'Degraded'), /change DoNotSchedule to ScheduleAnyway/)
+  doesNotMatch(message(world, 'Degraded'), /delete pod/)
+})
+
+test("the manual's PriorityClass can be pasted, and then the scheduler makes room", async () => {
+  const { world } = await threeZones()
+  const blocks = (language: string) =>
+    commandBlocks('kubernetes/production.md', 'Give the voters priority', language)
+  const administrator = new Administrator(world)
+  for (const command of blocks('sh')) ok(administrator.run(command))
+  for (const spec of [objectAt(parse(blocks('yaml').join('')), 'spec'), cpus(2.2)]) {
+    world.edit(spec)
+    ok(await world.settle(), world.plan.step.message)
+  }
+  assertHealthy(world)
+  ok(world.nodes.preempted.length > 0)
 })
 
 test('without a leader, the status never suggests deleting a stranded volume', async () => {

@@ -55,8 +55,9 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   // The archiver may connect as a client, because users run `zk undo` in its pod, which has the
   // credentials of the backup store.
   const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
-  const clientRule =
-    clients === 'Any' ? { ports } : { from: [...own, labelled, ...clientsFrom], ports }
+  // Pravega's readiness probe connects through the client Service, which a migration takes over.
+  const from = [...own, labelled, ...clientsFrom, ...oldPeers(input)]
+  const clientRule = clients === 'Any' ? { ports } : { from, ports }
   // Observers may synchronise with a follower instead of the leader. They then use
   // `observerMasterPort`, which the user sets in `spec.config`.
   const observerMaster = Number(spec.config['observerMasterPort'] ?? 0)

@@ -3,7 +3,13 @@
  * reload while they run.
  */
 
-import { DEFAULT_TIMES, PORTS, VOTER_ID_OFFSET } from '../../lib/kubernetes/zk-cluster.ts'
+import { WORDS_KEY } from '../../client/migration/settings.ts'
+import {
+  DEFAULT_TIMES,
+  FOUR_LETTER_WORDS,
+  PORTS,
+  VOTER_ID_OFFSET,
+} from '../../lib/kubernetes/zk-cluster.ts'
 import { parseMembership, printDynamicFile, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { dataDirOn } from '../../node/config/adopted-disk.ts'
@@ -35,11 +41,6 @@ export const Path = {
    */
   ensemble: '/etc/zkcluster/ensemble',
 } as const
-
-/** Four-letter words that the operator and common tools use. The user's words are added. */
-const WORDS: readonly string[] = ['srvr', 'ruok', 'isro', 'mntr', 'conf', 'stat', 'wchs', 'dirs']
-
-const WORDS_KEY = '4lw.commands.whitelist'
 
 /** Settings that every member needs on Kubernetes, in place of ZooKeeper's defaults. */
 const BASE: Readonly<Record<string, string>> = {
@@ -108,7 +109,7 @@ export function hotSettings(spec: ZkClusterSpec): string {
     .split(',')
     .map(word => word.trim())
     .filter(word => word !== '')
-  const words = [...new Set([...WORDS, ...own])]
+  const words = [...new Set([...FOUR_LETTER_WORDS, ...own])]
   return `${WORDS_KEY}=${words.join(',')}\nlogLevel=${spec.logLevel}\n`
 }
 

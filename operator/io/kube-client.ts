@@ -141,6 +141,7 @@ export class KubeClient implements KubeApi {
   async replaceTemplate(set: Manifest, resourceVersion: string): Promise<void> {
     const patch = [
       { op: 'replace', path: '/metadata/resourceVersion', value: resourceVersion },
+      { op: 'add', path: '/metadata/labels', value: set.metadata.labels ?? {} },
       { op: 'replace', path: '/spec/template', value: objectAt(set, 'spec', 'template') },
     ]
     const how = `?fieldManager=${FIELD_MANAGER}&fieldValidation=Strict`

@@ -75,7 +75,7 @@ test('writes to Kubernetes carry their preconditions, and pass the guard', async
     spec: { template: { spec: { securityContext: { runAsNonRoot } } } },
   })
   await sends(kube.replaceTemplate(set(true), '7'), {
-    body: [{ value: '7' }, { value: set(true).spec.template }],
+    body: [{ value: '7' }, { path: '/metadata/labels' }, { value: set(true).spec.template }],
   })
   await rejects(kube.replaceTemplate(set(false), '7'), /guardPods/)
   for (const kind of [KINDS.statefulSet, KINDS.deployment, KINDS.job])

@@ -1,7 +1,9 @@
 /** The shell commands that the status of a migration prints. The operator runs none of them. */
 
+import { textHash } from '../../lib/base/text-hash.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
+import { kubectl, onlyIf, patchCluster, quoted } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep } from '../api/types.ts'
 import { clusterSelector, Label } from '../desired/labels.ts'
@@ -10,20 +12,15 @@ import { oldPolicyName } from './desired.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**
- * Quotes a word for the shell. The word may come from a name or annotation that someone else wrote,
- * so it can't be trusted.
+ * Makes a step's command check that the status still asks for it. Every step is safe only in the
+ * situation for which it was printed: a restart, for example, only while all other members serve.
  */
-function quoted(word: string | object): string {
-  const text = typeof word === 'string' ? word : JSON.stringify(word)
-  return /^[-\w./=:]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
-}
-
-export function kubectl(namespace: string, ...words: readonly (string | object)[]): string {
-  return ['kubectl', '-n', namespace, ...words].map(quoted).join(' ')
-}
-
-export function patchCluster({ meta }: ZkCluster, spec: object): string {
-  return kubectl(meta.namespace, 'patch', 'zkcluster', meta.name, '--type=merge', '-p', { spec })
+export function onlyWhileDue({ meta }: ZkCluster, step: NextStep): NextStep {
+  if (step.command === undefined) return step
+  const id = textHash(step.command)
+  const isDue = `jsonpath={.status.migration.next.id}=${id}`
+  const check = onlyIf(meta.namespace, `zkcluster/${meta.name}`, isDue)
+  return { ...step, id, command: `${check} && ${step.command}` }
 }
 
 /**
@@ -143,10 +140,18 @@ export function addSuperUser(
 }
 
 export function replaceProbe(old: OldWorkload): string {
-  const { namespace, name, container } = old
-  const env = retryVariables(old)
   const readinessProbe = { exec: null, tcpSocket: { port: PORTS.client } }
-  const template = { spec: { containers: [{ name: container, readinessProbe, env }] } }
+  return patchContainer(old, { readinessProbe, env: retryVariables(old) })
+}
+
+export function restoreProbe(old: OldWorkload): string {
+  const readinessProbe = { exec: { command: ['zookeeperReady.sh'] }, tcpSocket: null }
+  return patchContainer(old, { readinessProbe })
+}
+
+/** Changes the server's container in the pod template, without restarting a pod. */
+function patchContainer({ namespace, name, container }: OldWorkload, fields: object): string {
+  const template = { spec: { containers: [{ name: container, ...fields }] } }
   return kubectl(namespace, 'patch', 'statefulset', name, '-p', {
     spec: { ...ON_DELETE, template },
   })

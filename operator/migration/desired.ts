@@ -3,13 +3,11 @@
 import type { Member } from '../../lib/wire/config-string.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { limitFor } from '../../node/config/memory.ts'
-import { parseProperties } from '../../node/config/properties.ts'
 import { canonical, type Part } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import type { ZkClusterSpec } from '../api/types.ts'
 import { memberDomain, names, voterId } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
-import { presentVoters, zooCfg } from '../desired/zoo-cfg.ts'
+import { presentVoters } from '../desired/zoo-cfg.ts'
 
 /** The key under which the migration's record is stored in the ensemble's ConfigMap. */
 export const RECORD_KEY = 'migration'
@@ -76,20 +74,6 @@ const LEAST_MIB = 256
 export function memoryFor(treeBytes: number): string {
   const steps = Math.ceil(limitFor(treeBytes / TREE_SHARE) / 2 ** 20 / STEP_MIB)
   return `${Math.max(LEAST_MIB, steps * STEP_MIB)}Mi`
-}
-
-/**
- * The zoo.cfg keys and system properties of the new members, except for those that secure the
- * connections between members.
- */
-export function memberSettings(spec: ZkClusterSpec): ReadonlyMap<string, string> {
-  const flags = (spec.pod.env ?? []).flatMap(({ value }) =>
-    typeof value === 'string' ? [...value.matchAll(/-D(?:zookeeper\.)?([^=\s]+)=(\S*)/g)] : [],
-  )
-  return new Map([
-    ...flags.map(([, key = '', value = '']) => [key, value] as const),
-    ...parseProperties(zooCfg(spec, undefined, undefined, spec.auth && 'clients')).entries,
-  ])
 }
 
 /**

@@ -208,6 +208,11 @@ const NEXT_STEP: Field = {
       'A shell command that performs the step. It is omitted if you have to wait or make a ' +
         'decision.',
     ),
+    id: text(
+      64,
+      'Identifies the step. The command first checks that this is still the ID of the next step, ' +
+        'so an outdated command changes nothing.',
+    ),
   },
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
+import { kubectl } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { ExtraService, NextStep } from '../api/types.ts'
 import { commonLabels, Label } from '../desired/labels.ts'
@@ -12,7 +13,7 @@ import type { DesiredInput } from '../desired/settings.ts'
 import { clientPorts } from '../desired/tls.ts'
 import { listed } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
-import { deletePolicy, kubectl, setValues } from './commands.ts'
+import { deletePolicy, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
 /**

@@ -214,7 +214,7 @@ test("the status leads through Bitnami's steps, and Switch waits for a safe list
   const { workload, old } = world
   const next = async (passes: number = 1): Promise<string> => {
     for (let pass = 0; pass < passes; pass++) await world.settle(1)
-    return textAt(status(world), 'next', 'command') ?? ''
+    return textAt(status(world), 'next', 'command')?.replace(/^.*? && /, '') ?? ''
   }
   const first = OLD.map(id => `${old.hostOf(id)}:2888:3888::${id}`).join(' ')
   Object.assign(workload, { strategy: 'RollingUpdate', variables: { ZOO_SERVERS: first } })

@@ -1,14 +1,17 @@
 /** Works out what the user has to do next in a migration, and builds the command for it. */
 
 import { ACCEPTABLE, type ObstacleName } from '../../client/migration/obstacles.ts'
+import { printSettings } from '../../client/migration/settings.ts'
 import { defined } from '../../lib/base/defined.ts'
+import { kubectl, patchCluster } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
+import { copySettings } from '../desired/old-settings.ts'
 import type { DesiredInput } from '../desired/settings.ts'
-import { servingLeader } from '../plan/gate.ts'
+import { quorumOf, servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
-import { listed, voterPods } from '../plan/world.ts'
+import { knownVoters, listed, voterPods } from '../plan/world.ts'
 import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
 import {
   addSuperUser,
@@ -17,16 +20,21 @@ import {
   deleteOld,
   enableSettings,
   KEEP_SERVICE,
-  kubectl,
   ON_DELETE,
-  patchCluster,
   replaceProbe,
+  restoreProbe,
   setValues,
   takeOverServices,
 } from './commands.ts'
 import { giveUpStep } from './give-up.ts'
 import type { OldPod, OldWorkload } from './old-ensemble.ts'
-import { goneMembers, isAccepted, OLD_ADDRESS_MS, reachedStage } from './progress.ts'
+import {
+  goneMembers,
+  isAccepted,
+  missingSettings,
+  OLD_ADDRESS_MS,
+  reachedStage,
+} from './progress.ts'
 import { staticServers, zooServers } from './static-servers.ts'
 
 interface Situation {
@@ -82,11 +90,13 @@ function stageStep(now: Situation, old: OldWorkload | undefined): NextStep | und
   const isForward = wanted === 'Switch' || wanted === 'Finish'
   switch (reachedStage(observed, migration)) {
     case 'Check':
-      return wanted === 'Shadow' ? undefined : setStage(now, 'Shadow', 'Start the new members.')
+      if (wanted === 'Shadow') return undefined
+      return takeSettings(now) ?? setStage(now, 'Shadow', 'Start the new members.')
     case 'Shadow':
       if (wanted === 'Check') return undefined
       return (
         (old && prepareOld(now, old)) ??
+        takeSettings(now) ??
         advise(obstacles.find(({ name }) => name !== 'StaticServers')) ??
         awaitNewMembers(observed) ??
         (old && preventSplit(now, old)) ??
@@ -165,6 +175,23 @@ function setStage({ observed, step }: Situation, stage: string, description: str
   return { description, command: patchCluster(observed.cluster, { migrateFrom: { stage } }) }
 }
 
+/** Copies the old members' settings, except for those whose obstacle the user has accepted. */
+function takeSettings(now: Situation): NextStep | undefined {
+  const { observed, migration } = now
+  const obstacles: Readonly<Record<string, ObstacleName>> = {
+    tickTime: 'Ticks',
+    maxSessionTimeout: 'SessionTimeouts',
+  }
+  const { values } = missingSettings(observed, migration)
+  const due = [...values].filter(([key]) => !isAccepted(observed, obstacles[key] ?? 'Settings'))
+  const command = copySettings(observed.cluster, new Map(due))
+  if (command === undefined) return undefined
+  const description = `Give the new members these settings of the old ones: ${printSettings(due)}.`
+  return { description: description.slice(0, TEXT_MAX), command }
+}
+
+const TEXT_MAX = 2000
+
 function awaitNewMembers(observed: Observed): NextStep | undefined {
   const { length } = voterPods(observed).filter(pod => pod.isReady)
   if (length >= observed.cluster.spec.voters) return undefined
@@ -179,27 +206,55 @@ function prepareOld(now: Situation, old: OldWorkload): NextStep | undefined {
   const restart = (): NextStep | undefined =>
     restartNext(now, old, (_member, pod) => pod.needsRestart, 'so that it gets the new settings')
   if (old.layout === 'bitnami') return enableReconfig(now, old) ?? restart()
-  if (old.layout !== 'pravega' || !has(now, 'PravegaProbe')) return undefined
+  if (old.layout !== 'pravega') return undefined
+  if (old.isEphemeral) return keepProbe(now, old) ?? confirmPravegaStopped(now)
+  if (!has(now, 'PravegaProbe')) return undefined
+  // With fewer than three voters, a restart is an outage. Switch works with the probe too.
+  if (knownVoters(now.observed).length < 3) return confirmPravegaStopped(now)
   if (old.hasScriptProbe) {
     const description = "First stop pravega's operator. Then replace the probe; no pod restarts."
     return { description, command: replaceProbe(old) }
   }
+  return restart() ?? confirmPravegaStopped(now)
+}
+
+/**
+ * Pravega's pods need their probe if they have no PVC. An empty pod joins as an observer, and only
+ * the probe makes it a voter again. So if the probe has been replaced, these steps put it back.
+ */
+function keepProbe(now: Situation, old: OldWorkload): NextStep | undefined {
+  if (!old.hasScriptProbe) {
+    const description =
+      "Put pravega's probe back. These pods have no PVC, so without it each restart costs a vote. No pod restarts yet."
+    return { description, command: restoreProbe(old) }
+  }
+  const hasLostVote = ({ answer }: OldMember, pod: OldPod): boolean =>
+    answer?.role === 'observer' && !pod.hasScriptProbe
+  return restartNext(now, old, hasLostVote, 'so that the probe gives it its vote back')
+}
+
+function confirmPravegaStopped(now: Situation): NextStep | undefined {
+  if (!has(now, 'PravegaProbe')) return undefined
   const { cluster } = now.observed
   const accept = [...(cluster.spec.migrateFrom?.accept ?? []), 'PravegaProbe']
-  const command = patchCluster(cluster, { migrateFrom: { accept } })
-  return restart() ?? { description: "Confirm that pravega's operator stays stopped.", command }
+  return {
+    description: "Stop pravega's operator if it still runs, and confirm that it stays stopped.",
+    command: patchCluster(cluster, { migrateFrom: { accept } }),
+  }
 }
 
 function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined {
   const { cluster } = now.observed
   const { variables } = old
   const switches = [
-    ['ReconfigOff', 'ZOO_RECONFIG_ENABLED'],
-    ['SettingsUnknown', 'ZOO_ENABLE_ADMIN_SERVER'],
+    ['ReconfigOff', 'ZOO_RECONFIG_ENABLED', 'yes'],
+    ['SettingsUnknown', 'ZOO_ENABLE_ADMIN_SERVER', 'yes'],
+    // In Bitnami's newer images, the AdminServer listens only on the loopback address by default.
+    ['SettingsUnknown', 'ZOO_ADMIN_SERVER_ADDRESS', '0.0.0.0'],
   ] as const
   const pairs = switches
     .filter(([obstacle, name]) => has(now, obstacle) && !variables.has(name))
-    .map(([, name]) => `${name}=yes`)
+    .map(([, name, value]) => `${name}=${value}`)
   const variable = has(now, 'NoPermission') ? superUserVariable(old) : undefined
   if (pairs.length === 0 && variable === undefined) return undefined
   if (!old.isOnDelete) {
@@ -259,7 +314,16 @@ function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
   if (!has(now, 'ClientsLeft')) return undefined
   const isNear = old.namespace === now.observed.cluster.meta.namespace
   const which = isNear ? 'Clients that name old pods or their headless Service' : 'All clients'
-  const purpose = `so that its clients move. ${which} need the address ${clientHost(now.input)} first`
+  const address = `${which} need the address ${clientHost(now.input)} first`
+  if (old.layout === 'pravega' && old.isEphemeral) {
+    // Its start script registers an empty pod with a reconfig, which a new leader refuses.
+    const warning = "Don't restart the old pods: they have no PVC, and could not rejoin"
+    const rest = 'Finish disconnects the clients that are left, and they connect again'
+    return {
+      description: `${address}. ${warning}. Then add ClientsLeft to migrateFrom.accept. ${rest}.`,
+    }
+  }
+  const purpose = `so that its clients move. ${address}`
   return restartNext(now, old, ({ answer }) => (answer?.connections ?? 0) > 0, purpose)
 }
 
@@ -282,15 +346,29 @@ function restartNext(
       pod: old.pods.find(({ name }) => member.address?.startsWith(`${name}.`)),
     }))
   const due = all.filter(({ member, pod }) => pod !== undefined && isDue(member, pod))
-  const name = (due.find(({ member }) => member.answer?.role !== 'leader') ?? due[0])?.pod?.name
-  if (name === undefined) return undefined
+  const next = due.find(({ member }) => member.answer?.role !== 'leader') ?? due[0]
+  if (next?.pod === undefined) return undefined
+  const { name } = next.pod
   const { nowMs } = observed
   if (all.some(({ pod }) => nowMs - (pod?.readySinceMs ?? nowMs) < OLD_ADDRESS_MS)) {
     return { description: 'Wait until all old pods have been ready for a minute.' }
   }
   const description = `Restart ${name}, ${purpose}.`
-  if (gone.size > 0 && reachedStage(observed, migration) === 'Shadow') {
-    return { description: `${description} An old member is gone, so this may cost the quorum.` }
+  if (!survivesRestart({ observed, migration }, next.member)) {
+    const risk = 'The other voters are no quorum, so the ensemble is down until this pod is back.'
+    return { description: `${description} ${risk} Choose the time yourself.` }
   }
   return { description, command: kubectl(old.namespace, 'delete', 'pod', name) }
+}
+
+/** Whether the other voters that are serving now are a quorum. */
+function survivesRestart(
+  { observed, migration }: Pick<Situation, 'observed' | 'migration'>,
+  member: OldMember,
+): boolean {
+  const voters = knownVoters(observed).map(({ id }) => id)
+  const others = [...observed.pods, ...migration.members].filter(
+    ({ id, answer }) => id !== member.id && voters.includes(id) && answer?.isServing === true,
+  )
+  return !voters.includes(member.id) || others.length >= quorumOf(voters.length)
 }

@@ -6,6 +6,7 @@
 import type { OldQuestions } from '../../client/migration/old-ensemble.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import type { JsonObject, Labels } from '../api/manifest.ts'
+import type { OldServerSettings } from '../api/old-server-settings.ts'
 import type { ExtraService, MigrationSource } from '../api/types.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
 
@@ -49,7 +50,10 @@ export interface OldWorkload {
   readonly container: string
   /** The container's environment in the pod template. A variable with `valueFrom` maps to ''. */
   readonly variables: ReadonlyMap<string, string>
+  readonly settings: OldServerSettings
   readonly hasScriptProbe: boolean
+  /** True if a pod's data is deleted with the pod. */
+  readonly isEphemeral: boolean
   /**
    * True if the old chart has a NetworkPolicy, and no additional policy admits the new members and
    * the operator yet.
@@ -71,6 +75,7 @@ export interface OldPod {
    * already has the setting.
    */
   readonly needsRestart: boolean
+  readonly hasScriptProbe: boolean
 }
 
 export interface OldService {

@@ -221,10 +221,10 @@ test('the status offers the command for the next safe step', () => {
     return migrationStatus(observed, inputOf(observed), SETTLED)
   }
   const next = (...edits: Edit[]) => now(...edits)?.next?.command ?? ''
-  match(next(CHECK), /^kubectl -n apps patch zkcluster zk .*"Shadow"/)
+  match(next(CHECK), /^kubectl -n apps wait .* && kubectl -n apps patch zkcluster zk .*"Shadow"/)
   match(
     next(CHECK, workload({ isIsolated: true })),
-    /^kubectl -n old apply .*"apps".*2888.*3888.*zk-system.*2181/,
+    / && kubectl -n old apply .*"apps".*2888.*3888.*zk-system.*2181/,
   )
   match(next(SHADOW), /"Switch"/)
   equal(next(SHADOW, shadow({ digestMismatches: 1 })), '')
@@ -317,7 +317,7 @@ test("Bitnami's settings are added without a restart, and replace none of the us
   )
   match(
     advice(['ReconfigOff', 'SettingsUnknown']),
-    /^kubectl -n old set env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes ZOO_ENABLE_ADMIN_SERVER=yes JDK_JAVA_OPTIONS=/,
+    /^kubectl -n old set env statefulset.zk -c zookeeper ZOO_RECONFIG_ENABLED=yes ZOO_ENABLE_ADMIN_SERVER=yes ZOO_ADMIN_SERVER_ADDRESS=0.0.0.0 JDK_JAVA_OPTIONS=/,
   )
   match(advice(['ReconfigOff'], listing(SAFE, { JDK_JAVA_OPTIONS: 'x' })), /ENABLED=yes$/)
   match(
@@ -347,7 +347,7 @@ test("pravega's probe is replaced, and then confirmed beside earlier acceptances
 test('no command is offered while it could cost the quorum', () => {
   match(advice([], pod(2, { isReady: false })), /^Wait until the new members/)
   match(advice([], listing([1, 2, 3]), spec({ voters: 1 })), /Set voters to at least 3/)
-  match(advice([], NEW_TEMPLATE, oldDown(4), ask('Shadow', 'MemberDown')), /may cost the quorum/)
+  match(advice([], NEW_TEMPLATE, THREE, oldDown(1), ask('Shadow', 'MemberDown')), /are no quorum/)
   match(advice(['ClientsLeft'], SWITCH, THREE, CLIENT_LEFT), /-n old delete pod zk-1$/)
   const restarted: Edit = observed =>
     workload({
@@ -357,6 +357,7 @@ test('no command is offered while it could cost the quorum', () => {
           changedMs: observed.nowMs - 59_000,
           readySinceMs: undefined,
           needsRestart: false,
+          hasScriptProbe: false,
         },
       ],
     })(observed)

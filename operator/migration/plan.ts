@@ -156,12 +156,24 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
     return joiner.isReady ? wait('MemberSyncing', message) : undefined
   }
   if (voterPods(observed).length < observed.cluster.spec.voters) return undefined
-  const next = dead ?? voting.find(({ id }) => id !== open.leader.id) ?? open.leader
-  const early =
-    next.id === open.leader.id ? awaitAddresses(observed, voterPods(observed)) : undefined
-  return (
-    early ?? withRole(observed, open, next, 'observer', `Switch: ${next.name} becomes an observer`)
-  )
+  const one = dead ?? voting.find(({ id }) => id !== open.leader.id) ?? open.leader
+  const next = dead === undefined && promoteThemselves(observed, migration) ? voting : [one]
+  const hasLeader = next.some(({ id }) => id === open.leader.id)
+  const early = hasLeader ? awaitAddresses(observed, voterPods(observed)) : undefined
+  const change = next.length === 1 ? 'becomes an observer' : 'become observers'
+  const message = `Switch: ${listed(next.map(({ name }) => name))} ${change}`
+  return early ?? withRole(observed, open, next, 'observer', message)
+}
+
+/**
+ * Whether old pods may have pravega's readiness probe, which turns an observer back into a voter.
+ * The probe's reconfig has no login. An old leader accepts it because of `skipACL`, but a new
+ * leader refuses it. So such members must all lose their votes in the same reconfiguration, after
+ * which only a new member can lead.
+ */
+function promoteThemselves(observed: Observed, { workload }: ObservedMigration): boolean {
+  if (typeof workload === 'string') return isAccepted(observed, 'PravegaProbe')
+  return workload.layout === 'pravega' && workload.pods.some(pod => pod.hasScriptProbe)
 }
 
 /**
@@ -195,7 +207,13 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     // can't, a broken new voter is removed first.
     const present = open.voters.filter(id => !broken.includes(id) && !gone.has(id)).length
     if (2 * present > open.voters.length + 1 || broken.length === 0) {
-      return withRole(observed, open, next, 'participant', `the way back: ${next.name} votes again`)
+      return withRole(
+        observed,
+        open,
+        [next],
+        'participant',
+        `the way back: ${next.name} votes again`,
+      )
     }
   }
   const id = broken[0] ?? own.find(each => each.id !== open.leader.id)?.id ?? open.leader.id
@@ -240,21 +258,23 @@ function unmark(observed: Observed): Step | undefined {
 }
 
 /**
- * Returns the reconfiguration that gives an old member a new role. It adds a client address to the
+ * Returns the reconfiguration that gives old members a new role. It adds a client address to each
  * member's `server.N` line, because a reconfiguration needs one and the old line may lack it.
  */
 function withRole(
   observed: Observed,
   open: OpenGate,
-  { id, old }: ObservedMember,
+  members: readonly ObservedMember[],
   role: MemberRole,
   message: string,
 ): Step | undefined {
-  const member = committedMember(observed, id)
-  if (member === undefined || old === undefined) return undefined
-  const clientAddress = member.clientAddress ?? { host: ANY_HOST, port: old.place.port }
-  const joining = [`server.${id}=${printMember({ ...member, role, clientAddress })}`]
-  return reconfig(open, { joining }, message)
+  const joining = members.flatMap(({ id, old }) => {
+    const member = committedMember(observed, id)
+    if (member === undefined || old === undefined) return []
+    const clientAddress = member.clientAddress ?? { host: ANY_HOST, port: old.place.port }
+    return `server.${id}=${printMember({ ...member, role, clientAddress })}`
+  })
+  return joining.length === 0 ? undefined : reconfig(open, { joining }, message)
 }
 
 /** Reports why the migration takes no further step. It runs after the other migration rules. */

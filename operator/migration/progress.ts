@@ -1,14 +1,23 @@
 /** How far a migration has come, and what is in the way of its next stage. */
 
-import { findObstacles, obstacle, type TargetCluster } from '../../client/migration/obstacles.ts'
+import {
+  findObstacles,
+  hasOwnObstacle,
+  neededSettings,
+  obstacle,
+  settingsObstacle,
+  type TargetCluster,
+} from '../../client/migration/obstacles.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
+import type { OldServerSettings } from '../api/old-server-settings.ts'
 import { parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
+import { lostText, lostTuning, memberSettings } from '../desired/old-settings.ts'
 import { servingLeader } from '../plan/gate.ts'
 import { splitText, TWO_ENSEMBLES } from '../plan/split.ts'
 import { isCommittedVoter, knownVoters, listed, voterPods } from '../plan/world.ts'
 import type { Observed, ObservedMigration, ObservedPod, OldMember } from '../ports/observed.ts'
-import { isOldMember, memberSettings } from './desired.ts'
+import { isOldMember } from './desired.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
 import { staticServers } from './static-servers.ts'
 
@@ -82,6 +91,24 @@ function targetOf(observed: Observed, migration: ObservedMigration): TargetClust
   }
 }
 
+/**
+ * Returns the old members' settings that the new ones lack. They come from the old members' answers
+ * and from their pod template, because many old members have no AdminServer.
+ */
+export function missingSettings(
+  { cluster: { spec } }: Observed,
+  { old, workload }: ObservedMigration,
+): OldServerSettings {
+  const none = { values: new Map<string, string>(), secretKeys: [] }
+  if (old.settings === undefined) return none
+  const declared = typeof workload === 'string' ? none : workload.settings
+  const moreKeys = new Map([...declared.values, ...(old.settings.moreKeys ?? [])])
+  const settings = { ...old.settings, moreKeys }
+  const needed = neededSettings({ ...old, settings }, memberSettings(spec))
+  const { values, secretKeys } = lostTuning(declared, spec)
+  return { values: new Map([...needed, ...values]), secretKeys }
+}
+
 /** Returns the obstacles that the user hasn't accepted. */
 export function obstaclesOf(
   observed: Observed,
@@ -123,6 +150,10 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   const forgetful =
     reachedStage(observed, migration) === 'Shadow' && staticServers(observed, migration)
   if (forgetful) yield forgetful
+  const { values, secretKeys } = missingSettings(observed, migration)
+  const others = new Map([...values].filter(([key]) => !hasOwnObstacle(key)))
+  const lost = lostText({ values: others, secretKeys })
+  if (lost !== '') yield settingsObstacle(lost)
   const missing = oldUsers(migration).filter(user => newUsers(observed)?.includes(user) === false)
   if (missing.length > 0) {
     const message = `The new members would refuse the SASL login of ${listed(missing)}.`

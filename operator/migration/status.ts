@@ -10,6 +10,7 @@ import { servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
 import { voterPods } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
+import { onlyWhileDue } from './commands.ts'
 import { memoryFor } from './desired.ts'
 import { afterFinish, nextStep } from './next-step.ts'
 import { digestsOf, obstaclesOf, reachedStage, roleOf, roleSinceMs } from './progress.ts'
@@ -52,7 +53,8 @@ export function migrationStatus(
   }))
   const stage = reachedStage(observed, migration)
   const obstacles = obstaclesOf(observed, migration)
-  const next = nextStep({ observed, migration, input, obstacles, step })
+  const due = nextStep({ observed, migration, input, obstacles, step })
+  const next = due && onlyWhileDue(cluster, due)
   const status = { stage, ...defined({ next }), obstacles, oldMembers }
   if (!migration.hasBegun) return status
   const digests = digestsOf(observed)
@@ -64,7 +66,8 @@ export function migrationStatus(
     digests,
     digestsSince: since ?? formatTime(observed.nowMs),
     ...defined({
-      afterFinish: stage === 'Switch' ? afterFinish(cluster, migration) : undefined,
+      afterFinish:
+        stage === 'Switch' ? onlyWhileDue(cluster, afterFinish(cluster, migration)) : undefined,
       lag: lagOf(observed),
       memoryNeeded: trees.length === 0 ? before?.memoryNeeded : memoryFor(treeBytes),
     }),

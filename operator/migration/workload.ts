@@ -13,7 +13,7 @@ import type { ObjectMeta } from '../api/objects.ts'
 import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Label, selectorText } from '../desired/labels.ts'
-import { serverContainer, serverVariables } from '../observe/foreign-pods.ts'
+import { observeOldSettings, serverContainer, serverVariables } from '../observe/foreign-pods.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedMigration } from '../ports/observed.ts'
 import { oldPolicyName } from './desired.ts'
@@ -61,7 +61,11 @@ async function readWorkload(
     isOnDelete: textAt(set, 'spec', 'updateStrategy', 'type') === 'OnDelete',
     container: textAt(serverContainer(template), 'name') ?? '',
     variables: serverVariables(template),
+    settings: await observeOldSettings(kube, namespace, template),
     hasScriptProbe: hasScriptProbe(template),
+    isEphemeral: listAt(template, 'spec', 'volumes').some(
+      volume => textAt(volume, 'name') === 'data' && 'emptyDir' in objectAt(volume),
+    ),
     isIsolated: policy !== undefined && opening === undefined,
     pods: pods.map(pod => readPod(pod, template)),
     services: services.flatMap(service => readService(service, set) ?? []),
@@ -99,6 +103,7 @@ function hasScriptProbe(pod: unknown): boolean {
 const NEEDED_VARIABLES = [
   'ZOO_RECONFIG_ENABLED',
   'ZOO_ENABLE_ADMIN_SERVER',
+  'ZOO_ADMIN_SERVER_ADDRESS',
   'SERVER_JVMFLAGS',
   'JVMFLAGS',
   'JDK_JAVA_OPTIONS',
@@ -117,6 +122,7 @@ function readPod(pod: LiveObject, template: JsonObject): OldPod {
     readySinceMs: isReady ? parseTime(textAt(ready, 'lastTransitionTime')) : undefined,
     needsRestart:
       NEEDED_VARIABLES.some(isLacking) || hasScriptProbe(pod) !== hasScriptProbe(template),
+    hasScriptProbe: hasScriptProbe(pod),
   }
 }
 

@@ -14,7 +14,7 @@ import { names } from '../desired/names.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedArchiver, ObservedBackups, ObservedRestore } from '../ports/observed.ts'
-import { lastEndOf, podProblem, priorityOf } from './pods.ts'
+import { lastEndOf, podProblem } from './pods.ts'
 import { newestWarning } from './refusals.ts'
 import { readBackup } from './resources.ts'
 
@@ -104,7 +104,7 @@ async function observeArchiver(
         name: each.metadata.name,
         uid: each.metadata.uid,
         node: textAt(each, 'spec', 'nodeName'),
-        priority: priorityOf(each),
+        isTerminating: each.metadata.deletionTimestamp !== undefined,
       })),
     image: textAt(container, 'image'),
     address,

@@ -32,7 +32,7 @@ test('a quorum that is lost because DNS is down: the status names DNS and what t
 })
 
 test('a name that DNS does not know points to the Service and the cluster domain', async () => {
-  match((await statusWith('ENOTFOUND')).quorum, /headless Service.*clusterDomain/)
+  match((await statusWith('ENOTFOUND')).quorum, /headless Service.*clusterDomain.*file descriptors/)
 })
 
 test('DNS is not blamed while members serve, or for the name of a pod that is down', async () => {

@@ -4,8 +4,11 @@
  */
 import type { ObservedPod } from '../ports/observed.ts'
 
-/** The resolver's answer if the name doesn't exist. Other errors mean that it got no answer. */
-const NO_SUCH_NAME = 'ENOTFOUND'
+/**
+ * The error for a name that doesn't exist. Node.js also uses it for some local failures, such as a
+ * lack of file descriptors. Other errors mean that the resolver got no answer.
+ */
+const NOT_FOUND = 'ENOTFOUND'
 
 /**
  * Sets `problem` on each member that isn't serving and can't resolve the name of a running voter.
@@ -24,8 +27,8 @@ export function withDnsProblems(pods: readonly ObservedPod[]): readonly Observed
 
 function dnsText(host: string, code: string): string {
   const remedy =
-    code === NO_SUCH_NAME
-      ? "The record of a new pod can take 30 s to appear. After that, check the cluster's DNS, the headless Service and the operator's clusterDomain"
+    code === NOT_FOUND
+      ? "The record of a new pod can take 30 s to appear. After that, check the cluster's DNS, the headless Service and the operator's clusterDomain. If other pods can resolve the name, check whether this member has run out of file descriptors"
       : "Check that the cluster's DNS is running (kubectl -n kube-system get pods -l k8s-app=kube-dns), and that no NetworkPolicy blocks port 53"
   return `it can't resolve ${host} in DNS (${code}). ${remedy}`
 }

@@ -36,7 +36,13 @@ import { observePredecessor } from './predecessor.ts'
 import { observePending, observeRefusals, withWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
 import { withSizes } from './sizes.ts'
-import { configMapsOfRevision, readObject, readService, readStatefulSet } from './stateful-sets.ts'
+import {
+  configMapsOfRevision,
+  readObject,
+  readService,
+  readStatefulSet,
+  unlabelledAmong,
+} from './stateful-sets.ts'
 import { observeSecrets, withSecrets } from './tls.ts'
 import { withUnscheduled } from './unscheduled.ts'
 
@@ -94,7 +100,8 @@ export async function observe(
     ),
     observePending(kube, claims, pods),
     observeSecrets(kube, cluster, sets, pods),
-    observeRevisions(kube, namespace, selector),
+    // The permissions of an older version don't include revisions.
+    unless('Forbidden', kube.list(KINDS.revision, namespace, selector)),
     observeClaims(kube, cluster, claims, pods),
     observeBackups(ports, cluster, others),
   ])
@@ -123,11 +130,12 @@ export async function observe(
     ),
     pods: withDnsProblems(seen.map(pod => withSecrets(withWarnings(pod, pending), secrets))),
     refusedPods: refusals,
+    unlabelled: unlabelledAmong(cluster, [...pods, ...(revisions ?? [])]),
     budgetConflict: budgetConflict(budgets, pods),
     claims: ownClaims,
     missingClass: await observeStorageClasses(kube, cluster, ownClaims),
     secrets,
-    keptConfigMaps: revisions,
+    keptConfigMaps: revisions && new Set(revisions.flatMap(configMapsOfRevision)),
     credentialsUid:
       secret !== undefined && controllerUid(secret) === cluster.meta.uid
         ? secret.metadata.uid
@@ -158,19 +166,6 @@ async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promis
     return disk?.id === pod.id ? { ...pod, disk } : pod
   })
   return { ...observed, pods: await Promise.all(pods) }
-}
-
-/**
- * Reads the StatefulSets' revisions. Returns undefined if the operator may not read them, for
- * example with the permissions of an older version.
- */
-async function observeRevisions(
-  kube: KubeApi,
-  namespace: string,
-  selector: string,
-): Promise<ReadonlySet<string> | undefined> {
-  const revisions = await unless('Forbidden', kube.list(KINDS.revision, namespace, selector))
-  return revisions && new Set(revisions.flatMap(configMapsOfRevision))
 }
 
 function lacksPods(set: LiveObject, pods: readonly LiveObject[]): boolean {

@@ -42,7 +42,6 @@ export function readPod(
     revision: metadata.labels?.['controller-revision-hash'],
     address: textAt(object, 'status', 'podIP'),
     node: textAt(object, 'spec', 'nodeName'),
-    priority: priorityOf(object),
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     problem: podProblem(object),
     crashedMs: crashedMs(object),
@@ -50,11 +49,6 @@ export function readPod(
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
     ...readSetup(object),
   }
-}
-
-/** The pod's priority, which Kubernetes fills in from its PriorityClass. */
-export function priorityOf(pod: unknown): number {
-  return numberAt(pod, 'spec', 'priority') ?? 0
 }
 
 /**

@@ -17,6 +17,7 @@ import type {
   ObservedObject,
   ObservedService,
   ObservedStatefulSet,
+  UnlabelledObject,
 } from '../ports/observed.ts'
 import { readSetup } from './pods.ts'
 
@@ -88,7 +89,23 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
     isMarkedInitialized: annotationOf(object, Annotation.initialized) !== undefined,
     firstId: Number.isInteger(firstId) ? firstId : undefined,
     isDeleting: metadata.deletionTimestamp !== undefined,
+    deletedMs: parseTime(metadata.deletionTimestamp),
   }
+}
+
+/** Returns those of the voters' objects that lack a label of `spec.labels`. */
+export function unlabelledAmong(
+  { spec }: ZkCluster,
+  objects: readonly LiveObject[],
+): readonly UnlabelledObject[] {
+  const wanted = Object.entries(givenLabels(spec))
+  return objects.flatMap(({ apiVersion, kind, metadata }) => {
+    const { name, uid, labels = {} } = metadata
+    if (labels[Label.role] !== Role.voter || metadata.deletionTimestamp !== undefined) return []
+    const missing = wanted.filter(([key]) => !Object.hasOwn(labels, key))
+    if (missing.length === 0) return []
+    return { apiVersion, kind, name, uid, missing: Object.fromEntries(missing) }
+  })
 }
 
 function readSettings(claim: unknown): ClaimSettings {

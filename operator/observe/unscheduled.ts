@@ -1,18 +1,16 @@
 /**
- * Finds out which nodes an unscheduled voter could use. The scheduler's message isn't enough for
- * that. It names only the first obstacle on each node, and it checks CPU and memory before volumes.
- * So it reports "Insufficient cpu" even if the voter's volume is in a zone that has been lost.
+ * Explains why a voter has no node. The scheduler's message isn't enough for that. It names only
+ * the first obstacle on each node, and it checks CPU and memory before volumes and spreading. So it
+ * reports "Insufficient cpu" even if the voter's volume is in a zone that has been lost.
  */
-import { unless } from '../../lib/kubernetes/errors.ts'
-import type { Json } from '../api/crd.ts'
-import { KINDS } from '../api/kinds.ts'
-import { conditionOf, listAt, objectAt, textAt } from '../api/read.ts'
-import { matchesNode, selects } from '../api/selectors.ts'
+import { kubectl, onlyIf, patchUnchangedCluster } from '../api/kubectl.ts'
+import type { ZkCluster } from '../api/objects.ts'
+import { conditionOf, listAt, textAt } from '../api/read.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { isClosing, isDown } from './closing.ts'
-import { priorityOf } from './pods.ts'
-import { observeVolumeTies, strandedText } from './volume-ties.ts'
+import { observeStranded, type StrandedVolume } from './volume-ties.ts'
+
+const HOST_LABEL = 'kubernetes.io/hostname'
 
 /** Sets the field `unscheduled` on each voter pod for which the scheduler has found no node. */
 export async function withUnscheduled(
@@ -21,75 +19,85 @@ export async function withUnscheduled(
   podObjects: readonly LiveObject[],
   claimObjects: readonly LiveObject[],
 ): Promise<Observed> {
-  const pods = observed.pods.map(async pod => {
+  const pods = observed.pods.map(async (pod): Promise<ObservedPod> => {
     const object = podObjects.find(({ metadata }) => metadata.uid === pod.uid)
     const isRefused = conditionOf(object, 'PodScheduled')?.['status'] === 'False'
-    if (!pod.isVoter || pod.isTerminating || object === undefined || !isRefused) return pod
+    if (!pod.isVoter || pod.isTerminating || !isRefused) return pod
     const own = observed.claims.filter(claim => claim.ordinal === pod.ordinal)
     const claims = claimObjects.filter(each => own.some(({ uid }) => uid === each.metadata.uid))
-    return { ...pod, ...(await observeVoter(kube, observed, object, claims)) }
+    const stranded = await observeStranded(kube, claims)
+    const relaxing = relaxingAdvice(observed.cluster)
+    const unscheduled = {
+      isNominated: textAt(object, 'status', 'nominatedNodeName') !== undefined,
+      isStranded: stranded !== undefined,
+      isConfined: relaxing !== undefined,
+    }
+    if (stranded !== undefined) {
+      return { ...pod, unscheduled, problem: strandedText(observed, stranded, pod, claims) }
+    }
+    if (relaxing === undefined || unscheduled.isNominated) return { ...pod, unscheduled }
+    const advice = `Add a node in a zone that has no voter. If that isn't possible, ${relaxing}`
+    return { ...pod, unscheduled, problem: `${pod.problem} ${advice}` }
   })
   return { ...observed, pods: await Promise.all(pods) }
 }
 
-async function observeVoter(
-  kube: KubeApi,
-  observed: Observed,
-  pod: LiveObject,
-  claims: readonly LiveObject[],
-): Promise<Partial<ObservedPod>> {
-  const ties = await unless('Forbidden', observeVolumeTies(kube, claims))
-  const stranded = ties?.find(tie => tie.stranded !== undefined)?.stranded
-  const nodes = await unless('Forbidden', nodesOfOtherPods(kube, observed))
-  // If the operator isn't allowed to read volumes or nodes, it treats no node as usable.
-  const usable = (nodes ?? []).filter(
-    node => ties?.every(({ terms }) => matchesNode(terms, node.metadata)) && admits(node, pod),
+/**
+ * Says how to relax the rules that keep a voter out of the zones of the other voters. Returns
+ * undefined if the spec has no such rule. The scheduler counts a lost zone as a place for a voter,
+ * unless a constraint has `nodeTaintsPolicy: Honor`.
+ */
+function relaxingAdvice(cluster: ZkCluster): string | undefined {
+  const { topologySpreadConstraints: all = [], affinity } = cluster.spec.placement
+  const spansNodes = (rule: unknown): boolean => textAt(rule, 'topologyKey') !== HOST_LABEL
+  const terms = listAt(
+    affinity,
+    'podAntiAffinity',
+    'requiredDuringSchedulingIgnoredDuringExecution',
   )
-  const canPreempt = textAt(pod, 'spec', 'preemptionPolicy') !== 'Never'
-  const unscheduled = {
-    usableNodes: new Set(usable.map(node => node.metadata.name)),
-    isNominated: textAt(pod, 'status', 'nominatedNodeName') !== undefined,
-    preemptsBelow: canPreempt ? priorityOf(pod) : Number.NEGATIVE_INFINITY,
-    isStranded: stranded !== undefined,
+  if (terms.some(spansNodes)) {
+    return 'change the required podAntiAffinity in spec.placement.affinity to a preferred one, because it allows only one voter in each zone'
   }
-  if (stranded === undefined) return { unscheduled }
-  const hasLeader = observed.committed !== undefined
-  return { unscheduled, problem: strandedText(stranded, pod, claims, hasLeader) }
-}
-
-/** The nodes on which the observers and the archiver run. */
-async function nodesOfOtherPods(
-  kube: KubeApi,
-  { pods, backups }: Observed,
-): Promise<readonly LiveObject[]> {
-  const others = [...pods.filter(pod => !pod.isVoter), ...(backups.archiver?.pods ?? [])]
-  const names = new Set(others.flatMap(pod => pod.node ?? []))
-  const found = [...names].map(name => kube.get({ ...KINDS.node, namespace: '', name }))
-  return (await Promise.all(found)).filter(node => node !== undefined)
-}
-
-/** Whether the node would accept the pod if it had enough room. */
-function admits(node: LiveObject, pod: LiveObject): boolean {
-  const affinity = objectAt(pod, 'spec', 'affinity', 'nodeAffinity')
-  const required = objectAt(affinity, 'requiredDuringSchedulingIgnoredDuringExecution')
-  const tolerations = listAt(pod, 'spec', 'tolerations')
-  return (
-    !isClosing(node) &&
-    !isDown(node) &&
-    selects({ matchLabels: objectAt(pod, 'spec', 'nodeSelector') }, node.metadata.labels) &&
-    matchesNode(listAt(required, 'nodeSelectorTerms'), node.metadata) &&
-    listAt(node, 'spec', 'taints').every(
-      taint =>
-        textAt(taint, 'effect') === 'PreferNoSchedule' ||
-        tolerations.some(toleration => tolerates(toleration, taint)),
-    )
+  const strict = all.filter(
+    each =>
+      spansNodes(each) &&
+      each['whenUnsatisfiable'] === 'DoNotSchedule' &&
+      (each['nodeTaintsPolicy'] !== 'Honor' || 'minDomains' in each),
   )
+  if (strict.length === 0) return undefined
+  // Kubernetes accepts `minDomains` only together with DoNotSchedule.
+  const topologySpreadConstraints = all.map(each =>
+    strict.includes(each)
+      ? { ...each, whenUnsatisfiable: 'ScheduleAnyway', minDomains: undefined }
+      : each,
+  )
+  const command = patchUnchangedCluster(cluster, { placement: { topologySpreadConstraints } })
+  return `change DoNotSchedule to ScheduleAnyway in spec.placement.topologySpreadConstraints, because it keeps the voter out of the other zones: ${command}`
 }
 
-function tolerates(toleration: Json, taint: Json): boolean {
-  const isSame = (key: string): boolean =>
-    (textAt(toleration, key) ?? '') === (textAt(taint, key) ?? '')
-  const covers = (key: string): boolean => !textAt(toleration, key) || isSame(key)
-  const hasValue = textAt(toleration, 'operator') === 'Exists' || isSame('value')
-  return covers('key') && covers('effect') && hasValue
+/**
+ * Explains why a voter's volume can't be mounted, and what to do. The caller puts the voter's name
+ * and a colon in front of the text. The text suggests deleting the volume only if there is a
+ * leader. Without a leader, the volume may hold writes that the other members lack.
+ */
+function strandedText(
+  { cluster, committed }: Observed,
+  { claim, place, kind }: StrandedVolume,
+  pod: ObservedPod,
+  claims: readonly LiveObject[],
+): string {
+  const cause = `the volume of its PVC ${claim} ${place}`
+  if (committed === undefined) {
+    return `${cause}. Bring the ${kind} back, and don't delete the PVC while there is no leader (docs/troubleshooting/quorum-lost.md)`
+  }
+  const relaxing = kind === 'zone' ? relaxingAdvice(cluster) : undefined
+  if (relaxing !== undefined) return `${cause}. If the zone won't come back, first ${relaxing}`
+  const { namespace, name } = cluster.meta
+  const command = [
+    onlyIf(namespace, `zkcluster/${name}`, 'condition=QuorumAvailable'),
+    onlyIf(namespace, `pod/${pod.name}`, 'condition=PodScheduled=false'),
+    kubectl(namespace, 'delete', 'pvc', ...claims.map(each => each.metadata.name), '--wait=false'),
+    kubectl(namespace, 'delete', 'pod', pod.name),
+  ].join(' && ')
+  return `${cause}. If the ${kind} won't come back, give the voter a new volume, and it will copy the data from the others: ${command}`
 }

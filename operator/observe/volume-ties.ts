@@ -12,19 +12,17 @@ import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isDown } from './closing.ts'
 
 /** A volume that no ready node can mount. */
-interface StrandedVolume {
+export interface StrandedVolume {
   readonly claim: string
-  /** The volume can be mounted only on nodes whose label `key` has one of the `values`. */
-  readonly key: string
-  readonly values: readonly string[]
-  /** Whether any node with a matching label still exists. If so, none of those nodes is ready. */
-  readonly hasNodes: boolean
+  /** Where the volume is, as the rest of a sentence: `is in the zone a, which has no ready node`. */
+  readonly place: string
+  readonly kind: 'node' | 'zone'
 }
 
-interface VolumeTie {
-  /** The `nodeSelectorTerms` of the volume. Empty if every node can mount it. */
-  readonly terms: readonly Json[]
-  readonly stranded?: StrandedVolume | undefined
+/** A volume can be mounted only on nodes whose label `key` has one of the `values`. */
+interface Requirement {
+  readonly key: string
+  readonly values: readonly string[]
 }
 
 /**
@@ -35,22 +33,20 @@ const NODE_KEY = /(hostname|node|nodename|nodeid)$/i
 const ZONE_KEY = /zone$/i
 
 /**
- * Reads for each claim which nodes can mount its volume. A claim that has no volume yet can get one
- * anywhere.
+ * Finds a claim whose volume no ready node can mount. A claim that has no volume yet can get one
+ * anywhere. Returns undefined too if the operator isn't allowed to read volumes or nodes.
  */
-export function observeVolumeTies(
+export async function observeStranded(
   kube: KubeApi,
   claims: readonly LiveObject[],
-): Promise<readonly VolumeTie[]> {
-  return Promise.all(
-    claims.map(async claim => {
-      const name = textAt(claim, 'spec', 'volumeName')
-      if (name === undefined) return { terms: [] }
-      const terms = termsOf(await kube.get({ ...KINDS.volume, namespace: '', name }))
-      const stranded = await unless('Forbidden', findStranded(kube, claim.metadata.name, terms))
-      return { terms, stranded }
-    }),
-  )
+): Promise<StrandedVolume | undefined> {
+  const found = claims.map(async claim => {
+    const name = textAt(claim, 'spec', 'volumeName')
+    if (name === undefined) return undefined
+    const terms = termsOf(await kube.get({ ...KINDS.volume, namespace: '', name }))
+    return await findStranded(kube, claim.metadata.name, terms)
+  })
+  return (await unless('Forbidden', Promise.all(found)))?.find(each => each !== undefined)
 }
 
 /**
@@ -82,14 +78,14 @@ async function findStranded(
   const nodes = found.flat().filter(node => matchesNode(terms, node.metadata))
   if (nodes.some(node => !isDown(node))) return undefined
   const values = [...new Set(places.flatMap(place => place.values))]
-  return { claim, key: first.key, values, hasNodes: nodes.length > 0 }
+  return { claim, ...describePlace({ key: first.key, values }, nodes.length > 0) }
 }
 
 /**
  * Returns the most specific requirement of a node selector term. It prefers a requirement that
  * names a node, then one that names a zone, then any other.
  */
-function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefined {
+function narrowest(term: Json): Requirement | undefined {
   const all = listAt(term, 'matchExpressions')
     .filter(each => textAt(each, 'operator') === 'In')
     .map(each => ({
@@ -101,36 +97,20 @@ function narrowest(term: Json): Pick<StrandedVolume, 'key' | 'values'> | undefin
   return named(NODE_KEY) ?? named(ZONE_KEY) ?? all[0]
 }
 
-/**
- * Explains why a voter's volume can't be mounted, and what to do. The caller puts the voter's name
- * and a colon in front of the text. The text suggests deleting the volume only if there is a
- * leader. Without a leader, the volume may hold writes that the other members lack.
- */
-export function strandedText(
-  volume: StrandedVolume,
-  { metadata: { name, namespace } }: LiveObject,
-  claims: readonly LiveObject[],
-  hasLeader: boolean,
-): string {
-  const [place, kind] = describePlace(volume)
-  const cause = `the volume of its PVC ${volume.claim} ${place}`
-  if (!hasLeader) {
-    return `${cause}. Bring the ${kind} back, and don't delete the PVC while there is no leader (docs/troubleshooting/quorum-lost.md)`
-  }
-  const kubectl = `kubectl -n ${namespace} delete`
-  const names = claims.map(claim => claim.metadata.name).join(' ')
-  return `${cause}. If the ${kind} won't come back, give the voter a new volume, and it will copy the data from the others: ${kubectl} pvc ${names} --wait=false && ${kubectl} pod ${name}`
-}
-
-function describePlace({ key, values, hasNodes }: StrandedVolume): readonly [string, string] {
+/** `hasNodes` says whether any node with a matching label still exists. */
+function describePlace(
+  { key, values }: Requirement,
+  hasNodes: boolean,
+): Omit<StrandedVolume, 'claim'> {
   const names = values.join(' or ')
   if (NODE_KEY.test(key)) {
-    return [
-      `is on the node ${names}, which ${hasNodes ? 'is not ready' : 'no longer exists'}`,
-      'node',
-    ]
+    const state = hasNodes ? 'is not ready' : 'no longer exists'
+    return { place: `is on the node ${names}, which ${state}`, kind: 'node' }
   }
   return ZONE_KEY.test(key)
-    ? [`is in the zone ${names}, which has no ready node`, 'zone']
-    : [`needs a node with the label ${key}=${names}, and no such node is ready`, 'node']
+    ? { place: `is in the zone ${names}, which has no ready node`, kind: 'zone' }
+    : {
+        place: `needs a node with the label ${key}=${names}, and no such node is ready`,
+        kind: 'node',
+      }
 }

@@ -6,11 +6,10 @@
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { REFUSED_CONFIG_KEYS } from '../api/limits.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
-import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { names, podName, volumeName } from '../desired/names.ts'
+import { copySettings, lostInAdoption, lostText } from '../desired/old-settings.ts'
 import { securityContext } from '../desired/pod.ts'
 import type { Observed, ObservedClaim } from '../ports/observed.ts'
 import { refuseMovedLog } from './create.ts'
@@ -94,23 +93,16 @@ function permissionProblem({
   return `${what}, not ${own}: see docs/migrate/volumes.md#files-of-another-user`
 }
 
-function settingsMismatch({ cluster: { spec }, predecessor }: Observed): string | undefined {
+function settingsMismatch({ cluster, predecessor }: Observed): string | undefined {
   if (predecessor === undefined) return undefined
-  const isSettable = (key: string): boolean =>
-    !REFUSED_CONFIG_KEYS.some(own => (own.endsWith('.') ? key.startsWith(own) : key === own))
-  const lost = predecessor.configKeys.filter(key => isSettable(key) && !(key in spec.config))
-  if (lost.length > 0) {
-    return `the old servers set ${listed(lost)} by ZOO_CFG_ variables, which members do not read: set each in config`
-  }
-  const { maxBufferFlag } = predecessor
-  const hasMaxBuffer = spec.pod.env?.some(each =>
-    textAt(each, 'value')?.includes('-Djute.maxbuffer='),
-  )
-  if (maxBufferFlag !== undefined && hasMaxBuffer !== true && spec.maxBufferBytes === undefined) {
-    return `the old servers run with ${maxBufferFlag}: set maxBufferBytes to that number`
-  }
-  if (spec.auth === undefined || 'enforceQuota' in spec.config) return undefined
-  return 'with auth, members enforce hard quotas, which Apache by default does not: set config.enforceQuota to "false" or "true"'
+  const lost = lostInAdoption(predecessor.settings, cluster.spec)
+  const names = lostText(lost)
+  if (names === '') return undefined
+  const problem = `the adoption would lose these settings of the old servers: ${names}`
+  const command = copySettings(cluster, lost.values)
+  return command === undefined
+    ? `${problem}. Set each of them in config, or as a -D flag in the variable JVMFLAGS of pod.env`
+    : `${problem}. Set each of them in your manifest, to this value or to another one, or run: ${command}`
 }
 
 function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string | undefined {

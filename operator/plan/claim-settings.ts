@@ -7,6 +7,7 @@ import { canonical } from '../api/manifest.ts'
 import { Annotation } from '../desired/labels.ts'
 import { claimedVolumes } from '../desired/pod.ts'
 import type { Observed, ObservedClaim } from '../ports/observed.ts'
+import { labelObjects } from './given-labels.ts'
 import type { Step } from './steps.ts'
 import {
   claimsOf,
@@ -89,7 +90,7 @@ export const renewClaimTemplates: Rule = world => {
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled || observed.missingClass !== undefined) return undefined
   if (!isTemplateOld(observed)) return undefined
-  const isEarly = (annotateClaims(world) ?? markMoves(world)) !== undefined
+  const isEarly = (labelObjects(world) ?? annotateClaims(world) ?? markMoves(world)) !== undefined
   if (isEarly || hasOldTemplate(observed, desired)) return undefined
   const message = `new claims need other settings: StatefulSet ${set.name} is recreated`
   return {

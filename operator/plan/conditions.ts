@@ -24,6 +24,7 @@ import {
   unreachableReason,
 } from './gate.ts'
 import { LOGINS_APPLIED, loginsFinding } from './logins.ts'
+import { unreplacedVoters } from './missing-voters.ts'
 import { unsupportedFields } from './old-members.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
@@ -267,6 +268,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return yes('SecretMissing', secret)
     if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.message)
+    const unreplaced = unreplacedVoters(observed)
+    if (unreplaced !== undefined) return unreplaced
     const stuck = expansionProblem(observed)
     if (stuck !== undefined) return yes('VolumeNotGrown', stuck)
     const unreachable = unreachableReason(observed)

@@ -128,14 +128,24 @@ export const refuseMovedLog: Rule = ({ observed }) => {
   return refused('ClaimInTheWay', `${what}: ${way}, or delete all its claims and start again`)
 }
 
+/** Deleting a StatefulSet takes seconds, or as long as its pods need to stop. */
+const DELETION_MS = 120_000
+
 /**
  * Applies the voters' StatefulSet. That restarts no member, because other rules replace the pods
  * one by one.
  */
 export const voterSet: Rule = ({ observed, desired }) => {
   const set = voterSetOf(observed)
-  if (set?.isDeleting === true)
-    return wait('SetDeleting', `StatefulSet ${set.name} is being deleted`)
+  if (set?.isDeleting === true) {
+    const message = `StatefulSet ${set.name} is being deleted`
+    if (observed.nowMs - (set.deletedMs ?? observed.nowMs) < DELETION_MS) {
+      return wait('SetDeleting', message)
+    }
+    const check =
+      'Check its finalizers, and whether an admission policy refuses updates of its pods or ControllerRevisions'
+    return refused('SetDeleting', `${message}, and no voter is replaced until it is gone. ${check}`)
+  }
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
   // If the cluster was stopped, the StatefulSet has zero replicas. In that case, also use
   // `firstReplicas`, which counts the voters' disks. `known` alone may be too low, because without

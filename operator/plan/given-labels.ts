@@ -2,13 +2,19 @@
  * Applies `spec.labels` to the PVCs and Secrets. Other objects get the labels through their
  * manifests. That doesn't work for PVCs and Secrets, because the operator writes them just once or
  * only when their content changes.
+ *
+ * Running pods and ControllerRevisions get missing labels too. New labels make the operator
+ * recreate the StatefulSet, and Kubernetes then has to update these objects. A policy that demands
+ * the labels would refuse that update, and the StatefulSet would never finish deleting.
  */
 import { KINDS } from '../api/kinds.ts'
 import { canonical } from '../api/manifest.ts'
 import { Annotation, givenLabels, givenLabelsRecord } from '../desired/labels.ts'
+import type { UnlabelledObject } from '../ports/observed.ts'
+import type { Step } from './steps.ts'
 import type { Rule } from './world.ts'
 
-export const labelObjects: Rule = ({ observed: { cluster, claims, objects } }) => {
+export const labelObjects: Rule = ({ observed: { cluster, claims, objects, unlabelled } }) => {
   const wanted = givenLabels(cluster.spec)
   const secrets = [...objects.values()].filter(
     each => each.kind === KINDS.secret.kind && each.controllerUid === cluster.meta.uid,
@@ -17,7 +23,7 @@ export const labelObjects: Rule = ({ observed: { cluster, claims, objects } }) =
   const found = [...secrets, ...kept].find(
     each => canonical(each.givenLabels ?? {}) !== canonical(wanted),
   )
-  if (found === undefined) return undefined
+  if (found === undefined) return unlabelled?.map(addMissing)[0]
   const { apiVersion, kind, name, uid } = found
   const removed = Object.fromEntries(Object.keys(found.givenLabels ?? {}).map(key => [key, null]))
   return {
@@ -27,4 +33,9 @@ export const labelObjects: Rule = ({ observed: { cluster, claims, objects } }) =
     annotations: { [Annotation.givenLabels]: null, ...givenLabelsRecord(wanted) },
     message: `updating the labels of ${kind} ${name}`,
   }
+}
+
+function addMissing({ missing, ...object }: UnlabelledObject): Step {
+  const message = `updating the labels of ${object.kind} ${object.name}`
+  return { step: 'label', object, labels: missing, annotations: {}, message }
 }

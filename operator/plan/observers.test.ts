@@ -50,8 +50,8 @@ const DYNAMIC = { membership: 'Dynamic' }
 const IDLE = all(load('all', {}), answer('all', { connections: 0 }))
 const MI = 2 ** 20
 const unscheduled = (place: number, more: Partial<Unscheduled> = {}) => {
-  const usual = { isNominated: false, preemptsBelow: 0, isStranded: false }
-  return pod(place, { unscheduled: { ...usual, usableNodes: new Set(['a', 'b', 'n']), ...more } })
+  const usual = { isNominated: false, isStranded: false, isConfined: false }
+  return pod(place, { unscheduled: { ...usual, ...more } })
 }
 const noRoom = (place: number) =>
   all(
@@ -59,6 +59,8 @@ const noRoom = (place: number) =>
     pod(place, { problem: NO_CPU, node: undefined, address: undefined }),
     unscheduled(place),
   )
+const noQuota = (place: number) =>
+  all(noRoom(place), pod(place, { problem: 'pods "zk" is forbidden: exceeded quota' }))
 const leaderAt = (utilizationPercent: number, treeBytes: number) =>
   load(0, { utilizationPercent, treeBytes })
 const run = (replicas: number) => `run ${replicas} of p-observers`
@@ -268,22 +270,21 @@ const after =
       seen({ nowMs: observed.nowMs + seconds * 1000 }),
     )(observed)
 const ARCHIVER = {
-  pods: [{ name: 'a', uid: 'a', node: 'n' }],
+  pods: [{ name: 'a', uid: 'a', node: 'n', isTerminating: false }],
   image: 'zk',
   address: undefined,
   answer: undefined,
   problem: undefined,
 }
 const OBSERVERS_GONE = all(after(15), noPod(5), after(15), noPod(4))
-test('autoscaled observers, and then the archiver, make room for a voter', () => {
+test('autoscaled observers, and then the archiver, make room for a voter in a quota', () => {
   assertCases(
     observed => roomStatus(observed)?.limits?.map(each => each.replicas),
     [
       pool(3, { autoscaling: { minReplicas: 1, maxReplicas: 9 } }),
       seen({ backups: { requests: [], archiver: ARCHIVER } }),
-      spec({ placement: { separateNodes: 'Preferred' } }),
       pod('all', { node: 'n' }),
-      noRoom(2),
+      noQuota(2),
     ],
     {
       'the last observer': [[2, 1]],
@@ -300,11 +301,9 @@ test('autoscaled observers, and then the archiver, make room for a voter', () =>
         NOTHING,
         pod(2, { problem: 'Unschedulable: 3 node(s) had untolerated taint' }),
       ],
-      'a quota': [[2, 1], pod(2, { problem: 'pods "zk-2" is forbidden: exceeded quota' })],
-      'a node that the voter cannot use': [
-        NOTHING,
-        spec({ placement: { separateNodes: 'Required' } }),
-      ],
+      'full nodes': [NOTHING, noRoom(2)],
+      'full nodes and a waiting observer': [[2, 1], noRoom(2), noRoom(5)],
+      'full nodes and a deleted observer': [[2, 1], noRoom(2), pod(5, { isTerminating: true })],
       paused: [NOTHING, PAUSED],
     },
   )
@@ -529,17 +528,13 @@ test('only pods whose place a voter could take give way', () => {
     archiverWith({}),
     pod(3, { node: 'a' }),
     pod(4, { node: 'b' }),
-    noRoom(2),
+    noQuota(2),
   )
   const dedicatedFirst: Edit = observed => ({
     ...set({ replicas: 7 }, 'a-observers')(observed),
     pools: [testPool('a', { dedicated: true }, 40).resource, ...observed.pools],
   })
   assertCases(observed => roomStatus(observed)?.limits?.map(each => each.replicas), [crowded], {
-    'the last one is in another zone': [[0, 1], unscheduled(2, { usableNodes: new Set(['a']) })],
-    'the last one is left to the scheduler': [[0, 1], pod(4, { priority: -1 })],
-    'the voter outranks all': [NOTHING, unscheduled(2, { preemptsBelow: 1 })],
-    'the scheduler is preempting a pod': [NOTHING, unscheduled(2, { isNominated: true })],
     "the voter's zone is lost": [NOTHING, noRoom(4), unscheduled(2, { isStranded: true })],
     'a waiting archiver': [[2, 0], archiverWith({ problem: NO_CPU })],
     'a restart beside running pods': [NOTHING, stopping],
@@ -577,16 +572,12 @@ test('the pause between attempts to make room grows with the time spent, up to s
       })(observed)
   assertCases(
     observed => roomStatus(observed)?.limits !== undefined,
-    [archiverWith({}), noRoom(2)],
+    [archiverWith({}), noQuota(2)],
     {
       early: [false, failed(900, 899)],
       due: [true, failed(900, 900)],
       'after days': [true, failed(900_000, 6 * 3600)],
-      'a node has been cordoned': [
-        true,
-        failed(900, 1),
-        pod(2, { problem: `${NO_CPU} 1 node(s) were unschedulable` }),
-      ],
+      'a new pod': [true, failed(900, 1), pod(2, { uid: 'next' })],
     },
   )
 })

@@ -49,7 +49,7 @@ import {
 import { restore } from './restore.ts'
 import { awaitRestoredPods, awaitRestoredVoters } from './restored-pods.ts'
 import { awaitTemplate, drain, reportHeldObservers, roll } from './roll.ts'
-import { awaitRoom } from './room.ts'
+import { afterWithdrawal, awaitRoom } from './room.ts'
 import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
 import { SETTLED, type Step } from './steps.ts'
 import { reportHeldStop, stop } from './stop.ts'
@@ -192,7 +192,7 @@ const CHANGE: Rules = {
   dynamicObservers: outsideMigration(whenPasswordKnown(dynamicObservers)),
   recreateSet: always(recreateSet, { skippable: hasVoterSet }),
   awaitRestoredPods: always(awaitRestoredPods),
-  roll: always(whenPodsCanStart(roll)),
+  roll: always(afterWithdrawal(whenPodsCanStart(roll))),
   awaitTemplate: always(awaitTemplate),
   beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginMove))),
   prune: always(prune),

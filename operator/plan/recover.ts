@@ -246,7 +246,7 @@ function tokenOf(observed: Observed): string {
 function commandFor(observed: Observed, { name: member }: Candidate): string {
   const { name, namespace } = observed.cluster.meta
   const patch = JSON.stringify({ spec: { recover: { member, token: tokenOf(observed) } } })
-  return `kubectl -n ${namespace} patch zk ${name} --type=merge -p '${patch}'`
+  return `kubectl -n ${namespace} patch zkcluster ${name} --type=merge -p '${patch}'`
 }
 
 function diskText(pod: Candidate): string {

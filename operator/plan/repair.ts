@@ -3,6 +3,7 @@
  * starting or stopping.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
+import { kubectl } from '../api/kubectl.ts'
 import { names } from '../desired/names.ts'
 import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
 import { gate, problemSuffix, quorumOf, servingLeader } from './gate.ts'
@@ -124,7 +125,12 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
   const deleted = deletedClaims(observed)
   if (deleted === undefined) return undefined
   const set = names.voters(observed.cluster.meta.name)
-  const command = `kubectl rollout restart statefulset/${set}`
+  const command = kubectl(
+    observed.cluster.meta.namespace,
+    'rollout',
+    'restart',
+    `statefulset/${set}`,
+  )
   const message = `${deleted}; "${command}" gives one voter after the other a new disk with all data`
   return refused('ClaimDeleting', message)
 }

@@ -1,35 +1,34 @@
 /**
- * Makes room for voters, because observers and the archiver must not keep a voter from running.
- * "Room" means free capacity on a node or in a resource quota.
+ * Keeps observers and the archiver from taking the room that a voter needs. "Room" means free
+ * capacity on a node or in a resource quota.
  *
- * While a voter has no node, the operator removes the cluster's other pending pods, so that they
- * can't take the room that the voter needs. Running pods are best left to the scheduler. If the
- * voters have a higher priority, the scheduler preempts exactly the right pod. The operator stops
- * only pods that the scheduler would never preempt:
- * - pods that use up a quota
- * - pods that run on a node that the voter could use, and have at least the voter's priority
+ * Only the scheduler knows which node could take a pod. So full nodes are left to its preemption,
+ * and the operator does only the two things that priorities can't do:
+ * - It withdraws the cluster's other pending pods before it restarts a member, and while a voter
+ *   has no node.
+ * - If a quota refuses a voter, it stops autoscaled observers one by one, and the archiver last.
  *
- * Autoscaled observers are stopped one by one, and the archiver is stopped last. As soon as the
- * voter has a node, all of these pods are created again, and wait for room themselves.
- *
- * Only the scheduler knows whether a pod fits, so an attempt to make room may fail. In that case
- * the stopped pods are also created again. Otherwise a voter that fits nowhere would keep the
- * archiver stopped, and there would be no more backups.
+ * As soon as the voter has a node, all of these pods are created again, and wait for room
+ * themselves. The same happens if the attempt doesn't help. Otherwise a voter that fits nowhere
+ * would keep the archiver stopped, and there would be no more backups.
  *
  * `status.room` is the only state. It records limits for the number of pods. The rules `pools` and
  * `archiver` apply these limits in the next reconciliation.
  */
 import { defined } from '../../lib/base/defined.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
+import { kubectl, onlyIf } from '../api/kubectl.ts'
 import { POOLS_MAX } from '../api/limits.ts'
 import { formatTime } from '../api/time.ts'
 import type { RoomLimit, RoomStatus } from '../api/types.ts'
 import { names, podName } from '../desired/names.ts'
-import type { Observed, Unscheduled } from '../ports/observed.ts'
+import type { Observed, ObservedArchiver, Unscheduled } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
 import { podsOf } from './demand.ts'
 import { fixedReplicas, problemOf, shortageIn, waitingForRoom } from './no-room.ts'
-import { listed, type Rule, refused, voterPods, voterSetOf, wait } from './world.ts'
+import { isLate } from './repair.ts'
+import type { Step } from './steps.ts'
+import { isStale, listed, type Rule, refused, voterSetOf, wait } from './world.ts'
 
 /**
  * The pause before the next pod is stopped. It gives the scheduler, whose back-off is up to ten
@@ -60,7 +59,7 @@ interface Rival {
   readonly name: string
   readonly ordinal: number
   readonly node: string | undefined
-  readonly priority?: number | undefined
+  readonly isTerminating: boolean
 }
 
 /** The StatefulSet of a pool, or the Deployment of the archiver. */
@@ -69,8 +68,8 @@ interface Workload {
   /** The workload's number of pods, capped by `roomLimit`. */
   readonly replicas: number
   /**
-   * `replicas` minus the pods that are still waiting for capacity. Only pods at the end of the
-   * ordinal range are subtracted, because a StatefulSet shrinks from that end.
+   * `replicas` minus the pods that are waiting for capacity, or that are stopping anyway. Only pods
+   * at the end of the ordinal range are subtracted, because a StatefulSet shrinks from that end.
    */
   readonly placed: number
   /**
@@ -107,28 +106,72 @@ function heldReplicas(observed: Observed, workload: string): number | undefined 
   return mayNeedRoom && set.replicas < fixedReplicas(pool) ? set.replicas : undefined
 }
 
+/** The `situation` of limits that were set for a member which is about to restart. */
+const BEFORE_RESTART = 'restart'
+
+/**
+ * Delays a restart until the pending pods have been withdrawn. One of them would otherwise take the
+ * member's place as soon as it is free. That matters for observers too, because only the last pods
+ * of a StatefulSet can be withdrawn.
+ */
+export function afterWithdrawal(rule: Rule): Rule {
+  return world => {
+    const { observed } = world
+    const step = rule(world)
+    const pod = step?.step === 'passLead' ? step.from : step?.step === 'restartPod' && step.pod
+    if (!pod || !pod.isReady || observed.cluster.status.room?.limits !== undefined) return step
+    if (workloadsOf(observed).every(each => each.placed === each.replicas)) return step
+    const message = `withdrawing pending pods, so that they don't take the place of ${pod.name}`
+    return { step: 'wait', reason: 'MakingRoom', message, restarting: pod.name }
+  }
+}
+
+function limitsBeforeRestart(observed: Observed, step: Step | undefined): RoomStatus | undefined {
+  const before = observed.cluster.status.room
+  const voter = step?.step === 'wait' ? step.restarting : undefined
+  const time = formatTime(observed.nowMs)
+  if (voter !== undefined) {
+    const limits = workloadsOf(observed).map(limitOf)
+    return { voter, situation: BEFORE_RESTART, since: time, time, limits }
+  }
+  if (before?.situation !== BEFORE_RESTART) return undefined
+  if (step?.step === 'restartPod') return { ...before, time }
+  const isRolling = observed.pods.some(pod => pod.isTerminating || isStale(observed, pod))
+  return isRolling && elapsedMs(observed, before.time) < PATIENCE_MS ? before : undefined
+}
+
 /** Computes the new value of `status.room`. Returns the existing object if nothing changes. */
-export function roomStatus(observed: Observed): RoomStatus | undefined {
+export function roomStatus(observed: Observed, step?: Step): RoomStatus | undefined {
   const { spec, status } = observed.cluster
   const voters = waitingVoters(observed)
   const voter = voters.find(each => shortageIn(each.problem) !== undefined) ?? voters[0]
-  if (voter === undefined || spec.paused) return undefined
+  if (spec.paused) return undefined
+  if (voter === undefined) return limitsBeforeRestart(observed, step)
   const time = formatTime(observed.nowMs)
   const situation = textHash(voters.map(each => each.situation).join())
   const fresh = { voter: voter.name, situation, since: time, time }
   const workloads = workloadsOf(observed)
-  const stop = nextStop(observed, voter, workloads)
+  const stop = shortageIn(voter.problem) === 'quota' ? nextStop(workloads) : undefined
   const before = status.room
   const isSame = before?.situation === situation
   if (before?.limits !== undefined) {
     if (!isSame) return { ...before, ...fresh }
-    const isStopping = workloads.some(each => each.pods.some(pod => pod.ordinal >= each.replicas))
-    const pauseMs = stop === undefined || isStopping ? PATIENCE_MS : STEP_MS
+    const isShrinking = workloads.some(each => each.pods.some(pod => pod.ordinal >= each.replicas))
+    const pauseMs = stop === undefined || isShrinking ? PATIENCE_MS : STEP_MS
     if (elapsedMs(observed, before.time) < pauseMs) return before
     const { since, lastStopped } = before
     return { ...fresh, since, ...defined({ lastStopped }), ...stop }
   }
-  if (isSame) {
+  // An administrator may delete a pod to free its place. Its replacement must not take that place.
+  const isFreeing = workloads.some(({ pods, placed, replicas }) =>
+    pods.some(pod => isStopping(pod) && pod.ordinal >= placed && pod.ordinal < replicas),
+  )
+  if (isSame && !isFreeing) {
+    // Withdraw the pods that still find no node, or they would race the voter to the next free one.
+    const needsNode = shortageIn(voter.problem) === 'nodes' && !voter.unscheduled?.isConfined
+    if (needsNode && workloads.some(each => each.placed < each.replicas)) {
+      return { ...before, time, limits: workloads.map(limitOf) }
+    }
     return stop !== undefined && mayRetry(observed, before) ? { ...before, time, ...stop } : before
   }
   const hasWaitingPods = workloads.some(
@@ -160,8 +203,7 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
     if (pod?.isTerminating === false && (pod.node ?? pod.address) !== undefined) return []
     if (pod?.isNodeDown === true || pod?.unscheduled?.isStranded === true) return []
     const problem = pod?.isTerminating === true ? undefined : problemOf(observed, name)
-    const isNodeCordoned = problem?.includes('node(s) were unschedulable') === true
-    const situation = `${name} ${pod?.uid ?? set.applied} ${isNodeCordoned}`
+    const situation = `${name} ${pod?.uid ?? set.applied} ${isCordonNamed(problem)}`
     return { name, problem, situation, unscheduled: pod?.unscheduled }
   })
 }
@@ -178,10 +220,12 @@ function workloadsOf(observed: Observed): readonly Workload[] {
       if (set === undefined) return []
       const { name } = set
       const replicas = Math.min(set.replicas, roomLimit(observed, name))
-      const waiting = waitingForRoom(observed, name)
+      const pods = podsOf(observed, pool)
+      const stopping = pods.filter(isStopping).map(pod => pod.name)
+      const waiting = [...waitingForRoom(observed, name), ...stopping]
       let placed = replicas
       while (waiting.includes(podName(name, placed - 1))) placed--
-      return { name, replicas, placed, fixed: fixedReplicas(pool), pods: podsOf(observed, pool) }
+      return { name, replicas, placed, fixed: fixedReplicas(pool), pods }
     })
   return [...pools.slice(0, POOLS_MAX), ...archiverWorkload(observed)]
 }
@@ -191,9 +235,15 @@ function archiverWorkload(observed: Observed): readonly Workload[] {
   if (archiver?.image === undefined) return []
   const name = names.archiver(observed.cluster.meta.name)
   const replicas = Math.min(1, roomLimit(observed, name))
-  const placed = shortageIn(archiver.problem) === undefined ? replicas : 0
+  const isPlaced = shortageIn(archiver.problem) === undefined && !archiver.pods.some(isStopping)
+  const placed = isPlaced ? replicas : 0
   const pods = archiver.pods.map(pod => ({ ...pod, name, ordinal: 0 }))
   return [{ name, replicas, placed, fixed: 0, pods }]
+}
+
+/** Whether a pod is about to free its place on a node. */
+function isStopping({ isTerminating, node }: Pick<Rival, 'isTerminating' | 'node'>): boolean {
+  return isTerminating && node !== undefined
 }
 
 function limitOf({ name, placed }: Workload): RoomLimit {
@@ -205,14 +255,11 @@ function limitOf({ name, placed }: Workload): RoomLimit {
  * stop it. If that pod belongs to a StatefulSet, all pods with higher ordinals stop too.
  */
 function nextStop(
-  observed: Observed,
-  voter: WaitingVoter,
   workloads: readonly Workload[],
 ): Pick<RoomStatus, 'limits' | 'lastStopped'> | undefined {
   for (const workload of workloads) {
-    const pod = workload.pods
-      .filter(({ ordinal }) => ordinal >= workload.fixed && ordinal < workload.replicas)
-      .findLast(each => isInTheWay(observed, voter, each))
+    const { pods, fixed, replicas } = workload
+    const pod = pods.findLast(({ ordinal }) => ordinal >= fixed && ordinal < replicas)
     if (pod === undefined) continue
     const after = workloads.map(each =>
       each === workload ? { ...each, placed: pod.ordinal } : each,
@@ -222,46 +269,63 @@ function nextStop(
   return undefined
 }
 
-/**
- * Checks whether the operator should stop `pod` to make room for the waiting voter. It should if
- * that could free the capacity that the voter needs, unless the scheduler will preempt the pod
- * anyway.
- */
-function isInTheWay(observed: Observed, voter: WaitingVoter, pod: Rival): boolean {
-  const shortage = shortageIn(voter.problem)
-  if (shortage !== 'nodes') return shortage === 'quota'
-  const { unscheduled } = voter
-  if (unscheduled === undefined || unscheduled.isNominated) return false
-  if ((pod.priority ?? 0) < unscheduled.preemptsBelow) return false
-  if (pod.node === undefined || !unscheduled.usableNodes.has(pod.node)) return false
-  const needsOwnNode = observed.cluster.spec.placement.separateNodes === 'Required'
-  return !needsOwnNode || !voterPods(observed).some(each => each.node === pod.node)
-}
-
-/**
- * Reports that the operator is stopping other pods to free capacity for a voter. The operator never
- * shrinks an observer pool below its minimum size. If that rule is what keeps the voter waiting,
- * the report names the settings that the user would have to lower.
- */
+/** Reports that a voter is waiting for room, and what the user can do about it. */
 export const awaitRoom: Rule = ({ observed }) => {
   const voter = waitingVoters(observed).find(each => shortageIn(each.problem) !== undefined)
   if (voter === undefined) return undefined
-  if (roomStatus(observed)?.limits !== undefined) {
+  const room = roomStatus(observed)
+  const isQuota = shortageIn(voter.problem) === 'quota'
+  if (room?.limits !== undefined && (isQuota || elapsedMs(observed, room.since) < PATIENCE_MS)) {
     return wait('MakingRoom', `making room for the voter ${voter.name}: ${voter.problem}`)
   }
+  const advice = isQuota ? quotaAdvice(observed) : nodeAdvice(observed, voter)
+  if (advice === undefined) return undefined
+  const problem = `there is no room for the voter ${voter.name} (${voter.problem})`
+  return refused('ObserversInTheWay', `${problem}. ${advice}`)
+}
+
+/** The operator never shrinks a pool below its minimum, so this names the settings to lower. */
+function quotaAdvice(observed: Observed): string | undefined {
   const settings = observed.pools
-    .filter(pool =>
-      podsOf(observed, pool).some(
-        pod => pod.ordinal < fixedReplicas(pool) && isInTheWay(observed, voter, pod),
-      ),
-    )
+    .filter(pool => podsOf(observed, pool).some(pod => pod.ordinal < fixedReplicas(pool)))
     .map(
       ({ meta, spec }) =>
         `${spec.autoscaling ? 'minReplicas' : 'replicas'} of the pool ${meta.name}`,
     )
   if (settings.length === 0) return undefined
-  return refused(
-    'ObserversInTheWay',
-    `there is no room for the voter ${voter.name}, and a fixed number of observers may be using it. Add capacity, or lower ${listed(settings)}. Kubernetes reports: ${voter.problem}`,
-  )
+  return `A fixed number of observers may be using it. Raise the quota, or lower ${listed(settings)}`
+}
+
+/**
+ * Says how to free the nodes. The PriorityClass has to wait until all voters run. Otherwise the
+ * pending voter would be the only one with the class, and the scheduler could preempt another voter
+ * for it.
+ */
+function nodeAdvice(observed: Observed, voter: WaitingVoter): string | undefined {
+  const { name, unscheduled } = voter
+  if (unscheduled?.isNominated !== false || unscheduled.isConfined) return undefined
+  // During a drain, the voter may just be waiting for its own node.
+  const pod = observed.pods.find(each => each.name === name)
+  if (isCordonNamed(voter.problem) && pod !== undefined && !isLate(observed, pod)) return undefined
+  const { meta, spec } = observed.cluster
+  const others = [...observed.pods.filter(each => !each.isVoter), ...archiverPods(observed)]
+  const running = others.filter(each => each.node !== undefined).map(each => each.name)
+  if (running.length === 0) return undefined
+  const command = [
+    onlyIf(meta.namespace, `pod/${name}`, 'condition=PodScheduled=false'),
+    kubectl(meta.namespace, 'delete', 'pod', ...running, '--ignore-not-found'),
+  ].join(' && ')
+  const prevention =
+    spec.placement.priorityClassName === undefined
+      ? 'give the voters a PriorityClass'
+      : 'check that the observers and the archiver have a lower priority than the voters'
+  return `Once all voters run again, ${prevention}, so that the scheduler makes room next time (docs/kubernetes/production.md#give-the-voters-priority). For now, add a node. Or stop the observers and the archiver, which disconnects the observers' clients; they start again where there is room: ${command}`
+}
+
+function archiverPods({ backups }: Observed): ObservedArchiver['pods'] {
+  return backups.archiver?.pods ?? []
+}
+
+function isCordonNamed(problem: string | undefined): boolean {
+  return problem?.includes('node(s) were unschedulable') === true
 }

@@ -22,6 +22,7 @@ import type { Finding } from './finding.ts'
 import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
+import { voterMissingSince } from './missing-voters.ts'
 import { expectedReplicas } from './no-room.ts'
 import type { Plan } from './plan.ts'
 import { rebalancings } from './rebalance.ts'
@@ -89,7 +90,8 @@ export function clusterStatus(
     ...scalingStatus(observed, plan),
     ...defined({
       rebalance: rebalancings(observed, plan)?.map(each => each.status),
-      room: roomStatus(observed),
+      room: roomStatus(observed, plan.step),
+      voterMissingSince: voterMissingSince(observed),
       setAside: setAside.length === 0 ? undefined : setAside,
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),

@@ -181,9 +181,9 @@ type Action =
     }
   /**
    * The operator waits for a change that is in progress. `reason` is a single machine-readable
-   * word.
+   * word. `restarting` names a member whose restart waits for pending pods to be withdrawn.
    */
-  | { readonly step: 'wait'; readonly reason: string }
+  | { readonly step: 'wait'; readonly reason: string; readonly restarting?: string }
   /** The operator must not continue. An administrator has to decide. */
   | { readonly step: 'refused'; readonly reason: string }
   | { readonly step: 'settled' }

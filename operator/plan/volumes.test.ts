@@ -225,13 +225,14 @@ test('no member starts on a disk that is about to go', () => {
 const before = (change: Partial<ObservedPredecessor>) =>
   seen({
     predecessor: {
-      configKeys: [],
-      maxBufferFlag: undefined,
+      settings: { values: new Map(), secretKeys: [] },
       user: 1001,
       claimWithFixedOwner: undefined,
       ...change,
     },
   })
+const having = (values: Record<string, string>) =>
+  before({ settings: { values: new Map(Object.entries(values)), secretKeys: [] } })
 const empty = (place: number) => claim(place, { initialized: undefined })
 const DIFFER = 'refused SettingsDiffer'
 const BUFFER = '-Djute.maxbuffer=4000000'
@@ -260,21 +261,21 @@ test('an adoption that could lose data or settings is refused', () => {
       'a new log volume': [IN_THE_WAY, WITH_LOG],
       'files of another user': [IN_THE_WAY, before({ claimWithFixedOwner: 'data-zk-0' })],
       'files of our user': [NOTHING, before({ claimWithFixedOwner: 'data-zk-0', user: 1000 })],
-      'a lost key': [DIFFER, before({ configKeys: ['snapCount'] })],
+      'a lost key': [DIFFER, having({ snapCount: '7' })],
       'a kept key': [
         NOTHING,
-        before({ configKeys: ['snapCount', 'admin.serverPort'] }),
+        having({ snapCount: '7', 'admin.serverPort': '1' }),
         spec({ config: { snapCount: '9' } }),
       ],
-      'a lost buffer size': [DIFFER, before({ maxBufferFlag: BUFFER })],
+      'a lost buffer size': [DIFFER, having({ 'jute.maxbuffer': '4000000' })],
       'a kept buffer size': [
         NOTHING,
-        before({ maxBufferFlag: BUFFER }),
+        having({ 'jute.maxbuffer': '4000000' }),
         spec({ pod: { env: [{ name: 'JVMFLAGS', value: BUFFER }] } }),
       ],
       'a buffer size in the field': [
         NOTHING,
-        before({ maxBufferFlag: BUFFER }),
+        having({ 'jute.maxbuffer': '4000000' }),
         spec({ maxBufferBytes: 4_000_000 }),
       ],
       'quotas that would begin to count': [DIFFER, spec({ auth: {} })],

@@ -68,9 +68,9 @@ export interface KubeApi {
   /** Sends a merge patch. Fails if the object's uid or resource version differs from `only`. */
   patch(key: ObjectKey, patch: JsonObject, only: Precondition): Promise<void>
   /**
-   * Replaces the whole pod template of an existing StatefulSet with that of `set`, even if other
-   * clients own some of its fields. Rejects with a conflict if the StatefulSet has a different
-   * `resourceVersion`.
+   * Replaces the labels and the whole pod template of an existing StatefulSet with those of `set`,
+   * even if other clients own some of their fields. Rejects with a conflict if the StatefulSet has
+   * a different `resourceVersion`.
    */
   replaceTemplate(set: Manifest, resourceVersion: string): Promise<void>
   remove(key: ObjectKey, only: Precondition, options?: RemoveOptions): Promise<void>

@@ -13,6 +13,7 @@ import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import type { JsonObject, Labels } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
+import type { OldServerSettings } from '../api/old-server-settings.ts'
 import type { ClientTls, MigrationRecord, RestoreStatus } from '../api/types.ts'
 import type { OldRef, OldWorkload } from '../migration/old-ensemble.ts'
 import type { DiskAnswer, MemberAnswer } from './ensemble-api.ts'
@@ -46,6 +47,11 @@ export interface ObservedObject {
   readonly isManaged: boolean
   /** For a Secret, the labels that came from the ZkCluster's `spec.labels`. */
   readonly givenLabels?: Labels
+}
+
+export interface UnlabelledObject
+  extends Pick<ObservedObject, 'apiVersion' | 'kind' | 'name' | 'uid'> {
+  readonly missing: Labels
 }
 
 /** What a pod requires from its node and from a ResourceQuota. */
@@ -98,22 +104,15 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   /** If the StatefulSet runs a pool of observers, the server id of its first pod. */
   readonly firstId: number | undefined
   readonly isDeleting: boolean
+  readonly deletedMs?: number | undefined
 }
 
 /** What is known about a voter for which the scheduler has found no node. */
 export interface Unscheduled {
-  /**
-   * The nodes that would suit the voter if they had enough free resources. Only nodes that run an
-   * observer or the archiver are considered, because the operator can make room by removing those
-   * pods.
-   */
-  readonly usableNodes: ReadonlySet<string>
   /** True if the scheduler is preempting other pods to make room for the voter. */
   readonly isNominated: boolean
-  /**
-   * To make room for the voter, the scheduler may preempt pods whose priority is below this value.
-   */
-  readonly preemptsBelow: number
+  /** True if a rule of the spec keeps the voter out of the zones of the other voters. */
+  readonly isConfined: boolean
   /** True if none of the ready nodes can mount the voter's volume. */
   readonly isStranded: boolean
 }
@@ -149,7 +148,6 @@ export interface ObservedPod extends PodSetup {
   readonly isNodeClosed: boolean | undefined
   /** Whether the pod's node is known not to be ready. */
   readonly isNodeDown?: boolean
-  readonly priority?: number
   readonly unscheduled?: Unscheduled
   /** The zone of its node, or undefined if the node has none or couldn't be read. */
   readonly zone?: string | undefined
@@ -256,7 +254,7 @@ export interface ObservedService {
 
 export interface ObservedArchiver {
   /** The archiver's pods, including one that is stopping. */
-  readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node' | 'priority'>[]
+  readonly pods: readonly Pick<ObservedPod, 'name' | 'uid' | 'node' | 'isTerminating'>[]
   /** The container image in the archiver's Deployment. */
   readonly image: string | undefined
   readonly address: string | undefined
@@ -356,13 +354,7 @@ export interface ObservedMigration {
 
 /** The existing StatefulSet whose PVCs the cluster is about to take over (`spec.adoptFrom`). */
 export interface ObservedPredecessor {
-  /** The zoo.cfg keys that the StatefulSet sets through `ZOO_CFG_*` environment variables. */
-  readonly configKeys: readonly string[]
-  /**
-   * The `-Djute.maxbuffer=…` flag of Pinot's ZooKeeper. Without the same limit, the new members
-   * couldn't read Pinot's largest znodes.
-   */
-  readonly maxBufferFlag: string | undefined
+  readonly settings: OldServerSettings
   /** The id of the user that the StatefulSet's servers run as. */
   readonly user: number
   /**
@@ -407,6 +399,11 @@ export interface Observed {
   readonly pods: readonly ObservedPod[]
   /** Why Kubernetes refuses to create each missing pod, by pod name. */
   readonly refusedPods: ReadonlyMap<string, string>
+  /**
+   * The objects that Kubernetes has to update when a StatefulSet is recreated, and that lack a
+   * label of `spec.labels`.
+   */
+  readonly unlabelled?: readonly UnlabelledObject[]
   readonly budgetConflict?: BudgetConflict | undefined
   /** Claims of voters, by ordinal. */
   readonly claims: readonly ObservedClaim[]

@@ -32,6 +32,7 @@ import {
 const FREE_MILLICORES = 1900
 const [LOAD_NODE, DRAINED_NODE] = ['node-1', 'node-2']
 const BACKUPS = 'kubernetes/backup-restore.md'
+const PRODUCTION = 'kubernetes/production.md'
 const { awaitStatus } = clustersIn('default')
 
 /** Each node reports all CPUs of the machine, so an idle pod requests the surplus. */
@@ -85,7 +86,12 @@ void describe('three small nodes', () => {
     await kubectl('uncordon', DRAINED_NODE)
     await stopAllLoad()
     await removeEnsemble()
-    await kubectl('delete', 'secret', 's3-keys', '--ignore-not-found')
+    await kubectl(
+      'delete',
+      'secret/s3-keys',
+      'priorityclass/zookeeper-voters',
+      '--ignore-not-found',
+    )
     await s3.stop()
   })
 
@@ -123,13 +129,18 @@ void describe('three small nodes', () => {
     await awaitCrowded()
   })
 
-  void test('give the voters more CPU at the expense of observers, and lose no session', async () => {
+  void test('give voters with a PriorityClass more CPU at the expense of observers, and lose no session', async () => {
+    const [create = ''] = commandBlocks(PRODUCTION, 'Give the voters priority')
+    const [fields = ''] = commandBlocks(PRODUCTION, 'Give the voters priority', 'yaml')
+    await command('sh', '-ec', create)
+    await patch(objectAt(parse(fields.replace(/ +destination: .*\n/, '')), 'spec'))
+    await ready(3)
     await patch({ resources: { requests: { cpu: '1450m' } } })
     await ready(3)
     const status = await awaitStatus(NAME, isArchiving)
     assert.ok(has(status, 'UpgradeInProgress', 'UpToDate'))
     assert.equal(status.observers, 0)
-    assert.match((await eventMessages('MakingRoom')).join(), /Stopping demo-observers-\d/)
+    assert.deepEqual(await eventMessages('MakingRoom'), [], 'the scheduler has made the room')
     assertUnnoticed(await stopLoad('crowd'))
   })
 

@@ -32,9 +32,10 @@
   resources: [jobs]
   verbs: [get, list, create, patch, delete]
 # Shows which configurations a rollback of a StatefulSet needs. They are kept.
+# The patch adds the labels of spec.labels.
 - apiGroups: [apps]
   resources: [controllerrevisions]
-  verbs: [list]
+  verbs: [list, patch]
 # The operator replaces broken members by deleting their pods. An annotation speeds up new passwords.
 - apiGroups: [""]
   resources: [pods]

@@ -12,6 +12,7 @@ import type { ConnectOptions } from '../../io/connect.ts'
 import { inSession } from '../../io/short-session.ts'
 import { askWord, type TlsOptions } from '../../io/sockets.ts'
 import type { OldQuestions, OldSettings, OldState, QueryFailure } from '../old-ensemble.ts'
+import { fromProperties, fromZooCfg } from '../settings.ts'
 
 /**
  * How long to wait for an answer. Opening a session with TLS and SASL takes many round trips and a
@@ -54,6 +55,7 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
         ...own,
         ...admin,
         skipsAcl: skipsAcl ?? (keys && keys.get('skipACL') === 'yes'),
+        moreKeys: new Map([...linesOf(conf.text).filter(isLimit), ...(admin.moreKeys ?? [])]),
         tickTimeMs: Number(/^tickTime=(\d+)/m.exec(conf.text)?.[1]) || admin.tickTimeMs,
       }
     },
@@ -144,10 +146,29 @@ async function askKeys(admin: HostPort): Promise<OldSettings> {
   if (!file || !properties || !configuration) return {}
   const text = file['initial_configuration']
   const hasAllKeys = typeof text === 'string'
-  const lines = hasAllKeys ? [...text.matchAll(/^[ \t]*([-\w.]+)[ \t]*=(.*)$/gm)] : []
-  const pairs = [...lines.map(([, key, value]) => [key, value]), ...Object.entries(properties)]
-  const keys = new Map(
-    pairs.map(([key, value]) => [String(key).replace(/^zookeeper\./, ''), String(value).trim()]),
+  const flags = Object.entries(properties).map(
+    ([name, value]) => [name, String(value).trim()] as const,
   )
-  return { keys, hasAllKeys, tickTimeMs: Number(configuration['tick_time']) || undefined }
+  const keys = new Map([...fromZooCfg(hasAllKeys ? linesOf(text) : []), ...fromProperties(flags)])
+  const limits = Object.entries(LIMITS).flatMap(([key, field]) => {
+    const value = configuration[field]
+    return typeof value === 'number' ? [[key, String(value)] as const] : []
+  })
+  const tickTimeMs = Number(configuration['tick_time']) || undefined
+  return { keys, hasAllKeys, moreKeys: new Map(limits), tickTimeMs }
+}
+
+/** The keys of zoo.cfg that `conf` shows, with their names in the AdminServer's `configuration`. */
+const LIMITS: Readonly<Record<string, string>> = {
+  maxClientCnxns: 'max_client_cnxns',
+  minSessionTimeout: 'min_session_timeout',
+}
+
+function isLimit([key]: readonly [string, string]): boolean {
+  return Object.hasOwn(LIMITS, key)
+}
+
+function linesOf(text: string): readonly (readonly [key: string, value: string])[] {
+  const lines = text.matchAll(/^[ \t]*([-\w.]+)[ \t]*=(.*)$/gm)
+  return [...lines].map(([, key = '', value = '']) => [key, value.trim()])
 }

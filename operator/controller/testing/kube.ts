@@ -48,7 +48,8 @@ export class TestKube implements KubeApi {
    */
   refusePod: (name: string) => string | undefined = () => undefined
   /**
-   * Like `refusePod`, but also gets the pod's template. nodes.ts uses it to simulate a CPU quota.
+   * Like `refusePod`, but also gets the pod's template. nodes.ts uses it to simulate a CPU quota and
+   * missing PriorityClasses.
    */
   checkQuota: (name: string, template: JsonObject) => string | undefined = () => undefined
   listQuotas: () => readonly LiveObject[] = () => []
@@ -59,6 +60,11 @@ export class TestKube implements KubeApi {
   dropsEvents: boolean = false
   /** Returns why the object `Kind/name` can't be applied, or undefined to allow it. */
   refuseObject: (what: string) => string | undefined = () => undefined
+  /**
+   * An admission policy. It returns why an object can't be created or updated, by the operator or
+   * by Kubernetes' own controllers.
+   */
+  policy: ((object: Manifest) => string | undefined) | undefined = undefined
   /** The answer to every eviction. If undefined, the PodDisruptionBudgets decide. */
   evictionError: KubeAnswer | undefined = undefined
   readonly volumes: TestVolumes = new TestVolumes()
@@ -132,6 +138,7 @@ export class TestKube implements KubeApi {
     const refusal = this.refuseObject(`${manifest.kind}/${manifest.metadata.name}`)
     if (refusal !== undefined) throw new KubeError('Invalid', refusal)
     const found = this.objects.get(idOf(keyFrom(manifest)))
+    this.#admit(found ?? {}, manifest)
     if (found === undefined) this.#holdReplicas(this.create(manifest), manifest)
     else this.#merge(found, manifest)
     this.#call('after', `apply ${manifest.kind}`)
@@ -160,6 +167,7 @@ export class TestKube implements KubeApi {
     const found = this.#find(key)
     if (found.metadata.uid !== only.uid) throw errorOf(otherUid(found, only.uid))
     this.#check(found, only)
+    this.#admit(found, patch)
     const isClaim = key.kind === 'PersistentVolumeClaim'
     const admitted = isClaim ? this.volumes.admit(found, patch) : patch
     const before = canonical(found.spec)
@@ -180,10 +188,28 @@ export class TestKube implements KubeApi {
     } else if (key.kind === 'PersistentVolumeClaim' && this.#isMounted(found)) {
       this.terminate(found)
     } else {
-      if (options.orphan === true) this.release(found)
-      else this.delete(found)
+      if (options.orphan !== true) this.delete(found)
+      else if (this.#mayRelease(found)) this.release(found)
+      else this.terminate(found)
     }
     this.#call('after', `remove ${key.kind}`)
+  }
+
+  /** Throws if the policy refuses `object` with this change. */
+  #admit(object: object, change: object): void {
+    if (this.policy === undefined) return
+    const changed = structured(object) as Mutable
+    mergePatch(changed, structured(change) as JsonObject)
+    const refusal = this.policy(changed)
+    if (refusal !== undefined) throw new KubeError('Invalid', refusal)
+  }
+
+  /** The garbage collector updates the owner and all that it owns, which the policy may refuse. */
+  #mayRelease(owner: Mutable): boolean {
+    const owned = [...this.objects.values()].filter(
+      each => each.metadata.ownerReferences?.[0]?.uid === owner.metadata.uid,
+    )
+    return [owner, ...owned].every(each => this.policy?.(each) === undefined)
   }
 
   #isMounted(claim: Mutable): boolean {
@@ -197,7 +223,11 @@ export class TestKube implements KubeApi {
     const found = this.#find(keyFrom(set))
     this.#check(found, { uid: found.metadata.uid, resourceVersion })
     const template = structured(objectAt(set, 'spec', 'template'))
+    const { labels = {} } = set.metadata
+    const metadata = { ...found.metadata, labels: structured(labels) }
+    this.#admit({ ...found, metadata, spec: { ...found.spec, template } }, {})
     if (canonical(template) !== canonical(found.spec?.['template'])) this.#bump(found)
+    found.metadata.labels = metadata.labels
     found.spec = { ...found.spec, template }
     this.#touch(found)
     this.#call('after', `replace ${set.kind}`)
@@ -304,6 +334,10 @@ export class TestKube implements KubeApi {
   /** One round of the StatefulSet controller. */
   runSets(): void {
     for (const set of this.all('StatefulSet')) {
+      if (set.metadata.deletionTimestamp !== undefined) {
+        if (this.#mayRelease(set)) this.release(set)
+        continue
+      }
       const template = JSON.stringify(objectAt(set, 'spec', 'template'))
       const revision = `${set.metadata.name}-${contentHash(template)}`
       const { generation } = set.metadata
@@ -414,7 +448,13 @@ export class TestKube implements KubeApi {
       const owned = { ownerReferences: [ownerOf(set)] }
       const isOwned = policy['whenDeleted'] === 'Delete'
       const metadata = { name: claimName, namespace, labels, ...(isOwned ? owned : {}) }
-      this.create({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec })
+      const wanted = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec }
+      const refusal = known === undefined ? this.policy?.(wanted) : undefined
+      if (refusal !== undefined) {
+        const what = `create Claim ${claimName} Pod ${podName} in StatefulSet ${name}`
+        return this.#tell(set.metadata, `${what} failed error: ${refusal}`)
+      }
+      this.create(wanted)
     }
     const owner = ownerOf(set)
     if (known !== undefined) {
@@ -426,7 +466,11 @@ export class TestKube implements KubeApi {
     }
     if (!this.#isTried(set)) return
     const template = objectAt(set, 'spec', 'template')
-    const refusal = this.refusePod(podName) ?? this.checkQuota(podName, template)
+    const metadata = { ...objectAt(template, 'metadata'), name: podName, namespace }
+    const refusal =
+      this.refusePod(podName) ??
+      this.policy?.({ apiVersion: 'v1', kind: 'Pod', metadata }) ??
+      this.checkQuota(podName, template)
     if (refusal !== undefined) this.#refused(set)
     const outcome = refusal === undefined ? 'successful' : `failed error: ${refusal}`
     this.#tell(set.metadata, `create Pod ${podName} in StatefulSet ${name} ${outcome}`)
@@ -626,7 +670,7 @@ function checkImmutable(found: Mutable, manifest: Manifest): void {
 }
 
 /** Applies a JSON merge patch (RFC 7386). */
-function mergePatch(target: Record<string, unknown>, patch: JsonObject): void {
+export function mergePatch(target: Record<string, unknown>, patch: JsonObject): void {
   for (const [key, value] of Object.entries(patch)) {
     if (value === null) delete target[key]
     else if (isObject(value)) {

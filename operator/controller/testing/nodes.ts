@@ -4,7 +4,7 @@
  * voter that restarts.
  */
 import { KINDS } from '../../api/kinds.ts'
-import { listAt, objectAt, textAt } from '../../api/read.ts'
+import { listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { matchesNode, selects } from '../../api/selectors.ts'
 import { ZONE_LABEL } from '../../desired/labels.ts'
 import { isClosing, isDown } from '../../observe/closing.ts'
@@ -28,10 +28,16 @@ export class TestNodes {
 
   constructor(kube: TestKube) {
     this.#kube = kube
-    kube.checkQuota = (name, template) =>
-      this.quota < Number.POSITIVE_INFINITY && cpusOf([...kube.all('Pod'), template]) > this.quota
+    kube.checkQuota = (name, template) => {
+      const priority = textAt(template, 'spec', 'priorityClassName')
+      if (this.areModelled && priority !== undefined && !this.priorities.has(priority)) {
+        return `pods "${name}" is forbidden: no PriorityClass with name ${priority} was found`
+      }
+      const isLimited = this.quota < Number.POSITIVE_INFINITY
+      return isLimited && cpusOf([...kube.all('Pod'), template]) > this.quota
         ? `pods "${name}" is forbidden: exceeded quota: compute, limited: requests.cpu=${this.quota}`
         : undefined
+    }
     kube.listQuotas = () => {
       if (this.quota === Number.POSITIVE_INFINITY) return []
       const metadata = { name: 'compute', namespace: '', uid: '', resourceVersion: '' }
@@ -62,6 +68,12 @@ export class TestNodes {
   drain(node: string): void {
     this.#kube.editSpec(this.#kube.find('Node', node)!, { unschedulable: true })
     for (const pod of this.podsOn(node)) this.#kube.terminate(pod)
+  }
+
+  /** Adds a taint that keeps new pods off all nodes, or removes it. */
+  taint(isTainted: boolean): void {
+    const taints = isTainted ? [{ key: 'reserved', effect: 'NoSchedule' }] : []
+    for (const node of this.#kube.all('Node')) this.#kube.editSpec(node, { taints })
   }
 
   uncordon(): void {
@@ -158,6 +170,8 @@ export class TestNodes {
     const { metadata } = node
     if (isClosing(node)) return 'node(s) were unschedulable'
     if (isDown(node)) return 'node(s) had untolerated taint {node.kubernetes.io/unreachable: }'
+    if (listAt(node, 'spec', 'taints').length > 0)
+      return 'node(s) had untolerated taint {reserved: }'
     const affinity = objectAt(pod, 'spec', 'affinity')
     if (!matchesNode(listAt(affinity, 'nodeAffinity', REQUIRED, 'nodeSelectorTerms'), metadata)) {
       return "node(s) didn't match Pod's node affinity/selector"
@@ -169,10 +183,28 @@ export class TestNodes {
       return matchesNode(terms, metadata)
     })
     if (!canMount) return "node(s) didn't match PersistentVolume's node affinity"
+    if (this.#skews(pod, node)) return "node(s) didn't match pod topology spread constraints"
     const isRepelled = listAt(affinity, 'podAntiAffinity', REQUIRED).some(term =>
       others.some(each => selects(objectAt(term, 'labelSelector'), each.metadata.labels)),
     )
     return isRepelled ? "node(s) didn't match pod anti-affinity rules" : undefined
+  }
+
+  /** Whether the pod would break a constraint with DoNotSchedule. Lost zones count too. */
+  #skews(pod: Mutable, node: Mutable): boolean {
+    return listAt(pod, 'spec', 'topologySpreadConstraints').some(rule => {
+      if (textAt(rule, 'whenUnsatisfiable') !== 'DoNotSchedule') return false
+      const nodes = this.#kube.all('Node')
+      const domainOf = ({ metadata }: Mutable): string | undefined =>
+        metadata.labels?.[textAt(rule, 'topologyKey') ?? '']
+      const countBeside = (one: Mutable): number =>
+        nodes
+          .filter(each => domainOf(each) === domainOf(one))
+          .flatMap(each => this.podsOn(each.metadata.name))
+          .filter(each => selects(objectAt(rule, 'labelSelector'), each.metadata.labels)).length
+      const skew = countBeside(node) + 1 - Math.min(...nodes.map(countBeside))
+      return skew > (numberAt(rule, 'maxSkew') ?? 1)
+    })
   }
 
   #bindVolumes(): void {

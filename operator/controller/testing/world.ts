@@ -47,6 +47,8 @@ export class TestWorld {
   readonly pki: TestPki = new TestPki()
   readonly plans: Plan[] = []
   readonly log: string[] = []
+  /** Further controllers, which run whenever time advances. */
+  readonly onTick: (() => void)[] = []
   /**
    * The names of the ZkClusters that no longer existed when the operator tried to reconcile them.
    */
@@ -174,6 +176,7 @@ export class TestWorld {
       this.nodes.schedule()
     }
     this.#runPods()
+    for (const run of this.onTick) run()
     this.#reloadCertificates(ms)
     this.ensemble.hasClients = this.kube.find('Service', 'zk') !== undefined
     this.ensemble.tick()

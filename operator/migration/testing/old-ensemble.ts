@@ -16,13 +16,15 @@ import { linksOf } from '../../controller/testing/links.ts'
 import type { ReconfigOutcome, Reconfiguration } from '../../ports/ensemble-api.ts'
 import type { OldCredentials, OldEnsembleApi } from '../old-ensemble.ts'
 
-const PASSWORD = 'old'
+export const OLD_PASSWORD = 'old'
 const DOWN = { failure: 'connection refused' } as const
 
 export class TestOldEnsemble implements OldEnsembleApi {
   /** The old members have the same names as the new pods, but in another namespace. */
   domain = 'zk-headless.old.svc.cluster.local'
+  set = 'zk'
   settings: OldSettings = { skipsAcl: false, keys: new Map([['reconfigEnabled', 'true']]) }
+  currentSettings: () => OldSettings = () => this.settings
   /** Every host that the operator has contacted. */
   readonly asked: Set<string> = new Set<string>()
   readonly #ensemble: TestEnsemble
@@ -34,7 +36,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
   }
 
   hostOf(id: number): string {
-    return `zk-${id - 1}.${this.domain}`
+    return `${this.set}-${id - 1}.${this.domain}`
   }
 
   /** Starts an old ensemble whose members can reach the new pods. */
@@ -78,10 +80,18 @@ export class TestOldEnsemble implements OldEnsembleApi {
       diskBytes: () => undefined,
       mounted: () => ({ ...unmounted, ...texts }),
       links: linksOf(''),
-      operator: { digest: PASSWORD },
+      operator: { digest: OLD_PASSWORD },
       state: 'looking',
       connections: 0,
     })
+  }
+
+  diskOf(id: number): Disk {
+    return this.#disks.get(id)!
+  }
+
+  eraseDisk(id: number): void {
+    this.#disks.set(id, emptyDisk())
   }
 
   stop(id: number): void {
@@ -101,7 +111,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
     this.#ensemble.processes.get(this.hostOf(id))!.connections = count
   }
 
-  questions({ superUser }: OldCredentials): OldQuestions {
+  questions(credentials: OldCredentials): OldQuestions {
     const processOf = ({ host }: HostPort) => this.#ensemble.processes.get(host)
     return {
       state: async ({ host }) => {
@@ -117,8 +127,8 @@ export class TestOldEnsemble implements OldEnsembleApi {
         return Promise.resolve(session ?? DOWN)
       },
       settings: () => {
-        const mayReconfig = textOfBase64(superUser?.['password'] ?? '') === PASSWORD
-        return Promise.resolve({ ...this.settings, mayReconfig })
+        const mayReconfig = this.#digestOf(credentials) === OLD_PASSWORD
+        return Promise.resolve({ mayReconfig, ...this.currentSettings() })
       },
     }
   }
@@ -128,7 +138,12 @@ export class TestOldEnsemble implements OldEnsembleApi {
     credentials: OldCredentials,
     change: Reconfiguration,
   ): Promise<ReconfigOutcome> {
-    const digest = textOfBase64(credentials.superUser?.['password'] ?? '')
-    return this.#ensemble.reconfig(host, { digest }, change)
+    return this.#ensemble.reconfig(host, { digest: this.#digestOf(credentials) }, change)
+  }
+
+  /** With `skipACL`, every client is as good as the super user. */
+  #digestOf({ superUser }: OldCredentials): string {
+    if (this.currentSettings().skipsAcl === true) return OLD_PASSWORD
+    return textOfBase64(superUser?.['password'] ?? '')
   }
 }

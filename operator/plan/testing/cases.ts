@@ -309,7 +309,7 @@ export function since(
 
 export function archiverWith(change: Partial<ObservedArchiver>): Edit {
   const running = {
-    pods: [{ name: 'archiver', uid: 'a', node: 'n' }],
+    pods: [{ name: 'archiver', uid: 'a', node: 'n', isTerminating: false }],
     image: 'zk',
     address: 'there',
     answer: undefined,

@@ -2790,6 +2790,10 @@ spec:
                   description: Describes how the operator is freeing capacity for a voter. This field only exists
                     while observers or the backup pod use up the node capacity or ResourceQuota that
                     the voter needs.
+                voterMissingSince:
+                  type: string
+                  format: date-time
+                  description: Since when a voter has had no pod. It is omitted while all voters' pods exist.
                 setAside:
                   type: array
                   maxItems: 256
@@ -2975,6 +2979,11 @@ spec:
                           maxLength: 8192
                           description: A shell command that performs the step. It is omitted if you have to wait or make a
                             decision.
+                        id:
+                          type: string
+                          maxLength: 64
+                          description: Identifies the step. The command first checks that this is still the ID of the next
+                            step, so an outdated command changes nothing.
                       description: The next step that you need to take. It is omitted while the operator is still working.
                     afterFinish:
                       type: object
@@ -2990,6 +2999,11 @@ spec:
                           maxLength: 8192
                           description: A shell command that performs the step. It is omitted if you have to wait or make a
                             decision.
+                        id:
+                          type: string
+                          maxLength: 64
+                          description: Identifies the step. The command first checks that this is still the ID of the next
+                            step, so an outdated command changes nothing.
                       description: Instructions for deleting the old ensemble after the Finish stage.
                     obstacles:
                       type: array
