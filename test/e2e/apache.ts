@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { poll } from '../interop/harness/wait.ts'
 import { apply, command, kubectl, read, written } from './kube.ts'
+import { PRAVEGA_JOIN, PRAVEGA_READY } from './pravega-scripts.ts'
 
 export interface ApacheOptions {
   readonly layout: 'bitnami' | 'pravega'
@@ -29,6 +30,10 @@ export interface ApacheOptions {
   /** Bitnami's `dataLogDir`: logs go to the claims `data-log-…`. */
   readonly hasLogClaim?: boolean
   readonly storageClassName?: string
+  /** Pravega's `storageType: ephemeral`. Its pods join one by one, and have pravega's probe. */
+  readonly isEphemeral?: boolean
+  /** Further JVM flags. */
+  readonly flags?: string
   /** Settings of zoo.cfg that replace the layout's, such as `skipACL`. */
   readonly config?: Readonly<Record<string, string>>
 }
@@ -333,11 +338,12 @@ exec zookeeper $conf`
 
 /**
  * Creates a ZookeeperCluster and the objects that pravega's operator derives from it. The operator
- * itself does not run, and all servers are in the first configuration instead of joining it.
+ * itself does not run. Servers with PVCs are all in the first configuration instead of joining it,
+ * and already have the tcpSocket probe that a migration gives them.
  */
 async function actAsPravega(ensemble: ApacheEnsemble): Promise<void> {
   const { options, namespace, hosts, ids } = ensemble
-  const { name } = options
+  const { name, isEphemeral = false } = options
   const uid = await createZookeeperCluster(ensemble)
   const selector = selectorOf(options)
   const labels = { ...selector, release: name }
@@ -374,9 +380,13 @@ async function actAsPravega(ensemble: ApacheEnsemble): Promise<void> {
     (host, i) =>
       `server.${ids[i]}=${host}:${PORTS.quorum}:${PORTS.election}:participant;${PORTS.client}\n`,
   )
+  const script = isEphemeral ? PRAVEGA_JOIN : PRAVEGA_START
+  const times = { initialDelaySeconds: 10, periodSeconds: 10, timeoutSeconds: 10 }
+  const readinessProbe = { exec: { command: ['bash', '-c', PRAVEGA_READY] }, ...times }
   const zookeeper = {
     // Java remembers for 10 s that a name is unknown, which here only delays the first election.
-    ...container(options, PRAVEGA_START, settings, '-Dsun.net.inetaddr.negative.ttl=1'),
+    ...container(options, script, settings, '-Dsun.net.inetaddr.negative.ttl=1'),
+    ...(isEphemeral && { readinessProbe }),
     volumeMounts: [
       { name: 'data', mountPath: '/data' },
       { name: 'conf', mountPath: '/conf' },
@@ -386,23 +396,40 @@ async function actAsPravega(ensemble: ApacheEnsemble): Promise<void> {
     metadata: { labels: { ...labels, kind: 'ZookeeperMember' } },
     spec: {
       containers: [zookeeper],
-      volumes: [{ name: 'conf', configMap: { name: `${name}-configmap` } }],
+      volumes: [
+        { name: 'conf', configMap: { name: `${name}-configmap` } },
+        ...(isEphemeral ? [{ name: 'data', emptyDir: {} }] : []),
+      ],
     },
   }
   const { client, quorum, election, metrics, admin } = PORTS
   const all = { client, quorum, 'leader-election': election, metrics, 'admin-server': admin }
-  const data = { servers: servers.join(''), 'env.sh': `CLUSTER_NAME=${name}\n` }
+  const variables = {
+    CLUSTER_NAME: name,
+    CLIENT_HOST: `${name}-client`,
+    DOMAIN: `${name}-headless.${namespace}.svc.cluster.local`,
+  }
+  const data = {
+    servers: servers.join(''),
+    'env.sh': linesOf(variables),
+    'zoo.cfg': linesOf({ ...settings, ...options.config }),
+  }
+  const claims = isEphemeral ? [] : [claim(options, 'data', { ...labels, uid })]
   const items = [
     { apiVersion: 'v1', kind: 'ConfigMap', metadata: named('configmap'), data },
     service(named('client'), { selector, ports: servicePorts({ client }) }),
     service(named('admin-server'), { selector, ports: servicePorts({ 'admin-server': admin }) }),
     service(named('headless'), { selector, ports: servicePorts(all), clusterIP: 'None' }),
     budget(metadata, selector),
-    statefulSet(ensemble, metadata, 'OrderedReady', template, [
-      claim(options, 'data', { ...labels, uid }),
-    ]),
+    statefulSet(ensemble, metadata, 'OrderedReady', template, claims),
   ]
   await apply({ apiVersion: 'v1', kind: 'List', items })
+}
+
+function linesOf(values: object): string {
+  return Object.entries(values)
+    .map(pair => pair.join('='))
+    .join('\n')
 }
 
 /** Returns its uid. It has the finalizer that `reclaimPolicy: Delete` gives it. */
@@ -450,15 +477,15 @@ function container(
   const digest = createHash('sha1').update(`super:${superPassword}`).digest('base64')
   const all = [
     flags,
+    ...(options.flags === undefined ? [] : [options.flags]),
     superPassword === undefined
       ? ''
       : `-Dzookeeper.DigestAuthenticationProvider.superDigest=super:${digest}`,
   ]
-  const lines = Object.entries({ ...settings, ...config }).map(pair => pair.join('='))
   const env = {
     JVMFLAGS: all.join(' '),
     FIRST_ID: String(firstId),
-    SETTINGS: lines.join('\n'),
+    SETTINGS: linesOf({ ...settings, ...config }),
     ...(options.layout === 'bitnami' && {
       ZOO_SERVERS: '.Values.zooServers | default .Values.ownServers',
     }),

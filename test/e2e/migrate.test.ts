@@ -461,7 +461,13 @@ void describe('live migration', () => {
         )
         typed = migration?.next?.command
         await phases.run(migration?.next?.description.split('. ')[0] ?? '', () =>
-          withChart(old, chart => command('bash', '-ec', `CHART=${chart}; ${typed}`)),
+          withChart(old, chart => command('bash', '-ec', `CHART=${chart}; ${typed}`)).catch(
+            (error: unknown) => {
+              // The status has changed meanwhile, so the command has done nothing.
+              if (!/condition not met/.test(String(error))) throw error
+              typed = undefined
+            },
+          ),
         )
       }
     }
@@ -590,7 +596,8 @@ void describe('live migration', () => {
 
     await phases.run('Check and Shadow', async () => {
       await createEnsemble({ migrateFrom: { servers: source.servers } })
-      await obstacles('SkipAcl PravegaProbe')
+      await obstacles('SkipAcl PravegaProbe Settings')
+      await patch({ config: { '4lw.commands.whitelist': 'cons,envi,crst' } })
       await ask('Check', source)
       await reached('Check')
       await ask('Shadow')
