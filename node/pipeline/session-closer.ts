@@ -82,8 +82,8 @@ export class SessionCloser implements Closer {
 
   /**
    * Closes a queued session now, unless it has too many znodes for that. Its client then needn't
-   * wait for thousands of other sessions. And an Apache learner reports the expiry as soon as it has
-   * our answer, so the closeSession must be proposed before the client's next session.
+   * wait for thousands of other sessions. And an Apache learner reports the expiry as soon as it
+   * has our answer, so the closeSession must be proposed before the client's next session.
    */
   hurry(id: SessionId): void {
     const closing = this.#queued.get(id)
