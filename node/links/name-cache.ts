@@ -52,6 +52,11 @@ export class NameCache {
     else done(pending.substitute)
   }
 
+  /** The names that led to this address when they were last resolved. */
+  namesAt(ip: string): readonly string[] {
+    return [...this.#known].filter(([, ips]) => ips.includes(ip)).map(([name]) => name)
+  }
+
   #ask(name: string, first: Done): void {
     const pending: PendingLookup = { waiting: [first], substitute: undefined }
     const before = this.#known.get(name)

@@ -41,6 +41,11 @@ export function resolveMember(name: string): Promise<readonly string[]> {
   })
 }
 
+/** The names of members that led to this address when they were last resolved. */
+export function memberNamesAt(ip: string): readonly string[] {
+  return NAMES.namesAt(ip)
+}
+
 /** The `lookup` option for sockets that connect to a host name, such as the archiver's socket. */
 export const lookupMember: LookupFunction = (name, { all }, callback) => {
   resolveMember(name).then(

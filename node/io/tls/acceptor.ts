@@ -17,7 +17,7 @@ import { systemClock } from '../clock.ts'
 import { alsoOffersTls12 } from './client-hello.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
-import { isNamedBy } from './peer-name.ts'
+import { checkPeerName, nameProblem } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
 /** Callbacks for the connections of a port. */
@@ -68,6 +68,8 @@ export interface PeerRules extends Pick<TlsConfig, 'clientAuth' | 'clientHostnam
    * the `clientAuth` setting of the credentials.
    */
   readonly neededBy?: string
+  /** True for a port to which other members connect. */
+  readonly isMember?: boolean
 }
 
 /** Creates a TLS port. `rules` defaults to the rules in the configuration of `credentials`. */
@@ -229,16 +231,16 @@ class Acceptor {
   }
 
   async #verify(socket: TLSSocket): Promise<string | undefined> {
-    const { clientAuth, clientHostnameVerification } = this.#rules
+    const { clientAuth, clientHostnameVerification, isMember } = this.#rules
     const { allowReverseDnsLookup } = this.#credentials.config
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return clientAuth === 'need' ? this.#missing : undefined
     const rejection = this.#credentials.verifyPeer(socket, 'client')
     if (rejection !== undefined) return `its certificate: ${rejection}`
     if (!clientHostnameVerification) return undefined
-    const peer = { address: socket.remoteAddress ?? '', host: undefined }
-    if (await isNamedBy(certificate, peer, allowReverseDnsLookup)) return undefined
-    return `its certificate is for ${certificate.subjectAltName ?? certificate.subject}`
+    const peer = { address: socket.remoteAddress ?? '', host: undefined, isMember }
+    const check = await checkPeerName(certificate, peer, allowReverseDnsLookup)
+    return check === 'matches' ? undefined : `its certificate ${nameProblem(certificate, check)}`
   }
 
   #refuse(socket: Socket, reason: string): void {

@@ -1,11 +1,13 @@
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
+import callbackDns from 'node:dns'
 import dns from 'node:dns/promises'
 import { syncBuiltinESMExports } from 'node:module'
 import { after, mock, test } from 'node:test'
 import { Authority } from '../../../tools/certificates.ts'
 import { AUTHORITY } from '../../../tools/tls-stores.ts'
-import { isNamedBy, serverNameOf } from './peer-name.ts'
+import { resolveMember } from '../net/member-lookup.ts'
+import { checkPeerName, nameProblem, serverNameOf } from './peer-name.ts'
 
 const ADDRESS = '192.0.2.7'
 /** The addresses that names resolve to. */
@@ -29,6 +31,10 @@ after(() => {
   mock.restoreAll()
   syncBuiltinESMExports()
 })
+
+async function isNamedBy(...args: Parameters<typeof checkPeerName>): Promise<boolean> {
+  return (await checkPeerName(...args)) === 'matches'
+}
 
 function certificateFor(host: string): X509Certificate {
   return new X509Certificate(new Authority('a').issue({ name: 'a', hosts: [host] }).certificate)
@@ -87,4 +93,33 @@ test('a matching name suffices, whatever addresses the certificate lists', async
     equal(await isNamedBy(certificate, { address: ADDRESS, host }, true), true, String(host))
   }
   equal(await isNamedBy(certificate, { address: ADDRESS, host: 'zk1.example' }, true), false)
+})
+
+test('while DNS is down, members that were known are accepted, and the log blames DNS', async t => {
+  let addresses: Readonly<Record<string, string>> | undefined = ADDRESSES
+  const down = Object.assign(new Error('down'), { code: 'EAI_AGAIN' })
+  t.mock.method(callbackDns, 'lookup', (name: string, _: object, done: Function) =>
+    addresses === undefined ? done(down) : done(null, [{ address: addresses[name] }]),
+  )
+  const check = (name: string, isMember = true) =>
+    checkPeerName(certificateFor(name), { address: ADDRESS, host: undefined, isMember }, true)
+  // This member has called zk1 and zk2, and an observer named other.example has called it.
+  await Promise.all(['zk1.example', 'zk2.example'].map(resolveMember))
+  equal(await check('other.example'), 'matches')
+  addresses = undefined
+  for (const method of ['reverse', 'lookupService', 'lookup'] as const) {
+    t.mock.method(dns, method, () => Promise.reject(down))
+  }
+  syncBuiltinESMExports()
+  for (const [name, isMember, expected] of [
+    ['zk1.example', true, 'matches'],
+    ['other.example', true, 'matches'],
+    ['zk2.example', true, 'nameUnknown'],
+    ['zk1.example', false, 'nameUnknown'],
+  ] as const) {
+    equal(await check(name, isMember), expected, name)
+  }
+  match(nameProblem(certificateFor('zk2.example'), 'nameUnknown'), /zk2.example, but DNS is down/)
+  addresses = { 'zk1.example': '192.0.2.9' }
+  equal(await check('zk1.example'), 'nameUnknown', 'the name has moved to another address')
 })

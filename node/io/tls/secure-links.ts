@@ -10,7 +10,7 @@ import { lookupMember } from '../net/member-lookup.ts'
 import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
-import { isNamedBy, serverNameOf } from './peer-name.ts'
+import { checkPeerName, nameProblem, serverNameOf } from './peer-name.ts'
 import { reasonOf } from './reason.ts'
 
 /**
@@ -43,7 +43,7 @@ export function secureLinks(
     })
     return socket
   }
-  const port = tlsPort(credentials, log)
+  const port = tlsPort(credentials, log, { ...credentials.config, isMember: true })
   const receiver: LinkSecurity['receiver'] = onReady => {
     const onPlain = (socket: Socket): void => {
       // Warn about a member that still uses plaintext. The next step of the switch to TLS turns off
@@ -78,14 +78,15 @@ function openSecure(
       return
     }
     const certificate = peerCertificateOf(socket)
-    const peer = { address: socket.remoteAddress ?? '', host }
-    const isNamed =
-      !hostnameVerification ||
-      (certificate !== undefined && (await isNamedBy(certificate, peer, allowReverseDnsLookup)))
+    if (!hostnameVerification) return socket.destroyed ? undefined : onReady()
+    if (certificate === undefined)
+      return void socket.destroy(new Error(`${host} has no certificate`))
+    const peer = { address: socket.remoteAddress ?? '', host, isMember: true }
+    const check = await checkPeerName(certificate, peer, allowReverseDnsLookup)
     // The caller may have given up during the DNS lookup.
     if (socket.destroyed) return
-    if (isNamed) onReady()
-    else socket.destroy(new Error(`certificate of ${host} is for ${certificate?.subjectAltName}`))
+    if (check === 'matches') onReady()
+    else socket.destroy(new Error(`certificate of ${host} ${nameProblem(certificate, check)}`))
   }
   const socket: TLSSocket = connect(
     {
