@@ -47,6 +47,17 @@ test('another leader is a split soon with another identity, and otherwise after 
   assert.match(late.text ?? '', /Member 1 leads here, and member 4 leads the other one/)
 })
 
+test('a member of this ensemble that lags behind is no split, however long it takes', () => {
+  const config = membership(3, 1)
+  const rivals = [false, true].map(hasOracle => {
+    const state = { ...emptyState(1), ensembleId: OURS, acceptedEpoch: 2, currentEpoch: 2 }
+    const watch = new SplitWatch(new Core({ ...OPTIONS, hasOracle }, state, config, config), 1)
+    pass(watch, 100, following(4n, OURS))
+    return watch.rivals
+  })
+  assert.deepEqual(rivals, [[], [3]], 'only an oracle lets a former leader continue')
+})
+
 test('an old vote that is repeated before the next question is no split', () => {
   const watch = watchOf(2)
   watch.hear(3, following(4n, FOREIGN))

@@ -8,7 +8,7 @@ import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { Core } from '../core.ts'
 import { splitText } from './disk-text.ts'
-import { isForeign } from './ensemble-id.ts'
+import { isForeign, isSameEnsemble } from './ensemble-id.ts'
 
 /**
  * These three times are in half ticks:
@@ -97,7 +97,7 @@ export class SplitWatch {
     }
     this.#looking.delete(from)
     const leader = Number(vote.leader)
-    if (leader === this.#leader || this.#isSameThroughMaster(vote)) {
+    if (leader === this.#leader || this.#isSameThroughMaster(vote) || this.#isBehind(from, vote)) {
       this.#forget(from)
       return
     }
@@ -153,18 +153,35 @@ export class SplitWatch {
   }
 
   /**
+   * Checks whether the sender merely hasn't noticed yet that our ensemble has a newer epoch. That
+   * can take any length of time, because a member that is starved of CPU counts time in its own
+   * ticks. Its leader can't accept writes, because a quorum of the same voters has promised our
+   * epoch. Only an oracle lets a leader continue without such a quorum.
+   */
+  #isBehind(from: PeerId, vote: Notification): boolean {
+    const { disk, options } = this.#core
+    if (options.hasOracle || this.#isOfOtherHistory(from, vote)) return false
+    return isSameEnsemble(vote.ensembleId, disk.ensembleId) && vote.peerEpoch < disk.currentEpoch
+  }
+
+  #isOfOtherHistory(from: PeerId, { ensembleId, peerEpoch }: Notification): boolean {
+    const { disk, otherVoters } = this.#core
+    return (
+      isForeign(ensembleId, disk.ensembleId) ||
+      otherVoters.isIgnored(from) ||
+      (disk.recovery !== undefined && peerEpoch < disk.recovery.epoch)
+    )
+  }
+
+  /**
    * Returns the grace period for a member that names a different leader than ours. If the member
    * still does so after this period, we conclude that it belongs to a second ensemble. The period
    * is needed because a member of our own ensemble may keep naming a former leader until initLimit
    * and syncLimit have passed.
    */
-  #graceHalfTicks(from: PeerId, { ensembleId, peerEpoch }: Notification): number {
-    const { disk, options, otherVoters } = this.#core
-    const isOfOtherHistory =
-      isForeign(ensembleId, disk.ensembleId) ||
-      otherVoters.isIgnored(from) ||
-      (disk.recovery !== undefined && peerEpoch < disk.recovery.epoch)
-    return isOfOtherHistory ? 2 : 2 * (options.initLimitTicks + options.syncLimitTicks)
+  #graceHalfTicks(from: PeerId, vote: Notification): number {
+    const { initLimitTicks, syncLimitTicks } = this.#core.options
+    return this.#isOfOtherHistory(from, vote) ? 2 : 2 * (initLimitTicks + syncLimitTicks)
   }
 
   #forget(id: PeerId): void {
