@@ -6,8 +6,10 @@
  * only reachable member with the newest history. A member that this member can't hear is passed
  * over too, without a time limit.
  */
+import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Core } from './core.ts'
+import { parseConfig } from './members.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
 export class Candidates {
@@ -49,8 +51,15 @@ export class Candidates {
     return this.#dispensable.includes(id)
   }
 
-  hear(from: PeerId, objections: number): void {
-    this.#objections.set(from, objections)
+  /**
+   * The mask names voters by their position in the sender's committed configuration. So it is ignored
+   * if that has other voters than ours, as can happen during a reconfig.
+   */
+  hear(from: PeerId, objections: number, config: string | undefined): void {
+    const ours = this.#core.members.proven
+    const theirs = objections === 0 || config === undefined ? ours : parseConfig(config)
+    const isComparable = sortedVoters(theirs ?? ours).join() === sortedVoters(ours).join()
+    this.#objections.set(from, isComparable ? objections : 0)
   }
 
   /**
@@ -125,7 +134,13 @@ export class Candidates {
   }
 
   #bitOf(id: PeerId): number {
-    const place = this.#core.members.voters.indexOf(id)
+    const place = sortedVoters(this.#core.members.proven).indexOf(id)
     return place < 0 ? 0 : 1 << place
   }
+}
+
+function sortedVoters(config: Membership): readonly PeerId[] {
+  return votersOf(config)
+    .map(({ id }) => id)
+    .sort((a, b) => a - b)
 }

@@ -1,5 +1,6 @@
 import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { printMembership } from '../../lib/wire/config-string.ts'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import { NO_STANCE, NO_VOTE } from '../../lib/wire/notification.ts'
@@ -445,6 +446,16 @@ test('a member drops a candidate that has no quorum without the voters that pass
   equal(vote().leader, 3n)
 })
 
+test('objections are ignored if their sender has other voters', () => {
+  const { alarm, hear, vote } = looking(coreOf({}, membership(5, 0)))
+  const stance = { ...NO_STANCE, passesOver: 16 }
+  hear(5, voteFor(5))
+  for (const id of [2, 3])
+    hear(id, voteFor(3, 'looking', { stance, config: printMembership(membership(6, 0)) }))
+  alarm('notify', 2)
+  equal(vote().leader, 5n)
+})
+
 test('a member tells the others when it drops a candidate that it cannot hear', () => {
   const { alarm, hear, vote } = looking(coreOf(REPORTING, membership(4, 0)))
   hear(2, voteFor(2, 'looking', { stance: { ...NO_STANCE, passesOver: 8 } }))
@@ -482,7 +493,7 @@ test('a leader that has failed this member is joined again only if it serves a q
   equal(election.decided?.leader, 3n)
 })
 
-test('a member suggests a recovery only if too few voters of its ensemble are there', () => {
+test('a member points to the recovery guide only if too few voters of its ensemble are there', () => {
   for (const status of ['notHeard', 'unreachable', 'ofAnotherEnsemble', 'withoutVote'] as const) {
     const { remedy } = statusFacts(
       coreOf({}, membership(5, 0)),
@@ -492,7 +503,7 @@ test('a member suggests a recovery only if too few voters of its ensemble are th
         [3, 'disagree'],
       ]),
     )
-    match(String(remedy), status === 'withoutVote' ? /^undefined/ : /--member 1 --voters 1,3$/)
+    match(String(remedy), status === 'withoutVote' ? /^undefined/ : /lost for good, see docs/)
   }
 })
 

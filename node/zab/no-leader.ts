@@ -39,8 +39,11 @@ export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): 
   }
   const there = members.voters.filter(id => isThere(statuses, id))
   if (isQuorumOfAll(members.rules, id => there.includes(id)) || !there.includes(me)) return facts
-  const command = `zk recover --member ${me} --voters ${there.join(',')}`
-  return { ...facts, remedy: `start more voters; if they are lost for good: ${command}` }
+  // This member can't tell whether the others are down, or are serving without it.
+  const remedy =
+    'start the other voters, or check the network to them. If they are lost for good, see ' +
+    'docs/troubleshooting/quorum-lost.md'
+  return { ...facts, remedy }
 }
 
 const MISSING_LOG =
