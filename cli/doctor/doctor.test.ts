@@ -252,7 +252,8 @@ test('a rebalancing is suggested only to an ensemble that is whole', () => {
     [301, 1].map((count, i) => voter(i + 1, { srvr: `Mode: follower\nConnections: ${count}\n` })),
   )
   assert.match(brief(checkBalance(status).findings), /^warning: .*1 has 300 .*2 has 0,/)
-  for (const fault of [{ hasQuorum: false }, { split: 'two' }])
+  const slow = [{ kind: 'cpu', member: 2, others: [], delayMs: 900 }] as const
+  for (const fault of [{ hasQuorum: false }, { split: 'two' }, { slow }])
     assert.deepEqual(checkBalance({ ...status, ...fault }).findings, [])
 })
 

@@ -3,7 +3,7 @@
 import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { Answer } from '../../lib/wire/admin-answers.ts'
-import { DELAY_REMEDIES, findingText } from '../../lib/wire/slow-members.ts'
+import { DELAY_REMEDIES, findingText, shouldHaveClients } from '../../lib/wire/slow-members.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import {
   type EnsembleStatus,
@@ -198,7 +198,7 @@ function shortageFindings(members: readonly MemberStatus[]): Finding[] {
 }
 
 /** Whether some members have far more clients than others. */
-export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Report {
+export function checkBalance({ members, hasQuorum, slow = [], split }: EnsembleStatus): Report {
   const text = imbalanceText(
     members.flatMap(({ id, connections, unlisted }) =>
       // Subtract 1, because the count comes from `srvr`, and includes the connection that sent that
@@ -209,7 +209,8 @@ export function checkBalance({ members, hasQuorum, split }: EnsembleStatus): Rep
         : [{ id, connections: Math.max(0, connections - (unlisted ? 0 : 1)) }],
     ),
   )
-  if (text === undefined || !hasQuorum || split !== undefined)
+  const areAllFit = members.every(({ id }) => id === undefined || shouldHaveClients(id, slow))
+  if (text === undefined || !hasQuorum || split !== undefined || !areAllFit)
     return { findings: [], unchecked: [] }
   const remedy =
     'Unless that is intended, `zk rebalance` moves clients. Read docs/operate/rebalance.md first.'

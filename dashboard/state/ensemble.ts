@@ -7,6 +7,7 @@ import {
   type DelayFinding,
   findingText,
   mergedFindings,
+  shouldHaveClients,
 } from '../../lib/wire/slow-members.ts'
 import type { Live, Sample } from './live.ts'
 import { shownFigure, shownShare } from './load.ts'
@@ -357,7 +358,8 @@ function withImbalance(good: Advice, members: readonly Member[]): Advice {
   const text = imbalanceText(
     members.flatMap(({ id, connections }) => (connections === null ? [] : [{ id, connections }])),
   )
-  if (text === undefined) return good
+  const delays = delaysOf(members)
+  if (text === undefined || !members.every(({ id }) => shouldHaveClients(id, delays))) return good
   return {
     ...good,
     action: `${good.action} ${text} To spread the clients evenly, run zk rebalance.`,

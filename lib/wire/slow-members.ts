@@ -50,6 +50,20 @@ export function mergedFindings(reported: readonly DelayFinding[]): readonly Dela
 }
 
 /**
+ * Decides whether clients should be on this member. They should not if its process or one of its
+ * links is slow. A member may send its clients away only if this is false. The operator, `zk` and
+ * the dashboard neither start nor recommend a rebalancing while it is false for any member, because
+ * a disconnected client chooses its next member at random.
+ */
+export function shouldHaveClients(id: PeerId, findings: readonly DelayFinding[]): boolean {
+  return !findings.some(finding => {
+    const { kind, member, others } = finding
+    if (kind === 'quorumPort' || isCutLink(finding)) return false
+    return member === id || (kind === 'link' && others.includes(id))
+  })
+}
+
+/**
  * Describes a finding in one sentence without numbers, so the text doesn't change with each
  * measurement.
  */

@@ -53,6 +53,24 @@ test('clients move only if the spec asks for it, and once for each change of the
   ok(fullest(world) <= 72)
 })
 
+test('no client moves while a member is slow, even if an observer is added', async t => {
+  const world = await settled(ON)
+  await run(world)
+  let slow = [{ kind: 'cpu', member: membersOf(world)[2]!.id, others: [], delayMs: 900 }]
+  const describe = world.ensemble.describe.bind(world.ensemble)
+  t.mock.method(world.ensemble, 'describe', async (host: string) => {
+    const answer = await describe(host)
+    return answer && { ...answer, slow }
+  })
+  connect(world, 150, 150, 0)
+  world.edit({ observers: { replicas: 1 } })
+  ok(await world.settle())
+  deepEqual([await run(world), membersOf(world)[2]!.connections], ['Waiting', 0])
+  slow = []
+  equal(await run(world, 120_000), 'Balanced')
+  ok(fullest(world) <= 90)
+})
+
 test('no client moves during a rolling restart or a pause', async () => {
   const world = await settled(ON)
   await run(world)

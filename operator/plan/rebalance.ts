@@ -8,6 +8,7 @@
 import { defined } from '../../lib/base/defined.ts'
 import { EXEMPT_TEXT, OUTCOME_TEXTS, planRound, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
+import { mergedFindings, shouldHaveClients } from '../../lib/wire/slow-members.ts'
 import { formatTime } from '../api/time.ts'
 import type { RebalanceStatus } from '../api/types.ts'
 import type { Observed, ObservedPod } from '../ports/observed.ts'
@@ -40,6 +41,7 @@ const PAUSE_MS = ROUND_PAUSE_MS + 1000
  */
 const RETRY_MS = 600_000
 const WAITING = 'Clients move when all members serve and the ensemble matches its spec.'
+const SLOW = 'No client moves while a member is slow, because it could move to that member.'
 const TOO_OLD = 'No client moves, because rebalanceExempt needs members of version 0.3.0 or later.'
 const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on that pool."
 
@@ -107,6 +109,10 @@ function advance(
   if (hasEnded(before) && !isRetry) return { status: before }
   if (!isSettled) {
     return { status: { ...waiting, time: before.time, ...defined({ progress: before.progress }) } }
+  }
+  const findings = mergedFindings(observed.pods.flatMap(({ answer }) => answer?.slow ?? []))
+  if (!pods.every(({ id }) => shouldHaveClients(id, findings))) {
+    return { status: hasEnded(before) ? before : { ...waiting, time: before.time, message: SLOW } }
   }
   if (sinceMs < PAUSE_MS) return { status: before, isActive: true }
   const exemptsOwners = cluster.spec.rebalanceExempt === 'EphemeralOwners'

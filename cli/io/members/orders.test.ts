@@ -155,6 +155,10 @@ test('rebalance closes nothing while a member is unfit', async () => {
   const cases: [object, RegExp][] = [
     [{ disk_trouble: 'full' }, /2 cannot take clients: full/],
     [{ peer_state: 'following - synchronization' }, /2 cannot take clients/],
+    [
+      { slow: [{ kind: 'cpu', member: 2 }] },
+      /2 should not get more clients. Member 2 keeps pausing/,
+    ],
     [{ myid: 9 }, /member 2 does not answer/],
     [{ load_ephemeral_owners: undefined }, /2 does not support/],
   ]

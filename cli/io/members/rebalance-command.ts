@@ -18,6 +18,7 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
+import { culpritText, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
 import type { CommandArgs, Result } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { integerOf } from '../../given.ts'
@@ -171,6 +172,11 @@ async function countClients(
       message,
       `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
     )
+  }
+  const slow = state.slow.find(finding => !shouldHaveClients(id, [finding]))
+  if (slow !== undefined) {
+    const message = `Member ${id} should not get more clients. ${culpritText(slow).slice(0, -1)}`
+    throw new CommandError(message, 'repair that first, because clients choose members at random')
   }
   const known = { id, isVoter: state.isVoting, address: null, admin }
   const member = liveMemberOf(known, { monitor, zabState }, undefined, undefined)
