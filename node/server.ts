@@ -13,7 +13,6 @@ import { isLoopback, votersOf } from '../lib/wire/config-string.ts'
 import { hex, type Zxid } from '../lib/wire/ids.ts'
 import { handleFourLetterWord, isFourLetterWord, parseWhitelist } from './admin/four-letter.ts'
 import { connectGauges } from './admin/gauges.ts'
-import { successorsOf } from './admin/hand-over.ts'
 import { MemberView, type SystemInfo } from './admin/member-view.ts'
 import type { PasswordOf } from './auth/sasl.ts'
 import type { SubtreesOf } from './auth/subtrees.ts'
@@ -195,22 +194,7 @@ export class Server {
     const proposals = this.ensemble ?? this.#standalone(recovered.database.lastZxid)
     this.pipeline = this.#makePipeline(recovered.database, proposals)
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
-      sinceMs: () => {
-        const { ensemble } = this
-        return ensemble?.describe().role === 'leading' ? ensemble.roleSinceMs : 0
-      },
-      handOver: () => {
-        const { ensemble } = this
-        if (ensemble === undefined) return false
-        // Hand over leadership only if a voter with free disk space can take over. Otherwise the
-        // next election would just choose this member again.
-        const { learners, ...rest } = ensemble.describe()
-        const successors = successorsOf({
-          ...rest,
-          learners: learners.filter(({ hasSpace }) => hasSpace),
-        })
-        return successors.length > 0 && ensemble.handOver(undefined)
-      },
+      reviewLeadership: disk => this.ensemble?.handOvers.review(disk) ?? false,
       hasOthers: () => this.#hasOtherVoters,
       fullVoters: () => (this.ensemble === undefined ? [] : fullVoters(this.ensemble.describe())),
       isLooking: () => this.ensemble?.describe().role === 'looking',
@@ -448,11 +432,12 @@ export class Server {
       state: stateOf(member),
       observerMasterPort: quorum.observerMasterPort,
       mayHandOver: quorum.leader.autoHandOver,
-      moveClients: percentage => {
+      writingForMs: () => this.#log?.writingForMs ?? 0,
+      moveClients: round => {
         const { moveClientsWhenSlow: moved } = quorum
         // Also close connections that have pending requests. On a slow member, a busy client always
         // has a request pending, so it would otherwise never be moved.
-        const request = { percentage, exemptsOwners: moved !== 'all', closesBusy: true }
+        const request = { ...round, exemptsOwners: moved !== 'all', closesBusy: true }
         if (moved !== 'none') void this.#shed(request)
       },
       freshId: () => freshId(random),

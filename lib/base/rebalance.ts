@@ -26,6 +26,8 @@ export interface ShedRequest {
    * connection that stays busy is closed anyway after a while.
    */
   readonly closesBusy?: boolean
+  /** Only connections that are at least this old are closed. */
+  readonly olderThanMs?: number
   /** The member fails its readiness probe for this many seconds, but keeps serving. */
   readonly unreadySeconds?: number
 }

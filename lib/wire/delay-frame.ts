@@ -9,7 +9,8 @@ import { Writer } from './writer.ts'
 
 /**
  * Identifies a delay frame. The mark is at the offset where an election notification has its state.
- * Members that don't know delay frames see a notification with an unknown state, and skip it.
+ * Version 0.4 skips a notification with an unknown state. Apache would log a warning, so these
+ * frames go only to members that have shown that they read them.
  */
 const MARK = 0x7a6b_6466
 
@@ -47,6 +48,11 @@ export interface DelayReport {
    */
   readonly hasHeavyTraffic: boolean
   readonly links: readonly LinkReport[]
+  /**
+   * Whether all members that the sender hears are in its own site. Only a leader hears the observers
+   * too. Version 0.5 doesn't send this field.
+   */
+  readonly areAllNear: boolean
 }
 
 export interface DelayFrame {
@@ -65,7 +71,7 @@ export function encodeDelayFrame({ isAnswer, report, sequence }: DelayFrame): Ui
     writer.int(link.to).int(microseconds(link.leastMs)).int(microseconds(link.meanMs))
     writer.boolean(link.isSilent).boolean(link.isPortClosed)
   }
-  return writer.written()
+  return writer.boolean(report.areAllNear).written()
 }
 
 /**
@@ -94,6 +100,7 @@ export function readDelayFrame(content: Uint8Array): DelayFrame | undefined {
         hasYielded: reader.boolean(),
         hasHeavyTraffic: reader.boolean(),
         links: reader.vector(link) ?? [],
+        areAllNear: reader.remaining > 0 && reader.boolean(),
       },
     }
   } catch (error) {

@@ -430,7 +430,7 @@ export class MemberView implements AdminView {
 
   disk(): DiskView {
     const { diskProblem, setAside, stall } = this.#housekeeping
-    return { logWriteMs: stall.writingForMs, setAside: setAside.folders, problem: diskProblem }
+    return { logWriteMs: stall.stalledForMs, setAside: setAside.folders, problem: diskProblem }
   }
 
   memory(): MemoryView {

@@ -1,34 +1,13 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type DelayReport, encodeDelayFrame, readDelayFrame } from '../../lib/wire/delay-frame.ts'
+import { encodeDelayFrame, readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
 import { type Reports, writeMsUnder } from './estimate.ts'
 import { findingsOf } from './findings.ts'
-
-const VOTERS = [1, 2, 3]
-
-/** `links` has the least and the mean round trip of a pair such as `12`. Others take 1 ms. */
-function reportsOf(
-  links: Record<string, readonly [number, number]>,
-  members: Record<number, Partial<DelayReport>> = {},
-): Reports {
-  const reportOf = (id: number): DelayReport => ({
-    cpuMs: 0,
-    diskMs: 2,
-    answersChecks: true,
-    hasYielded: false,
-    hasHeavyTraffic: false,
-    links: VOTERS.filter(to => to !== id).map(to => {
-      const [leastMs, meanMs] = links[`${Math.min(id, to)}${Math.max(id, to)}`] ?? [1, 1]
-      return { to, leastMs, meanMs, isSilent: false, isPortClosed: false }
-    }),
-    ...members[id],
-  })
-  return new Map(VOTERS.map(id => [id, reportOf(id)]))
-}
+import { isQuorum, reportsOf, VOTERS } from './testing/reports.ts'
 
 function estimates(reports: Reports): readonly number[] {
-  return VOTERS.map(id => writeMsUnder(id, reports, has => VOTERS.filter(has).length > 1))
+  return VOTERS.map(id => writeMsUnder(id, reports, isQuorum))
 }
 
 function named(reports: Reports): readonly string[] {
@@ -70,5 +49,6 @@ test('a delay frame is read back, and an earlier version skips it', () => {
   const bytes = encodeDelayFrame(frame)
   deepEqual(readDelayFrame(bytes), frame)
   equal(readNotification(bytes), undefined)
-  equal(readDelayFrame(bytes.subarray(0, bytes.length - 1)), undefined)
+  equal(readDelayFrame(bytes.subarray(0, -1))?.report.areAllNear, false, 'a frame of version 0.5')
+  equal(readDelayFrame(bytes.subarray(0, -2)), undefined)
 })

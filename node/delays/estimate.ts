@@ -16,7 +16,7 @@ export type Reports = ReadonlyMap<PeerId, DelayReport>
  * Ordinary load can cause such small delays. They are no reason to change the leader, because a
  * leader is always busier than its followers, and its successor would be just as busy.
  */
-const CPU_COUNTS_FROM_MS = 300
+export const CPU_COUNTS_FROM_MS = 300
 /**
  * Jitter below this value is ignored. The value is low enough to detect a link that loses a tenth
  * of its packets, because each retransmission adds 200 ms.
@@ -27,6 +27,8 @@ const JITTER_COUNTS_FROM_MS = 50
  * milliseconds longer. They must also take at least twice as long.
  */
 const GAIN_LEAST_MS = 20
+
+export type IsQuorum = (has: (id: PeerId) => boolean) => boolean
 
 export interface Link {
   /**
@@ -103,11 +105,7 @@ export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolea
  * Returns how long it takes until a quorum has logged a write that `leader` proposes. The result is
  * infinite if the members that are known to reach `leader` don't form a quorum.
  */
-export function writeMsUnder(
-  leader: PeerId,
-  reports: Reports,
-  isQuorum: (has: (id: PeerId) => boolean) => boolean,
-): number {
+export function writeMsUnder(leader: PeerId, reports: Reports, isQuorum: IsQuorum): number {
   const loggedMs = new Map<PeerId, number>([[leader, diskDelayMs(reports, leader)]])
   for (const id of reports.keys()) {
     const link = id === leader ? undefined : linkBetween(reports, leader, id)
@@ -120,6 +118,15 @@ export function writeMsUnder(
     isQuorum(id => (loggedMs.get(id) ?? Number.POSITIVE_INFINITY) <= limitMs),
   )
   return cpuDelayMs(reports, leader) + Math.min(...enough)
+}
+
+/** Returns what the members would report if only their distances remained. */
+export function withoutFaults(reports: Reports): Reports {
+  const healed = [...reports].map(([id, report]): [PeerId, DelayReport] => {
+    const links = report.links.map(link => ({ ...link, meanMs: link.leastMs }))
+    return [id, { ...report, cpuMs: 0, diskMs: 0, links }]
+  })
+  return new Map(healed)
 }
 
 export function isClearlySlower(writeMs: number, thanMs: number): boolean {

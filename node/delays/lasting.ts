@@ -37,17 +37,6 @@ export class Lasting<T> {
   }
 
   /**
-   * The lasting conditions, without those that are fading. A condition is fading if it has been
-   * false for so long that its time counter (`creditMs`) has dropped below LASTS_FROM_MS.
-   */
-  get confirmed(): readonly T[] {
-    const confirmed = [...this.#tracked.values()].filter(
-      ({ creditMs }) => creditMs >= LASTS_FROM_MS,
-    )
-    return confirmed.map(({ value }) => value)
-  }
-
-  /**
    * Updates the time counter (`creditMs`) of each condition. `holding` contains the conditions that
    * are true now. Their counters grow by the time since the last call, and the counters of all
    * other conditions shrink by that time.

@@ -4,7 +4,11 @@ import { meanOf, Samples } from './samples.ts'
 
 /** The period over which round trips and other delays are averaged. */
 export const WINDOW_MS = 6000
-const DISTANCE_WINDOW_MS = 60_000
+/**
+ * A link that has become slower counts as faulty for this long. Only then is its delay accepted as
+ * the distance between the two members.
+ */
+const DISTANCE_KEPT_MS = 3_600_000
 /**
  * The maximum number of unanswered pings to remember. If there are more, the oldest one is
  * forgotten.
@@ -12,10 +16,11 @@ const DISTANCE_WINDOW_MS = 60_000
 const UNANSWERED_MAX = 30
 
 export class LinkMeter {
-  readonly #roundTrips = new Samples(DISTANCE_WINDOW_MS)
+  readonly #roundTrips = new Samples(WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
   #heardAtMs = Number.NEGATIVE_INFINITY
   #leastMs = Number.POSITIVE_INFINITY
+  #leastAtMs = 0
 
   pinged(sequence: number, nowMs: number): void {
     if (this.#unanswered.push({ sequence, sentAtMs: nowMs }) > UNANSWERED_MAX) {
@@ -44,9 +49,12 @@ export class LinkMeter {
    * recent round trip serves as the distance. During heavy traffic, the distance is never raised.
    * Every ping may then have to wait in a queue, and that wait must not be mistaken for distance.
    */
-  updateDistance(hasHeavyTraffic: boolean): void {
+  updateDistance(hasHeavyTraffic: boolean, nowMs: number): void {
     const leastMs = Math.min(...this.#roundTrips.since(Number.NEGATIVE_INFINITY))
-    this.#leastMs = hasHeavyTraffic ? Math.min(this.#leastMs, leastMs) : leastMs
+    const isOutdated = !hasHeavyTraffic && nowMs - this.#leastAtMs >= DISTANCE_KEPT_MS
+    if (leastMs > this.#leastMs && !isOutdated) return
+    this.#leastMs = leastMs
+    this.#leastAtMs = nowMs
   }
 
   /** Returns the link's current measurements, or undefined if no ping has been answered yet. */

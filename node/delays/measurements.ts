@@ -5,10 +5,11 @@
  */
 import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Reports } from './estimate.ts'
+import { linkBetween, type Reports } from './estimate.ts'
 import { LinkMeter, WINDOW_MS } from './link-meter.ts'
 import { PortCheck } from './port-check.ts'
 import { meanOf, Samples } from './samples.ts'
+import { Traffic } from './traffic.ts'
 
 export const PING_EVERY_MS = 1000
 /**
@@ -21,11 +22,10 @@ const REPORT_KEPT_MS = 30_000
  */
 const REOPEN_EVERY = 5
 /**
- * Traffic at this rate or above counts as heavy, because it can saturate a slow link. Delays during
- * heavy traffic are blamed on the traffic instead of the link. That can't hide serious packet loss,
- * because TCP doesn't reach this rate on a link that loses so many packets.
+ * Members whose round trips take at most this long are in one site. That includes the zones of one
+ * cloud region.
  */
-const HEAVY_BYTES_PER_SECOND = 250_000
+const NEAR_MS = 5
 /** The maximum number of members to track. No real ensemble has this many. */
 const PEERS_MAX = 1024
 
@@ -55,6 +55,8 @@ export interface Place {
   /** The leader's id. Undefined while this member isn't serving clients. */
   readonly leader: PeerId | undefined
   readonly hasYielded: boolean
+  /** How long the running write to the transaction log has taken so far. */
+  readonly writingForMs: number
 }
 
 interface Peer {
@@ -79,7 +81,7 @@ export class Measurements {
   readonly #unable = new Set<PeerId>()
   readonly #lateness = new Samples(WINDOW_MS)
   readonly #logWrites = new Samples(WINDOW_MS)
-  readonly #movedBytes = new Samples(WINDOW_MS)
+  readonly #traffic = new Traffic()
   #writtenMs = 0
   #writes = 0
   #sequence = 0
@@ -90,6 +92,7 @@ export class Measurements {
     hasYielded: false,
     hasHeavyTraffic: false,
     links: [],
+    areAllNear: false,
   }
 
   constructor(me: PeerId, network: DelayNetwork) {
@@ -157,7 +160,7 @@ export class Measurements {
    * Pings the other members. Call this from a timer every `PING_EVERY_MS`. `lateMs` says how much
    * later than planned the timer fired.
    */
-  ping({ hasYielded, leader, voters }: Place, lateMs: number, nowMs: number): void {
+  ping({ hasYielded, leader, voters, writingForMs }: Place, lateMs: number, nowMs: number): void {
     const isVoter = voters.includes(this.#me)
     const watched = (isVoter ? voters : voters.filter(id => id === leader)).filter(
       id => id !== this.#me && !this.#unable.has(id),
@@ -165,23 +168,29 @@ export class Measurements {
     this.#lateness.add(lateMs, nowMs)
     if (this.#writes > 0) this.#logWrites.add(this.#writtenMs / this.#writes, nowMs)
     this.#writes = this.#writtenMs = 0
-    this.#movedBytes.add(this.#network.takeMovedBytes(), nowMs)
-    const bytesPerPing = meanOf(this.#movedBytes.since(nowMs - WINDOW_MS))
-    const hasHeavyTraffic = bytesPerPing >= (HEAVY_BYTES_PER_SECOND * PING_EVERY_MS) / 1000
+    const reports = this.reports(nowMs)
+    const links = [...reports.keys()].flatMap(id => linkBetween(reports, this.#me, id) ?? [])
+    const bytesPerSecond = (1000 * this.#network.takeMovedBytes()) / (PING_EVERY_MS + lateMs)
+    const isQueued = links.every(({ jitterMs }) => jitterMs > 0)
+    const hasHeavyTraffic = this.#traffic.isHeavy(bytesPerSecond, isQueued, nowMs)
     const answersChecks = isVoter && leader !== undefined && leader !== this.#me
     this.#network.answerChecks(answersChecks)
     this.#own = {
       cpuMs: meanOf(this.#lateness.since(nowMs - WINDOW_MS)),
-      diskMs: meanOf(this.#logWrites.since(nowMs - WINDOW_MS)),
+      // A disk that hangs finishes no write, and must not look like the fastest one.
+      diskMs: Math.max(writingForMs, meanOf(this.#logWrites.since(nowMs - WINDOW_MS))),
       answersChecks,
       hasYielded,
       hasHeavyTraffic,
       links: watched.flatMap(to => {
         const { meter, port } = this.#peers.get(to) ?? {}
-        meter?.updateDistance(hasHeavyTraffic)
+        meter?.updateDistance(hasHeavyTraffic, nowMs)
         const link = meter?.read(nowMs)
         return link === undefined ? [] : [{ to, ...link, isPortClosed: port?.isClosed === true }]
       }),
+      areAllNear:
+        !voters.some(id => this.#unable.has(id)) &&
+        links.every(({ distanceMs }) => distanceMs <= NEAR_MS),
     }
     const sequence = ++this.#sequence
     const frame = encodeDelayFrame({ isAnswer: false, sequence, report: this.#own })

@@ -29,6 +29,11 @@ const ELECTION_WAIT_MS = 1000
  */
 const ROLE_WAIT_MS = 4000
 /**
+ * After a hand-over, clients without ephemeral znodes wait for `ROLE_WAIT_MS` and this much longer.
+ * A member behind a slow line needs the time to join the successor, and its clients may have no nearer member to go to.
+ */
+const HAND_OVER_EXTRA_WAIT_MS = 6000
+/**
  * How long new client connections are kept waiting after the leader is lost. If a new leader has
  * been elected by then, the wait is extended once by the same amount. Clients don't time out during
  * the wait, because they allow a second or more for a connection attempt.
@@ -82,6 +87,8 @@ export class ClientService {
   readonly #alarms = new Map<Wait, Alarm>()
   #state: State = 'suspended'
   #isWithoutLease = false
+  /** Whether a hand-over has ended the last role in which this member served. */
+  #wasHandedOver = false
 
   constructor(
     pipeline: Pipeline,
@@ -104,7 +111,8 @@ export class ClientService {
   /**
    * Called when the member takes on a role. If `role` is `looking`, the previous role has ended.
    */
-  become(role: Role, reason: string): void {
+  become(role: Role, reason: string, isHandOver: boolean = false): void {
+    this.#wasHandedOver ||= isHandOver
     this.#cancel('readOnly')
     this.#isWithoutLease = false
     if (role !== 'looking') {
@@ -124,7 +132,7 @@ export class ClientService {
       this.#pipeline.isServing = false
     } else if (this.#state !== 'lingering') this.#suspend()
     this.#wait('election', ELECTION_WAIT_MS, () => {
-      if (this.#state === 'suspended') this.#disconnect('there is no leader')
+      if (this.#state === 'suspended') this.#endWait('there is no leader')
     })
   }
 
@@ -139,6 +147,7 @@ export class ClientService {
     const name: RoleName = role === 'leading' ? 'leader' : 'learner'
     this.#cancel('role')
     this.#state = 'serving'
+    this.#wasHandedOver = false
     assume(pipeline, name, { epoch, isHistoryWhole })
     useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
     const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
@@ -212,7 +221,21 @@ export class ClientService {
   }
 
   #awaitRole(): void {
-    this.#wait('role', ROLE_WAIT_MS, () => this.#disconnect('this member is not in a quorum'))
+    const reason = 'this member is not in a quorum'
+    this.#wait('role', ROLE_WAIT_MS, () => {
+      this.#endWait(reason)
+      if (!this.#wasHandedOver) return
+      this.#wait('role', HAND_OVER_EXTRA_WAIT_MS, () => this.#disconnect(reason))
+    })
+  }
+
+  /** Disconnects the clients that have waited for a role, except those that may wait longer. */
+  #endWait(reason: string): void {
+    this.#disconnect(reason, ({ session }) => {
+      return (
+        !this.#wasHandedOver || session === undefined || this.#pipeline.gate.needsLease(session)
+      )
+    })
   }
 
   #checkLease(): void {

@@ -296,7 +296,7 @@ export class EffectRunner {
     )
   }
 
-  #become({ role, leader, reason }: Extract<Effect, { do: 'become' }>): void {
+  #become({ role, leader, reason, isHandOver }: Extract<Effect, { do: 'become' }>): void {
     const { log, network } = this.#options
     log.info('role', { role, leader, reason })
     this.#parts.onChange()
@@ -304,7 +304,7 @@ export class EffectRunner {
     this.#parts.metrics.became(role)
     this.#parts.shared.became(role)
     this.#events.onRoleChange()
-    this.#parts.clients.become(role, reason)
+    this.#parts.clients.become(role, reason, isHandOver)
     this.#parts.leases.became(role)
     if (role !== 'looking') this.#isExact = false
     network.listen(role === 'leading' ? 'quorum' : undefined)

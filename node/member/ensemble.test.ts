@@ -67,6 +67,7 @@ function leader(
     onSnapshotTurn: NOTHING,
     mayHandOver: true,
     moveClients: NOTHING,
+    writingForMs: () => 0,
     ...options,
   })
   const disk = {

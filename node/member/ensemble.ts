@@ -9,6 +9,7 @@ import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
+import type { Round } from '../delays/evacuation.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { EnsemblePort, Proposals } from '../pipeline/ports.ts'
 import type { WriteRequest } from '../pipeline/request.ts'
@@ -29,6 +30,7 @@ import { DelayWatch } from './delay-watch.ts'
 import type { Ack, DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
 import { type EffectOptions, EffectRunner } from './effect-runner.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'
+import { HandOvers } from './hand-overs.ts'
 import { InputQueue } from './input-queue.ts'
 import { JoinWatch } from './join-watch.ts'
 import { Leases } from './leases.ts'
@@ -51,11 +53,10 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly observerMasterPort?: number
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
-  /**
-   * Called when this member is slow. It disconnects `percentage` percent of the clients that may be
-   * moved, so that they reconnect to other members.
-   */
-  readonly moveClients: (percentage: number) => void
+  /** Disconnects some of the clients of this slow member, so that they choose other members. */
+  readonly moveClients: (round: Round) => void
+  /** How long the running write to the transaction log has taken so far. */
+  readonly writingForMs: () => number
   /**
    * Called when the leader allows this member to write the snapshot that it has asked for. Members
    * take turns at writing large snapshots.
@@ -67,6 +68,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   readonly shared: SharedResources
   readonly delayWatch: DelayWatch
   readonly join: JoinWatch
+  readonly handOvers: HandOvers
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
   readonly #inputs = new InputQueue()
@@ -117,7 +119,13 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
       ...options,
       me: zab.me,
       peer: this.#peer,
-      handOver: (to, extraWaitMs) => this.#input({ on: 'handOver', to, extraWaitMs }),
+      hasYielded: () => this.handOvers.hasYielded,
+    })
+    this.handOvers = new HandOvers({
+      ...options,
+      peer: this.#peer,
+      measurements: this.delayWatch.measurements,
+      begin: request => this.#input({ on: 'handOver', ...request }),
     })
   }
 
@@ -240,7 +248,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
   /** Hands over the leadership. Returns false if this member isn't the leader. */
   handOver(to: PeerId | undefined): boolean {
     if (!this.#peer.canPropose) return false
-    this.#input({ on: 'handOver', to, avoided: this.delayWatch.poorSuccessors })
+    this.handOvers.ask(to)
     return true
   }
 

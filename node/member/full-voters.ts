@@ -11,9 +11,9 @@ type Leadership = Pick<PeerDescription, 'id' | 'role' | 'learners' | 'committedC
 export function fullVoters({ id, role, learners, committedConfig }: Leadership): readonly PeerId[] {
   if (role !== 'leading') return []
   const followers = learners.filter(({ isSynced, isObserver }) => isSynced && !isObserver)
-  const full = followers.filter(({ hasSpace }) => !hasSpace).map(follower => follower.id)
+  const full = followers.filter(({ hasSpace }) => hasSpace === false).map(follower => follower.id)
   if (full.length === 0) return []
   const canLog = (voter: PeerId): boolean =>
-    voter === id || followers.some(follower => follower.id === voter && follower.hasSpace)
+    voter === id || followers.some(follower => follower.id === voter && follower.hasSpace !== false)
   return isQuorum(quorumRule(committedConfig), canLog) ? [] : full.sort((a, b) => a - b)
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Timers } from '../../lib/base/ports.ts'
 import { NO_ZXID, zxid } from '../../lib/wire/ids.ts'
+import type { LeaderDisk } from '../delays/hand-over-rule.ts'
 import { type Keys, TestMember } from '../pipeline/testing/member.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
@@ -19,8 +20,8 @@ class Scene {
   readonly disk = new MemoryDisk()
   readonly housekeeping: Housekeeping
   freeBytes: number = SIZE_BYTES
-  handOvers = 0
-  leadsSinceMs = 0
+  /** What the member last told the rule for hand-overs about its disk. */
+  reviewed: LeaderDisk | undefined = undefined
   hasSuccessor = true
   isLooking = false
   fullVoters: readonly number[] = []
@@ -51,12 +52,9 @@ class Scene {
         log: this.log,
       },
       {
-        sinceMs: () => this.leadsSinceMs,
-        handOver: () => {
-          if (!this.hasSuccessor) return false
-          this.handOvers++
-          this.leadsSinceMs = 0
-          return true
+        reviewLeadership: disk => {
+          this.reviewed = disk
+          return this.hasSuccessor
         },
         hasOthers: () => true,
         fullVoters: () => this.fullVoters,
@@ -108,30 +106,20 @@ test('a standalone member without disk space refuses writes until there is space
   assert.equal(scene.takesWrites, true)
 })
 
-test('a leader without disk space hands over, and refuses writes if it is elected again', async () => {
+test('a leader without disk space accepts writes only for a moment while it hands over', async () => {
   const scene = new Scene({}, 1)
   const { pipeline } = scene.member
-  pipeline.role = 'leader'
-  scene.leadsSinceMs = 1
   scene.freeBytes = 0
-  await scene.pass(1000)
-  assert.deepEqual(
-    [scene.handOvers, scene.takesWrites],
-    [1, true],
-    'the successor is being elected',
-  )
-  pipeline.role = 'learner'
-  await scene.pass(5000)
-  assert.equal(scene.takesWrites, true, 'its leader may have disk space')
-  pipeline.role = 'leader'
-  scene.leadsSinceMs = pipeline.ports.clock.monotonicMs()
-  await scene.pass(CHECK_MS)
-  assert.deepEqual([scene.handOvers, scene.takesWrites], [1, false])
-  // Other members may have space by now, but the leadership must not move round for ever.
-  await scene.pass(60_000)
-  assert.equal(scene.handOvers, 2)
-  await scene.pass(100_000)
-  assert.equal(scene.handOvers, 2)
+  for (const time of ['first', 'second']) {
+    pipeline.role = 'leader'
+    await scene.pass(1000)
+    assert.deepEqual([scene.reviewed?.isNearlyFull, scene.takesWrites], [true, true], time)
+    await scene.pass(3000)
+    assert.equal(scene.takesWrites, false, 'no successor has taken over')
+    pipeline.role = 'learner'
+    await scene.pass(CHECK_MS)
+    assert.equal(scene.takesWrites, true, 'its leader may have disk space')
+  }
 })
 
 test('a leader without a successor refuses writes at once', async () => {
@@ -156,44 +144,35 @@ test('a leader refuses writes while no quorum has disk space', async () => {
   assert.deepEqual([scene.takesWrites, scene.housekeeping.diskProblem], [true, undefined])
 })
 
-test('a leader whose disk hangs hands over only if the others commit without it', async () => {
+test('a hanging disk counts against a leader only while the others commit without it', async () => {
   const scene = new Scene({ tickTime: 2000, syncLimit: 5 }, 1)
   const { pipeline } = scene.member
   pipeline.role = 'leader'
   scene.writer.durableZxid = pipeline.database.lastZxid
   await scene.hang(40_000)
-  assert.deepEqual([scene.handOvers, scene.count(/does not end/)], [0, 2], 'all disks hang')
+  assert.deepEqual(
+    [scene.reviewed?.overtakenMs, scene.count(/does not end/)],
+    [0, 2],
+    'all disks hang',
+  )
   assert.match(scene.housekeeping.diskProblem ?? '', /hangs: .* 40 s ago/)
   pipeline.database.lastZxid = zxid(pipeline.database.lastZxid + 1n)
-  await scene.hang(29_500)
-  assert.equal(scene.handOvers, 0)
-  await scene.hang(CHECK_MS)
-  assert.equal(scene.handOvers, 1)
-  await scene.hang(50_000)
-  assert.equal(scene.handOvers, 1, 'at most once a minute')
-})
-
-test('a leader whose buffer fills up hands over sooner, but not after a short stall', async () => {
-  const scene = new Scene({ tickTime: 2000, syncLimit: 2 }, 1)
-  const { pipeline } = scene.member
-  pipeline.role = 'leader'
-  pipeline.database.lastZxid = zxid(100n)
+  await scene.hang(5000)
+  assert.deepEqual(scene.reviewed, { isNearlyFull: false, overtakenMs: 5000, hasBacklog: false })
   scene.writer.pendingBytes = pipeline.memory.unwrittenMaxBytes
-  await scene.hang(4500)
-  assert.equal(scene.handOvers, 0)
-  await scene.hang(1500)
-  assert.equal(scene.handOvers, 1)
+  await scene.hang(CHECK_MS)
+  assert.equal(scene.reviewed?.hasBacklog, true)
 })
 
-test('a leader whose disk is slower than the others, but works, keeps leading', async () => {
+test('a leader whose disk is slower than the others, but works, starts anew with each write', async () => {
   const scene = new Scene({ tickTime: 2000, syncLimit: 5 }, 1)
   scene.member.pipeline.role = 'leader'
   scene.member.pipeline.database.lastZxid = zxid(100n)
   for (let write = 1n; write < 10n; write++) {
     Object.assign(scene.writer, { writingForMs: 0, durableZxid: zxid(write) })
     await scene.hang(4000)
+    assert.equal(scene.reviewed?.overtakenMs, 4000 - CHECK_MS)
   }
-  assert.equal(scene.handOvers, 0)
 })
 
 test('data that was set aside is reported again and again, until its folder is removed', async () => {

@@ -2,6 +2,7 @@
 import type { Alarm, Log, Timers } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Config } from '../config/config.ts'
+import type { LeaderDisk } from '../delays/hand-over-rule.ts'
 import { Phase } from '../pipeline/connection.ts'
 import { NO_DATA } from '../pipeline/observe/whereabouts.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -35,35 +36,21 @@ const SET_ASIDE_CHECK_MS = 5000
  */
 const FULL_AGAIN_MS = 30_000
 /**
- * How long a leader without disk space waits before it hands over the leadership a second time. The
- * wait doubles for each further hand-over.
- */
-const HAND_OVER_LEAST_MS = 60_000
-/**
- * If the member is still the leader this long after it started a hand-over, it assumes that no
- * successor was found.
+ * How long a leader that is short of disk space still accepts writes, from its reserve, while a
+ * hand-over is under way.
  */
 const HAND_OVER_GRACE_MS = 3000
-/**
- * A leader keeps its role while its disk stalls for up to this long, even if `syncLimit` is
- * shorter.
- */
-const STALL_TOLERATED_MS = 30_000
-/** Replaces STALL_TOLERATED_MS when the buffer of unwritten transactions is more than half full. */
-const STALL_WITH_BACKLOG_MS = 5000
 
 /**
  * Gives `Housekeeping` access to the member's role in the ensemble, and to the current writer of
  * the transaction log.
  */
 interface Lead {
-  /** The monotonic time at which this member became leader, or 0 if it doesn't lead. */
-  readonly sinceMs: () => number
   /**
-   * Hands over the leadership. Returns false if this member doesn't lead, or no member with disk
-   * space can take over.
+   * Hands over the leadership if this member leads and should not. Returns true if a hand-over is
+   * under way, or may begin in a moment.
    */
-  readonly handOver: () => boolean
+  readonly reviewLeadership: (disk: LeaderDisk) => boolean
   /** Whether the ensemble has other voters. */
   readonly hasOthers: () => boolean
   /**
@@ -94,9 +81,8 @@ export class Housekeeping {
   readonly #ports: HousekeepingPorts
   readonly #lead: Lead
   readonly #alarms: Alarm[] = []
-  #handOverAtMs: number = Number.NEGATIVE_INFINITY
-  #handOverWaitMs = HAND_OVER_LEAST_MS
-  #stallHandOverAtMs: number = Number.NEGATIVE_INFINITY
+  /** Since when this member has been deciding on writes while it is short of disk space. */
+  #shortSinceMs: number | undefined = undefined
   #fullLoggedAtMs: number = Number.NEGATIVE_INFINITY
   #fullVoters: readonly PeerId[] = []
 
@@ -223,28 +209,12 @@ export class Housekeeping {
     this.#ports.log.warn('this member does not serve', { reason: this.diskProblem })
   }
 
-  /**
-   * Decides what to do about a stalled disk. A leader whose disk hangs keeps serving, because the
-   * other voters can commit without it. A hand-over disconnects clients, so the leader normally
-   * hands over only when its disk seems to have failed for good. It hands over earlier if its
-   * buffer of unwritten transactions is filling up, because a full buffer would make it stop
-   * reading from its followers.
-   */
   #checkStall(): void {
     this.stall.check(CHECK_MS)
     const pipeline = this.#pipeline
     const { quorum, tickTimeMs } = this.#config
     if (quorum === undefined || !this.stall.isStalled) return
     const limitMs = (quorum.syncLimitTicks * tickTimeMs) / 2
-    const nowMs = pipeline.ports.clock.monotonicMs()
-    const isPastCooldown = nowMs - this.#stallHandOverAtMs >= HAND_OVER_LEAST_MS
-    const pendingBytes = this.#lead.writer()?.pendingBytes ?? 0
-    const hasBacklog = pendingBytes > pipeline.memory.unwrittenMaxBytes / 2
-    const toleratedMs = Math.max(limitMs, hasBacklog ? STALL_WITH_BACKLOG_MS : STALL_TOLERATED_MS)
-    if (this.stall.overtakenMs >= toleratedMs && isPastCooldown && this.#lead.handOver()) {
-      this.#ports.log.warn('the leadership is handed over: the disk of this member hangs')
-      this.#stallHandOverAtMs = nowMs
-    }
     // A member without a role can't become a leader or follower until the hanging disk write ends.
     // So disconnect its clients, which then move to other members.
     if (this.stall.writingForMs >= limitMs && this.#lead.isLooking()) {
@@ -255,7 +225,7 @@ export class Housekeeping {
   /**
    * Decides whether writes are accepted. A leader or standalone server refuses writes while the
    * disk of its transaction log is short of space. Such a leader first tries to hand over the
-   * leadership, and refuses writes if it ends up as the leader again. A learner that is short of
+   * leadership, and refuses writes if it can't. A learner that is short of
    * space doesn't refuse writes, because the leader may have space. Also call this method when a
    * role begins, because a new leader may be short of space too.
    *
@@ -264,30 +234,23 @@ export class Housekeeping {
    * reads.
    */
   decideOnWrites(): void {
-    const { limits, role, ports } = this.#pipeline
-    const decides = role === 'standalone' || role === 'leader'
-    if (!this.space.isShort) this.#handOverWaitMs = HAND_OVER_LEAST_MS
+    const { limits, memory, role, ports } = this.#pipeline
+    const nowMs = ports.clock.monotonicMs()
+    const isShort = this.space.isShort && (role === 'standalone' || role === 'leader')
+    this.#shortSinceMs = isShort ? (this.#shortSinceMs ?? nowMs) : undefined
     this.#leadsOthers = role === 'leader' && this.#lead.hasOthers()
     this.#noteFullVoters(role === 'leader' ? this.#lead.fullVoters() : [])
-    if (this.#fullVoters.length > 0) {
+    const isHandingOver = this.#lead.reviewLeadership({
+      isNearlyFull: this.space.isShort,
+      overtakenMs: this.stall.isStalled ? this.stall.overtakenMs : 0,
+      hasBacklog: (this.#lead.writer()?.pendingBytes ?? 0) > memory.unwrittenMaxBytes / 2,
+    })
+    const hasGrace = isHandingOver && nowMs - (this.#shortSinceMs ?? nowMs) < HAND_OVER_GRACE_MS
+    if (this.#fullVoters.length > 0 || (isShort && !hasGrace)) {
       limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY
-      return
+    } else if (limits.writesRefusedUntilMs === Number.POSITIVE_INFINITY) {
+      limits.writesRefusedUntilMs = 0
     }
-    if (!this.space.isShort || !decides) {
-      if (limits.writesRefusedUntilMs === Number.POSITIVE_INFINITY) limits.writesRefusedUntilMs = 0
-      return
-    }
-    const nowMs = ports.clock.monotonicMs()
-    if (nowMs - this.#handOverAtMs >= this.#handOverWaitMs && this.#lead.handOver()) {
-      this.#ports.log.warn('the leadership is handed over: another member has free disk space')
-      // Wait longer each time. Otherwise, if no disk had space, the members would keep passing the
-      // leadership to each other forever.
-      if (this.#handOverAtMs !== Number.NEGATIVE_INFINITY) this.#handOverWaitMs *= 2
-      this.#handOverAtMs = nowMs
-    }
-    const isInProgress = this.#lead.sinceMs() <= this.#handOverAtMs
-    if (isInProgress && nowMs - this.#handOverAtMs < HAND_OVER_GRACE_MS) return
-    limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY
   }
 
   #noteFullVoters(voters: readonly PeerId[]): void {

@@ -112,6 +112,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     onSnapshotTurn: NOTHING,
     mayHandOver: true,
     moveClients: NOTHING,
+    writingForMs: () => 0,
   })
   const member = new TestMember({ serverId: 1, ports: { ensemble: shell } })
   Object.assign(member.log, { propose: shell.propose.bind(shell), flush: shell.flush.bind(shell) })

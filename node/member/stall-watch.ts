@@ -53,9 +53,14 @@ export class StallWatch {
     return this.#options.writer()?.writingForMs ?? 0
   }
 
+  /** Like `writingForMs`, without the time that pauses of the whole process can explain. */
+  get stalledForMs(): number {
+    return Math.max(0, this.writingForMs - (this.#options.excusedMs?.() ?? 0))
+  }
+
   get isStalled(): boolean {
-    const { excusedMs, thresholdMs } = this.#options
-    return this.writingForMs > thresholdMs && this.writingForMs > thresholdMs + (excusedMs?.() ?? 0)
+    const { thresholdMs } = this.#options
+    return this.writingForMs > thresholdMs && this.stalledForMs > thresholdMs
   }
 
   /**

@@ -37,7 +37,8 @@ export class Shedding {
   }
 
   private constructor(pipeline: Pipeline, request: ShedRequest, nowMs: number) {
-    const { random } = pipeline.ports
+    const { clock, random } = pipeline.ports
+    const { olderThanMs = Number.NEGATIVE_INFINITY } = request
     const isOwner = (connection: Connection): boolean => ownsEphemerals(pipeline, connection)
     // This condition is checked when the connections are chosen, and again before each one is
     // closed. A chosen session may create an ephemeral znode in between, for example to take a
@@ -47,6 +48,7 @@ export class Shedding {
     // Leave local sessions alone. No other member knows them, so their clients would lose them.
     const movable = [...pipeline.connections]
       .filter(({ phase, session }) => phase === Phase.attached && session?.isLocal === false)
+      .filter(({ establishedAtMs }) => clock.wallMs() - establishedAtMs >= olderThanMs)
       .filter(mayClose)
     const size = Math.floor((movable.length * request.percentage + random.int(100)) / 100)
     const first = sample(

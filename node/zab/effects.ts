@@ -206,6 +206,8 @@ export type Effect =
       readonly role: Role
       readonly leader: PeerId | undefined
       readonly reason: string
+      /** True if the former role has ended because its leader appointed a successor. */
+      readonly isHandOver?: boolean
     }
   /**
    * This member is now synchronised in `epoch`, and may serve clients. `isHistoryWhole` is true if

@@ -10,8 +10,7 @@ import { upToDateHandle } from './testing/handles.ts'
 import { emptyState } from './testing/state.ts'
 
 interface Scenario {
-  /** Members whose disks have no space. */
-  readonly full?: readonly PeerId[]
+  readonly preferred?: readonly PeerId[]
   /** Members that have not written the last transaction. */
   readonly behind?: readonly PeerId[]
   /** Members that do not answer the leader's ping. */
@@ -22,7 +21,7 @@ interface Scenario {
 
 /** The successor that member 1 chooses. */
 function successor({
-  full = [],
+  preferred,
   behind = [],
   silent = [],
   isOverdue,
@@ -36,28 +35,28 @@ function successor({
     const last = behind.includes(id) ? NO_ZXID : core.history.last
     const handle = upToDateHandle(id, { features: 1, last })
     handle.pingSent(1)
-    if (!silent.includes(id)) handle.pingAnswered(!full.includes(id))
+    if (!silent.includes(id)) handle.pingAnswered(true)
     return [id, handle]
   })
-  const handOver = new HandOver(core, new Map(handles), { to }, 1)
+  const handOver = new HandOver(core, new Map(handles), { preferred, to }, 1)
   if (isOverdue === true) handOver.onAlarm()
   handOver.tryFinish()
   return core.takeDeparture()?.next
 }
 
-test('the successor is a member with disk space, if there is one', () => {
+test('the successor is a preferred member, if there is one', () => {
   assert.deepEqual(
-    [[], [3], [2], [2, 3]].map(full => successor({ full })),
+    [[2, 3], [2], [3], []].map(preferred => successor({ preferred })),
     [3, 2, 3, 3],
   )
-  assert.equal(successor({ full: [2], to: 2 }), 2)
+  assert.equal(successor({ preferred: [3], to: 2 }), 2)
 })
 
 test('the successor has answered since the request', () => {
   assert.equal(successor({ silent: [3] }), 2)
   assert.equal(successor({ silent: [3], to: 3 }), undefined)
-  assert.equal(successor({ silent: [3], full: [2] }), undefined)
-  assert.equal(successor({ silent: [3], full: [2], isOverdue: true }), 2)
+  assert.equal(successor({ silent: [3], preferred: [3] }), undefined)
+  assert.equal(successor({ silent: [3], preferred: [3], isOverdue: true }), 2)
 })
 
 test('the successor has written everything', () => {

@@ -29,9 +29,9 @@ export class HandOver {
   readonly #core: Core
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #round: number
-  readonly #avoided: readonly PeerId[]
+  readonly #preferred: readonly PeerId[]
   readonly #waitMs: number
-  readonly #isSlow: boolean
+  readonly #standsBack: boolean
   #isOverdue = false
 
   /**
@@ -41,16 +41,16 @@ export class HandOver {
   constructor(
     core: Core,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
-    { avoided = [], extraWaitMs, to }: HandOverRequest,
+    { extraWaitMs, preferred = [], to }: HandOverRequest,
     round: number,
   ) {
     this.#core = core
     this.#handles = handles
     this.to = to
     this.#round = round
-    this.#avoided = avoided
+    this.#preferred = preferred
     this.#waitMs = SUCCESSOR_WAIT_MS + (extraWaitMs ?? 0)
-    this.#isSlow = extraWaitMs !== undefined
+    this.#standsBack = extraWaitMs !== undefined
     core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
@@ -90,7 +90,7 @@ export class HandOver {
     const { history } = core
     if (history.undelivered > 0) return
     const candidates = this.#candidates()
-    if (this.#isSlow && !core.failedLeaders.has(core.me)) core.failedLeaders.add(core.me)
+    if (this.#standsBack && !core.failedLeaders.has(core.me)) core.failedLeaders.add(core.me)
     if (candidates.length === 0) {
       core.voting.resign()
       core.leave('hands over by an election')
@@ -112,12 +112,8 @@ export class HandOver {
       .map(id => this.#handles.get(id))
       .filter(handle => handle !== undefined)
       .filter(handle => understands(handle) && (!this.#isOverdue || this.#isReady(handle)))
-    // Prefer successors with free disk space. A successor with a full disk would refuse writes, or
-    // hand over the leadership again.
-    const withSpace = all.filter(handle => handle.hasSpace)
-    const able = withSpace.length > 0 ? withSpace : all
-    const fast = able.filter(({ id }) => !this.#avoided.includes(id))
-    return fast.length > 0 ? fast : able
+    const preferred = all.filter(({ id }) => this.#preferred.includes(id))
+    return preferred.length > 0 ? preferred : all
   }
 
   #isReady(handle: LearnerHandle): boolean {

@@ -114,11 +114,11 @@ export interface HandOverRequest {
    * do.
    */
   readonly to: PeerId | undefined
-  /** Voters that are chosen as the successor only if no other voter can take over. */
-  readonly avoided?: readonly PeerId[]
+  /** Another voter becomes the successor only if none of these can take over. */
+  readonly preferred?: readonly PeerId[] | undefined
   /**
-   * Extra time for the successor to answer. It is set only if the leader is handing over because it
-   * is slow. If such a hand-over fails, the former leader prefers the other candidates in the
+   * Extra time for the successor to answer. It is set only if the leader is handing over by its own
+   * decision. If such a hand-over fails, the former leader prefers the other candidates in the
    * election that follows.
    */
   readonly extraWaitMs?: number

@@ -274,10 +274,10 @@ test('a leader keeps its role if the requested successor does not answer', () =>
   match(leader.write(), /PROPOSAL/)
 })
 
-test('a hand-over waits for open proposals, and passes over a voter that reports a full disk', () => {
+test('a hand-over waits for open proposals, and for a preferred voter', () => {
   const leader = new TestLeader().establish(2, 3, 4)
   leader.write()
-  leader.on({ on: 'handOver', to: undefined })
+  leader.on({ on: 'handOver', to: undefined, preferred: [2] })
   const packets = [{ ...packet(PacketType.ping), authinfo: LOW_DISK_SPACE }]
   equal(leader.on({ on: 'packets', link: 3, packets }), '')
   equal(leader.from(2, 'ping'), 'stopProposing')

@@ -101,7 +101,7 @@ export class LearnerHandle {
    */
   #syncedTo: Zxid = NO_ZXID
   #acked: Zxid = NO_ZXID
-  #hasSpace = true
+  #hasSpace: boolean | undefined = undefined
   /**
    * These fields detect a learner that has stopped logging proposals. The leader notes the last
    * zxid of its own log in `#awaited`, and waits for the learner to acknowledge it.
@@ -168,9 +168,9 @@ export class LearnerHandle {
 
   /**
    * Whether the learner's disk has space for more writes, which it would need as leader. This is
-   * true until the learner reports otherwise.
+   * undefined until the learner has answered a ping.
    */
-  get hasSpace(): boolean {
+  get hasSpace(): boolean | undefined {
     return this.#hasSpace
   }
 

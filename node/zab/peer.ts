@@ -105,8 +105,8 @@ export interface LearnerDescription {
   readonly id: PeerId
   readonly isObserver: boolean
   readonly isSynced: boolean
-  /** Whether the learner's disk has space for more writes, as far as is known. */
-  readonly hasSpace: boolean
+  /** Whether the learner's disk has free space. Undefined until it has answered a ping. */
+  readonly hasSpace: boolean | undefined
   readonly acked: Zxid
 }
 
@@ -642,7 +642,8 @@ export class Peer {
     this.#isSettling = true
     this.#generation++
     this.#appointment = next === undefined ? undefined : { next, isOwn: active instanceof Leader }
-    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason })
+    const handOver = next === undefined ? {} : { isHandOver: true }
+    this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason, ...handOver })
     this.#core.emit({ do: 'settle', generation: this.#generation, reload })
   }
 

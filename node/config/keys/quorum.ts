@@ -192,7 +192,7 @@ export class QuorumKeys {
   )
   /**
    * Which clients a follower or observer [disconnects](../operate/rebalance.md#a-slow-member) when
-   * it has been much slower than the other members for a while. Specific to zkcluster.
+   * its process has kept pausing for a while. Specific to zkcluster.
    */
   moveClientsWhenSlow: Key<'withoutEphemerals' | 'all' | 'none'> = both(
     'moveClientsWhenSlow',

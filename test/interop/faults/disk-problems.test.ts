@@ -12,12 +12,11 @@ import {
 import { assertSameState } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
-import { until, within } from '../harness/wait.ts'
+import { pause, until, within } from '../harness/wait.ts'
 import { SmallDisks } from './disks.ts'
 import { checkDiskSupport } from './small-disk.ts'
 
 const NOTICED_MS = 20_000
-/** A leader tolerates a stall for 30 s. */
 const HAND_OVER_MS = 70_000
 const reason = checkDiskSupport()
 
@@ -32,8 +31,9 @@ interface Scene {
 async function withDisks(
   work: (scene: Scene) => Promise<void>,
   settings: Settings = {},
+  diskBytes?: number,
 ): Promise<void> {
-  const disks = new SmallDisks()
+  const disks = new SmallDisks(diskBytes)
   const ports = await freePorts(3)
   const plans = ports.map(port => ({ ...OURS, cfg: { 'metricsProvider.httpPort': port } }))
   const cfg = {
@@ -101,12 +101,18 @@ void describe('disk problems', reason === undefined ? {} : { skip: reason }, () 
     await withDisks(work, { tickTime: 2000, syncLimit: 2 })
   })
 
-  void test('a leader whose disk hangs warns, shows it in a gauge and hands over', async () => {
-    await withDisks(async ({ ensemble, disks, leader, followers, stalledSeconds }) => {
+  void test('a leader whose disk hangs warns, shows it in a gauge, and hands over once its buffer fills', async () => {
+    const work = async ({ ensemble, disks, leader, followers, stalledSeconds }: Scene) => {
       const client = await followers[0]!.connect({ timeOut: HAND_OVER_MS })
       for (let i = 0; i < 100; i++) ok(await client.create(`/n${i}`))
       await disks.of(leader).freeze()
       ok(await client.create('/frozen'))
+      await until('the stall lasts', async () => (await stalledSeconds(leader)) > 7, NOTICED_MS)
+      assert.equal(leader.logged(/handed over/), undefined, 'the others commit without it')
+      for (let i = 0; i < 200 && !leader.logged(/handed over/); i++) {
+        ok(await client.setData('/frozen', new Uint8Array(500_000)))
+        await pause(20)
+      }
       await ensemble.awaitServing(followers, HAND_OVER_MS)
       assert.ok(leader.logged(/"warn".*a write of the transaction log does not end/))
       assert.ok(leader.logged(/handed over: the disk of this member hangs/))
@@ -118,7 +124,8 @@ void describe('disk problems', reason === undefined ? {} : { skip: reason }, () 
       await ensemble.awaitServing(ensemble.members)
       await assertSameState(ensemble)
       await until('the gauge is 0', async () => (await stalledSeconds(leader)) === 0)
-    })
+    }
+    await withDisks(work, { memoryLimitInMb: 256 }, 1 << 28)
   })
 
   void test('if all disks hang, all members warn and the leader does not hand over', async () => {

@@ -136,7 +136,7 @@ function pausesOnce({ world }: Ensemble, { process }: Machine): void {
 
 /** Whichever member leads is slow, as if its load were the cause. */
 async function everyLeaderIsSlow(ensemble: Ensemble): Promise<void> {
-  await warmUp(ensemble)
+  const first = await warmUp(ensemble)
   const begun = handOvers(ensemble)
   let slow: Machine | undefined
   await ensemble.run(2 * WATCHED_MS, () => {
@@ -145,7 +145,8 @@ async function everyLeaderIsSlow(ensemble: Ensemble): Promise<void> {
     return false
   })
   const successors = begun().map(({ to }) => to)
-  invariant(successors.length === 2, 'no member leads twice', () => ({ successors }))
+  const hasReturned = successors.length === 2 && successors.includes(first.id)
+  invariant(hasReturned, 'the leadership returns and stays', () => ({ successors }))
 }
 
 /** Without the measurements, the voter that answers first would succeed. */
@@ -191,7 +192,7 @@ function slowFollowerIsLeft(slowDown: Slowdown): Scene['play'] {
     const kept = machines.filter(each => each !== slow).flatMap(clientsOf)
     const sockets = kept.map(({ socket }) => socket)
     slowDown(ensemble, slow)
-    await within(ensemble, 2 * RECOVERY_MS, 'the clients leave', () => clientsOf(slow).length === 0)
+    await within(ensemble, 3 * RECOVERY_MS, 'the clients leave', () => clientsOf(slow).length === 0)
     invariant(
       kept.every(({ socket }, i) => socket === sockets[i]),
       'the other clients stay',
@@ -259,7 +260,6 @@ export const SLOW_MEMBERS: readonly Scene[] = [
     ...setting(),
     size: { ...members(3, 0), hasApache: true },
   }),
-  scene('clients leave a member whose links lose packets', slowFollowerIsLeft(lossy), ROAMING),
   scene(
     'clients leave a member that keeps pausing',
     slowFollowerIsLeft(pausing(1000, 3000)),

@@ -1,0 +1,99 @@
+import { deepEqual } from 'node:assert/strict'
+import { test } from 'node:test'
+import { chooseHandOver, type LeaderSituation } from './hand-over-rule.ts'
+import { isQuorum, reportsOf } from './testing/reports.ts'
+
+const HEALTHY = { isNearlyFull: false, overtakenMs: 0, hasBacklog: false }
+const FULL = { ...HEALTHY, isNearlyFull: true }
+const HUNG = { ...HEALTHY, overtakenMs: 60_000 }
+const PAUSING = { 3: { cpuMs: 900 } }
+const MEMBER_1_IS_FAR = { 12: [80, 80], 13: [80, 80] } as const
+
+/** `spaces` says whether the followers 1 and 2 have disk space. */
+function followersWith(...spaces: readonly (boolean | undefined)[]) {
+  return { followers: spaces.map((hasSpace, i) => ({ id: i + 1, hasSpace, isEligible: true })) }
+}
+
+/** What leader 3 decides, as the reason and the successors. */
+function decision(changes: Partial<LeaderSituation>): string {
+  const choice = chooseHandOver({
+    me: 3,
+    isAsked: false,
+    mindsSlowness: true,
+    isReturned: false,
+    disk: HEALTHY,
+    hasWaitingLearner: false,
+    reports: reportsOf({}),
+    isQuorum,
+    ...followersWith(true, true),
+    ...changes,
+  })
+  if (choice === undefined) return 'stays'
+  return `${choice.reason}${choice.isUrgent ? '!' : ''} ${choice.successors.join()}`
+}
+
+const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]>> = {
+  'all is well': [{}, 'stays'],
+  'it stops': [{ isAsked: true, ...followersWith(false, undefined) }, 'asked! 2'],
+  'it stops beside a far voter': [
+    { isAsked: true, reports: reportsOf(MEMBER_1_IS_FAR) },
+    'asked! 2',
+  ],
+  'it stops beside a hung disk': [
+    { isAsked: true, reports: reportsOf({}, { 2: { diskMs: 9000 } }) },
+    'asked! 1',
+  ],
+  'its disk is full': [{ disk: FULL, isReturned: true, mindsSlowness: false }, 'fullDisk! 1,2'],
+  'too few disks have space': [{ disk: FULL, ...followersWith(true, false) }, 'stays'],
+  'the followers have not reported their space': [
+    { disk: FULL, ...followersWith(undefined, undefined) },
+    'stays',
+  ],
+  'its disk hangs': [{ disk: HUNG }, 'stays'],
+  'its disk hangs and its buffer fills': [{ disk: { ...HUNG, hasBacklog: true } }, 'hungDisk! 1,2'],
+  'its buffer fills in a short stall': [
+    { disk: { ...HUNG, overtakenMs: 4500, hasBacklog: true } },
+    'stays',
+  ],
+  'its disk hangs and a learner waits': [{ disk: HUNG, hasWaitingLearner: true }, 'hungDisk 1,2'],
+  'it pauses': [{ reports: reportsOf({}, PAUSING) }, 'slow 1,2'],
+  'it pauses, but must stay': [{ reports: reportsOf({}, PAUSING), mindsSlowness: false }, 'stays'],
+  'it pauses after getting its role back': [
+    { reports: reportsOf({}, PAUSING), isReturned: true },
+    'stays',
+  ],
+  'it pauses, and the former leader is well again': [
+    { reports: reportsOf({}, { ...PAUSING, 2: { hasYielded: true } }) },
+    'slow 2,1',
+  ],
+  'it pauses, and so does the former leader': [
+    { reports: reportsOf({}, { ...PAUSING, 2: { hasYielded: true, cpuMs: 900 } }) },
+    'stays',
+  ],
+  'it pauses, and the former leader is far away': [
+    { reports: reportsOf(MEMBER_1_IS_FAR, { ...PAUSING, 1: { hasYielded: true } }) },
+    'slow 2',
+  ],
+  'it pauses, and a fast voter has a full disk': [
+    { reports: reportsOf({}, PAUSING), ...followersWith(false, true) },
+    'slow 2',
+  ],
+  'it is far from two near voters': [
+    { reports: reportsOf({ 13: [80, 80], 23: [80, 80] }) },
+    'slow 1,2',
+  ],
+  'it is far away, and its disk hangs': [
+    { reports: reportsOf({ 13: [80, 80], 23: [80, 80] }, { 3: { diskMs: 3000 } }) },
+    'stays',
+  ],
+  'its own clients would lose too much': [
+    { reports: reportsOf({ 12: [140, 140], 13: [300, 300], 23: [300, 300] }) },
+    'stays',
+  ],
+}
+
+test('a leader hands over only if that helps', () => {
+  for (const [name, [situation, expected]] of Object.entries(CASES)) {
+    deepEqual(decision(situation), expected, name)
+  }
+})

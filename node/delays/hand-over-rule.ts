@@ -1,0 +1,135 @@
+/**
+ * Decides whether a leader should hand over, and to which voter
+ * (docs/internals/decisions/0020-members-measure-their-delays.md). This is the only place that
+ * weighs the reasons for a hand-over, so that one remedy can't undo another.
+ */
+import type { PeerId } from '../../lib/wire/ids.ts'
+import {
+  diskDelayMs,
+  hears,
+  type IsQuorum,
+  isClearlySlower,
+  linkBetween,
+  type Reports,
+  withoutFaults,
+  writeMsUnder,
+} from './estimate.ts'
+
+/** A disk counts as hung once the other voters have committed without it for this long. */
+const HUNG_FROM_MS = 5000
+const JOIN_DISK_MOST_MS = 1000
+/**
+ * After a hand-over, the writes of the former leader's own clients have to travel to the successor.
+ * They may take this many times as long as before. That also bounds the loss of all other clients,
+ * because none of them has a longer detour than the way through the former leader.
+ */
+const DETOUR_MOST = 1.25
+
+export interface LeaderDisk {
+  readonly isNearlyFull: boolean
+  /** How long the other voters have been committing while one write to this disk hangs. */
+  readonly overtakenMs: number
+  /** Whether the unwritten transactions fill more than half of their buffer. */
+  readonly hasBacklog: boolean
+}
+
+/** A voter that is in sync with the leader. */
+export interface Follower {
+  readonly id: PeerId
+  /** Undefined until the follower has answered a ping. */
+  readonly hasSpace: boolean | undefined
+  /** False if it may not lead, or has just failed to take over. */
+  readonly isEligible: boolean
+}
+
+export interface LeaderSituation {
+  readonly me: PeerId
+  /** The member is stopping, or an administrator has asked for a hand-over. */
+  readonly isAsked: boolean
+  /** False if slowness is no reason, because of a setting or because not all voters measure it. */
+  readonly mindsSlowness: boolean
+  /** Whether a hand-over has brought the leadership back, after this member gave it up as slow. */
+  readonly isReturned: boolean
+  readonly disk: LeaderDisk
+  /** Whether a learner is waiting to be synchronised, which may need the leader's disk. */
+  readonly hasWaitingLearner: boolean
+  readonly followers: readonly Follower[]
+  readonly reports: Reports
+  readonly isQuorum: IsQuorum
+}
+
+export interface HandOverChoice {
+  readonly reason: 'asked' | 'fullDisk' | 'hungDisk' | 'slow'
+  /** If this is false, the leader acts only once the reason has lasted for a while. */
+  readonly isUrgent: boolean
+  /**
+   * The suitable successors, with the best one first. The list can only be empty if the hand-over
+   * was asked for.
+   */
+  readonly successors: readonly PeerId[]
+}
+
+/** Returns undefined if the leader should stay. */
+export function chooseHandOver(situation: LeaderSituation): HandOverChoice | undefined {
+  const { disk, followers, isQuorum } = situation
+  const eligible = followers.filter(({ isEligible }) => isEligible)
+  if (situation.isAsked) {
+    const ids = eligible.filter(({ hasSpace }) => hasSpace !== false).map(({ id }) => id)
+    return { reason: 'asked', isUrgent: true, successors: bestOf(situation, ids) }
+  }
+  // A successor that is known to have space never hands over for that reason itself, so the
+  // leadership can't circle between full disks.
+  const able = eligible.filter(({ hasSpace }) => hasSpace === true).map(({ id }) => id)
+  const to = (reason: HandOverChoice['reason'], isUrgent: boolean, ids: readonly PeerId[]) =>
+    ids.length === 0 ? undefined : { reason, isUrgent, successors: bestOf(situation, ids) }
+  if (disk.isNearlyFull) {
+    // Without a quorum that has space, the successor would refuse writes too.
+    const helps = isQuorum(id => followers.some(each => each.id === id && each.hasSpace === true))
+    return helps ? to('fullDisk', true, able) : undefined
+  }
+  // The other voters commit without the leader's disk, whereas a hand-over would disconnect the
+  // leader's clients until that disk works again. So a hung disk alone is no reason.
+  if (disk.overtakenMs >= HUNG_FROM_MS && (disk.hasBacklog || situation.hasWaitingLearner)) {
+    return to('hungDisk', disk.hasBacklog, able)
+  }
+  // If the leadership has come back, the successor was slow too. Then the load is probably the
+  // cause, and the ensemble is where it would have been without any hand-over.
+  if (!situation.mindsSlowness || situation.isReturned) return undefined
+  // The former leader needs its disk to join the successor, and serves no client until then.
+  if (diskDelayMs(situation.reports, situation.me) >= JOIN_DISK_MOST_MS) return undefined
+  return to('slow', false, fasterOf(situation, able))
+}
+
+function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
+  const { isQuorum, me, reports } = situation
+  const ownMs = writeMsUnder(me, reports, isQuorum)
+  return ids.filter(id => {
+    // The report of a voter that we don't hear is outdated. Its links may be just as bad by now.
+    const link = hears(reports, me, id) ? linkBetween(reports, me, id) : undefined
+    const writeMs = successorMs(id, reports, isQuorum)
+    if (link === undefined || !isClearlySlower(ownMs, writeMs)) return false
+    return link.distanceMs + link.jitterMs + writeMs <= DETOUR_MOST * ownMs
+  })
+}
+
+/**
+ * Keeps the voters that aren't clearly slower than the best one, now and also once the present
+ * faults are over. A voter that was slow as leader and has recovered comes first: going back to it
+ * ends a series of hand-overs, and a job that stalls one machine after another is done with it.
+ */
+function bestOf({ isQuorum, reports }: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
+  const fastest = (among: readonly PeerId[], measured: Reports): readonly PeerId[] => {
+    const rated = among.map(id => ({ id, ms: successorMs(id, measured, isQuorum) }))
+    const bestMs = Math.min(...rated.map(({ ms }) => ms))
+    const kept = rated.filter(({ ms }) => !isClearlySlower(ms, bestMs))
+    return kept.sort((a, b) => a.ms - b.ms || 0).map(({ id }) => id)
+  }
+  const near = fastest(fastest(ids, reports), withoutFaults(reports))
+  const rank = (id: PeerId): number => (reports.get(id)?.hasYielded === true ? 0 : 1)
+  return fastest(near, reports).toSorted((a, b) => rank(a) - rank(b))
+}
+
+/** A new leader has to write to its own disk before it can serve, so that disk counts too. */
+function successorMs(id: PeerId, reports: Reports, isQuorum: IsQuorum): number {
+  return Math.max(writeMsUnder(id, reports, isQuorum), diskDelayMs(reports, id))
+}
