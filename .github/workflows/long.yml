@@ -40,6 +40,10 @@ jobs:
             run: npm run test:suites
           - name: simulator
             run: npm run sim -- --seed "$ZKCLUSTER_SEED" --seeds 2000
+          - name: lasting faults
+            run: npm run sim -- --liveness --seed "$ZKCLUSTER_SEED" --seeds 10000
+          - name: paired scenes
+            run: npm run sim -- --remedies --seed "$ZKCLUSTER_SEED" --seeds 1000
           - name: planted mistakes
             run: npm run sim:mutants -- --jobs 4 && npm run sim:archive -- --mutants
           - name: simulated archives

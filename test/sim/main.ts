@@ -10,6 +10,8 @@ import { readOptions } from '../../lib/base/io/options.ts'
 import type { Ensemble } from './ensemble.ts'
 import { livenessPlanOf } from './liveness/plan.ts'
 import { type Pause, runLiveness } from './liveness/run.ts'
+import { judgeRemedies } from './remedies/judge.ts'
+import { pairedPlanFor } from './remedies/named-pairs.ts'
 import { planOf, playScene, runSeed } from './run.ts'
 import { SCENES } from './scenes/table.ts'
 
@@ -18,6 +20,7 @@ const HELP = `npm run sim -- [options]
   --seeds N      how many seeds (1)
   --scene NAME   a named scene instead of random faults
   --liveness     lasting faults of a minority instead of random faults
+  --remedies     plays scenes with the automatic remedies and without them, and compares
   --keep-going   doesn't stop at the first seed that fails
   --jobs N       threads (one for each core)
   --trace N      lines of the trace that a failing seed prints (100)
@@ -34,6 +37,7 @@ interface Job {
   /** Empty: random faults. */
   readonly scene: string
   readonly isLiveness: boolean
+  readonly isPaired: boolean
   readonly keepsGoing: boolean
 }
 
@@ -48,14 +52,28 @@ interface Outcome {
 interface Played {
   readonly ensemble: Ensemble
   readonly pauses: readonly Pause[]
+  /** What to print about the seed, instead of its counts. */
+  readonly text?: string
 }
 
 async function play(
   seed: number,
-  { isLiveness, scene }: Job,
+  { isLiveness, isPaired, scene }: Job,
   isTracing: boolean,
   see?: (ensemble: Ensemble) => void,
 ): Promise<Played> {
+  if (isPaired) {
+    const plan = pairedPlanFor(scene, seed)
+    const { ensemble, remedies, waitedMs } = await judgeRemedies(
+      plan,
+      { seed, isTracing },
+      setImmediate,
+      see,
+    )
+    const [withS, withoutS] = Object.values(waitedMs).map(ms => Math.round(ms / 1000))
+    const text = `${remedies.length} remedies, clients wait ${withS} s, and ${withoutS} s without`
+    return { ensemble, pauses: [], text }
+  }
   if (isLiveness) return runLiveness(livenessPlanOf(seed, isTracing), setImmediate, see)
   return { ensemble: await playFaults(seed, scene, isTracing, see), pauses: [] }
 }
@@ -74,11 +92,11 @@ function playFaults(
 
 /** Runs one seed and describes what it did. */
 async function run(seed: number, job: Job): Promise<Outcome> {
-  const { ensemble, pauses } = await play(seed, job, false)
+  const { ensemble, pauses, text: summary } = await play(seed, job, false)
   const { machines, properties, world, writes } = ensemble
   const checks = properties.reduce((sum, { checks }) => sum + checks, 0)
   const text = `${machines.length} members, ${world.events} events, ${writes} writes, ${checks} checks`
-  return { seed, simulatedMs: world.nowMs, text, isFailed: false, pauses }
+  return { seed, simulatedMs: world.nowMs, text: summary ?? text, isFailed: false, pauses }
 }
 
 /** Runs a seed that has failed once more, now with a trace. */
@@ -118,6 +136,7 @@ async function main(): Promise<void> {
     seeds: 1,
     scene: '',
     liveness: false,
+    remedies: false,
     'keep-going': false,
     jobs: availableParallelism(),
     trace: 100,
@@ -132,6 +151,7 @@ async function main(): Promise<void> {
     traceLines: options.trace,
     scene,
     isLiveness: options.liveness,
+    isPaired: options.remedies,
     keepsGoing,
   }
   const startedMs = performance.now()

@@ -11,11 +11,11 @@ import {
   type AddressKind,
   blockOf,
   type Flow,
-  lossPercentOf,
+  impairmentOf,
   type NetRule,
   type Port,
 } from './net/rules.ts'
-import { reverse, TcpSocket, type Wires } from './net/tcp.ts'
+import { reverse, TcpSocket, transitMs, type Wires } from './net/tcp.ts'
 import type { World } from './world.ts'
 
 /** Delays that come on top of those of the environment. */
@@ -67,6 +67,8 @@ export class SimNet {
   #rules: readonly NetRule[] = []
   /** In the order of their starts. Of several with one id, the last one gets new connections. */
   #endpoints: readonly Endpoint[] = []
+  /** The hosts whose bandwidth is limited. */
+  readonly #uplinks = new Map<PeerId, { readonly bytesPerMs: number; freeAtMs: number }>()
 
   constructor(world: World, times: NetTimes) {
     this.#world = world
@@ -75,10 +77,12 @@ export class SimNet {
       world,
       blockOf: flow => blockOf(this.#rules, flow),
       loses: flow => {
-        const percent = lossPercentOf(this.#rules, flow)
+        const percent = impairmentOf(this.#rules, flow, 'lossPercent')
         return percent > 0 && world.random.int(10_000) < percent * 100
       },
-      delayMs: ({ from, to }) => this.#delayMs(from, to),
+      delayMs: flow =>
+        this.#delayMs(flow.from, flow.to) + impairmentOf(this.#rules, flow, 'delayMs'),
+      queueMs: ({ from }, message) => this.#queueMs(from, message),
       sockets: new Set(),
       waitingInCuts: [],
     }
@@ -106,6 +110,16 @@ export class SimNet {
   add(rule: NetRule): () => void {
     this.#rules = [...this.#rules, rule]
     return () => this.#keepRules(each => each !== rule)
+  }
+
+  /** Everything that this host sends to other members shares one queue from now on. */
+  limitUplink(id: PeerId, bytesPerMs: number): void {
+    this.#uplinks.set(id, { bytesPerMs, freeAtMs: 0 })
+  }
+
+  /** Draws the time that a message takes between two hosts, one of which may be a client's. */
+  transitMs(from: PeerId, to: PeerId): number {
+    return transitMs(this.#wires, { from, to, port: undefined, address: 'main' })
   }
 
   cut(from: PeerId, to: PeerId): void {
@@ -247,6 +261,15 @@ export class SimNet {
 
   #reset(isChosen: (socket: TcpSocket) => boolean): void {
     for (const socket of [...this.#wires.sockets].filter(isChosen)) socket.reset()
+  }
+
+  #queueMs(from: PeerId, message: unknown): number {
+    const uplink = this.#uplinks.get(from)
+    if (uplink === undefined) return 0
+    const { nowMs } = this.#world
+    const bytes = message instanceof Uint8Array ? message.length : 0
+    uplink.freeAtMs = Math.max(uplink.freeAtMs, nowMs) + bytes / uplink.bytesPerMs
+    return uplink.freeAtMs - nowMs
   }
 
   /** One way. */

@@ -17,7 +17,7 @@ import { Violation } from '../violation.ts'
 import type { World } from '../world.ts'
 import { answerTo, type Question, type Witness } from './history.ts'
 import { operationOf, type Request, readReply } from './requests.ts'
-import { type ClientEnd, Socket } from './socket.ts'
+import { type ClientEnd, type Path, Socket } from './socket.ts'
 
 export const TIMEOUT_MS = 2000
 /** The Java client reports a lost connection a twentieth of the default tick later. */
@@ -29,6 +29,13 @@ interface Pending {
   readonly xid: number
   readonly question: Question
   readonly isWatched: boolean
+}
+
+/** Where a client is in the network. */
+export interface ClientPlace {
+  /** The member to which it connects first. */
+  readonly home: Machine
+  pathTo(machine: Machine): Path
 }
 
 export class Client implements ClientEnd {
@@ -52,6 +59,7 @@ export class Client implements ClientEnd {
   isConnected = false
   readonly #world: World
   readonly #machines: readonly Machine[]
+  readonly #place: ClientPlace | undefined
   readonly #witness: Witness
   /** The newest acknowledged write that any client knows of. */
   readonly #known: () => bigint
@@ -86,7 +94,9 @@ export class Client implements ClientEnd {
     witness: Witness,
     known: () => bigint,
     timeoutMs: number = TIMEOUT_MS,
+    place?: ClientPlace,
   ) {
+    this.#place = place
     this.timeoutMs = timeoutMs
     this.id = id
     this.#world = world
@@ -190,7 +200,8 @@ export class Client implements ClientEnd {
 
   #connect(): void {
     const others = this.#machines.filter(each => each !== this.#machine)
-    const machine = this.#world.random.pick(others.length > 0 ? others : this.#machines)
+    const home = this.#machine === undefined ? this.#place?.home : undefined
+    const machine = home ?? this.#world.random.pick(others.length > 0 ? others : this.#machines)
     this.#machine = machine
     this.#isSyncConfirmed = !machine.isApache
     this.#heardAtMs = this.#world.nowMs
@@ -198,7 +209,7 @@ export class Client implements ClientEnd {
       greeted: answer => this.#attached(answer),
       answered: (xid, zxid, err, reader) => this.#answered(xid, zxid, err, reader),
     })
-    this.#socket = new Socket(this.#world, machine, this)
+    this.#socket = new Socket(this.#world, machine, this, this.#place?.pathTo(machine))
     if (!this.canConnect) this.#socket.silence()
     this.#requests.connect({
       lastZxidSeen: this.seen,

@@ -16,6 +16,9 @@ export interface ClientEnd {
   onClosed(): void
 }
 
+/** Draws the time that bytes take to one end of a connection. */
+export type Path = (end: 'server' | 'client') => number
+
 const DELAY_MS_BELOW = 3
 const CUT_PERCENT = 5
 
@@ -28,6 +31,7 @@ export class Socket implements Transport {
   readonly #queued: Uint8Array[] = []
   readonly #world: World
   readonly #client: ClientEnd
+  readonly #path: Path | undefined
   readonly #toServer: Uint8Array[] = []
   readonly #toClient: Uint8Array[] = []
   readonly #refused: Uint8Array[] = []
@@ -43,7 +47,8 @@ export class Socket implements Transport {
   #serverAtMs = 0
   #clientAtMs = 0
 
-  constructor(world: World, machine: Machine, client: ClientEnd) {
+  constructor(world: World, machine: Machine, client: ClientEnd, path?: Path) {
+    this.#path = path
     this.#world = world
     this.#client = client
     this.#after('server', () => this.#connect(machine))
@@ -213,7 +218,7 @@ export class Socket implements Transport {
   /** Calls back when bytes that leave now arrive, after all earlier ones. */
   #after(end: 'server' | 'client', callback: () => void): void {
     const { nowMs, random } = this.#world
-    const soonestMs = nowMs + (random.int(1000) / 1000) * DELAY_MS_BELOW
+    const soonestMs = nowMs + (this.#path?.(end) ?? (random.int(1000) / 1000) * DELAY_MS_BELOW)
     const earlierMs = end === 'server' ? this.#serverAtMs : this.#clientAtMs
     const atMs = Math.max(soonestMs, earlierMs)
     if (end === 'server') this.#serverAtMs = atMs

@@ -24,8 +24,9 @@ export async function play(job: Job): Promise<Result> {
     return result
   } catch (cause) {
     player = undefined
-    const scene = job.scene === undefined ? '' : `--scene '${job.scene}' `
-    const kind = job.isLiveness === true ? '--liveness ' : scene
+    const scene = job.scene === undefined ? '' : `--scene "${job.scene}" `
+    const paired = job.isPaired === true ? '--remedies ' : ''
+    const kind = job.isLiveness === true ? '--liveness ' : `${paired}${scene}`
     throw new Error(`${String(cause)} (npm run sim -- ${kind}--seed ${job.seed})`, { cause })
   }
 }

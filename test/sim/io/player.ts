@@ -5,6 +5,8 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { livenessPlanOf } from '../liveness/plan.ts'
 import { runLiveness } from '../liveness/run.ts'
+import { judgeRemedies } from '../remedies/judge.ts'
+import { pairedPlanFor } from '../remedies/named-pairs.ts'
 import { planOf, playScene, runSeed } from '../run.ts'
 import { SCENES } from '../scenes/table.ts'
 
@@ -15,6 +17,8 @@ export interface Job {
   readonly scene?: string
   /** Plays the liveness check instead. */
   readonly isLiveness?: boolean
+  /** Plays a paired scene instead, with the automatic remedies and without them. */
+  readonly isPaired?: boolean
 }
 
 export interface Result {
@@ -36,7 +40,12 @@ async function answer(job: Job): Promise<void> {
   parentPort?.postMessage(result, [])
 }
 
-async function run({ seed, isLiveness, isTracing = false, scene }: Job): Promise<Ensemble> {
+async function run(job: Job): Promise<Ensemble> {
+  const { seed, isLiveness, isPaired, isTracing = false, scene } = job
+  if (isPaired === true) {
+    const plan = pairedPlanFor(scene ?? '', seed)
+    return (await judgeRemedies(plan, { seed, isTracing }, setImmediate)).ensemble
+  }
   if (isLiveness === true) {
     return (await runLiveness(livenessPlanOf(seed, isTracing), setImmediate)).ensemble
   }

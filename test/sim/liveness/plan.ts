@@ -22,6 +22,8 @@ export interface LivenessPlan extends EnsembleOptions {
   readonly hiccup: 'restart' | 'outage' | undefined
   /** Random faults before the lasting ones. Without any, those strike a healthy ensemble. */
   readonly faults: readonly Fault[]
+  /** Whether the run goes on for minutes, in which the faults end and come back. */
+  readonly isLong: boolean
 }
 
 const DEFAULT_TIMING: Timing = { tickMs: 2000, initLimit: 10, syncLimit: 5 }
@@ -61,6 +63,7 @@ export function livenessPlanOf(seed: number, isTracing: boolean): LivenessPlan {
     environment,
     hiccup: random.pick([undefined, undefined, 'restart', 'outage'] as const),
     faults: random.chance(35) ? all.filter(() => random.chance(35)) : [],
+    isLong: random.chance(8),
   }
 }
 

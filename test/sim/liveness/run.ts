@@ -10,7 +10,8 @@ import { describeEnvironment, roundTripMs } from '../net/environment.ts'
 import { HANDED_OVER } from '../scenes/slow-members.ts'
 import { connected, leaderOf, others } from '../scenes/stage.ts'
 import { Violation } from '../violation.ts'
-import { LASTING_FAULTS, type LastingFault } from './lasting-faults.ts'
+import { LASTING_FAULTS, type LastingFault, type Repair, repairAll } from './lasting-faults.ts'
+import { NoFalseAlarms } from './no-false-alarms.ts'
 import { NothingNeedless } from './nothing-needless.ts'
 import { boundMs, type Cause, classOf, isLossy, type LivenessPlan, timeoutMsOf } from './plan.ts'
 import { WritesResume } from './writes-resume.ts'
@@ -23,6 +24,10 @@ const RELAXED_EVERY_MS = 700
 const RELAXED_RETRY_MS = 4000
 /** A process that is still stopping after this time is killed. */
 const STOP_MS = 3000
+/** This is longer than all limits of an election, and than the wait before a split is reported. */
+const LONG_WATCH_MS = 100_000
+const REPAIRED_MS_BELOW = 20_000
+const RELAPSE_WATCH_MS = 30_000
 
 export interface Pause {
   /** The cause, and the class of the ensemble. */
@@ -51,7 +56,10 @@ class LivenessRun {
   readonly #plan: LivenessPlan
   readonly #writes: WritesResume
   readonly #needless = new NothingNeedless()
+  readonly #alarms = new NoFalseAlarms()
   readonly #pauses: Pause[] = []
+  #broken: ReadonlyMap<Machine, readonly LastingFault[]> = new Map()
+  #repair: Repair = () => undefined
   /** The voters without a lasting fault. */
   #healthy: readonly Machine[]
 
@@ -60,7 +68,7 @@ class LivenessRun {
     this.#plan = plan
     this.#writes = new WritesResume(ensemble.world)
     this.#healthy = ensemble.machines.slice(0, plan.voters)
-    ensemble.properties.push(this.#writes, this.#needless)
+    ensemble.properties.push(this.#writes, this.#needless, this.#alarms)
   }
 
   async play(): Promise<LivenessResult> {
@@ -84,6 +92,7 @@ class LivenessRun {
     if (faults.length > 0) await this.#breakAmidFaults(apache)
     else await this.#breakSuddenly(apache)
     await this.#replaceLeader()
+    if (this.#plan.isLong) await this.#watchForMinutes()
     return { ensemble, pauses: this.#pauses }
   }
 
@@ -207,15 +216,37 @@ class LivenessRun {
     const draw = (): readonly LastingFault[] =>
       Array.from({ length: random.pick([1, 1, 2]) }, () => random.pick(LASTING_FAULTS))
     const struck = new Map([...victims].map(victim => [victim, draw()]))
-    for (const [victim, faults] of struck) {
+    this.#broken = struck
+    this.#strike()
+    return struck
+  }
+
+  #strike(): void {
+    const ensemble = this.#ensemble
+    const repairs: Repair[] = []
+    for (const [victim, faults] of this.#broken) {
       ensemble.clients[victim.id - 1]!.retryMsBelow = RELAXED_RETRY_MS
       for (const fault of faults) {
         ensemble.world.trace(`lasting fault of ${victim.id}: ${fault.name}`)
         ensemble.struck.set(fault.name, (ensemble.struck.get(fault.name) ?? 0) + 1)
-        fault.strike(victim, ensemble, random)
+        if (fault.isOfDisk === true) this.#alarms.badDisks.add(victim)
+        repairs.push(fault.strike(victim, ensemble, ensemble.world.random))
       }
     }
-    return struck
+    this.#repair = repairAll(repairs)
+  }
+
+  /** Members remember what they have done about a fault, and that must not delay the next time. */
+  async #watchForMinutes(): Promise<void> {
+    const { world } = this.#ensemble
+    await this.#expectWrites('lasting faults', LONG_WATCH_MS)
+    await this.#replaceLeader()
+    world.trace('the lasting faults end')
+    this.#repair()
+    await this.#expectWrites('lasting faults', world.random.int(REPAIRED_MS_BELOW))
+    this.#strike()
+    await this.#expectWrites('lasting faults', RELAPSE_WATCH_MS)
+    await this.#replaceLeader()
   }
 
   /** Now the broken members get their chance to be elected. */
@@ -247,8 +278,8 @@ class LivenessRun {
     await this.#ensemble.until(`${machine.id} restarts`, () => machine.starts > starts)
   }
 
-  /** Watches for twice the timeout, and then until the next write. */
-  async #expectWrites(cause: Cause): Promise<void> {
+  /** Watches for `watchMs`, and then until the next write. */
+  async #expectWrites(cause: Cause, watchMs: number = 2 * this.#timeoutMs): Promise<void> {
     const ensemble = this.#ensemble
     const { timing } = this.#plan
     const writes = this.#writes
@@ -258,7 +289,7 @@ class LivenessRun {
     const ids = this.#healthy.map(({ id }) => id)
     writes.watch(ids, limitMs)
     ensemble.workload.isOn = false
-    const endMs = ensemble.world.nowMs + 2 * this.#timeoutMs
+    const endMs = ensemble.world.nowMs + watchMs
     let { checks } = writes
     while (ensemble.world.nowMs < endMs || writes.checks === checks) {
       hasApacheLed ||= ensemble.machines.some(({ isApache, isLeading }) => isApache && isLeading)

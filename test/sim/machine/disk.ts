@@ -3,10 +3,18 @@
  * between any two of them and in the middle of a write.
  */
 import type { ByteSink, Disk, LogFile } from '../../../node/storage/disk.ts'
-import type { VolumeSpace } from '../../../node/storage/space.ts'
+import { type VolumeSpace, writeReserve } from '../../../node/storage/space.ts'
 import type { World } from '../world.ts'
 import type { Process } from './process.ts'
 import { type File, parentOf, type Volume } from './volume.ts'
+
+interface LastingTrouble {
+  /** Other programs have filled the disk, up to a little less than the member's reserve. */
+  isNearlyFull: boolean
+  errorPercent: number
+  /** Added to each write of the log. */
+  logMs: number
+}
 
 /** The device below the volume. Faults change it. */
 export class Device {
@@ -19,6 +27,8 @@ export class Device {
   errorPercent = 0
   /** These operations never end. `heal` doesn't change that. */
   hangs: 'log' | 'everything' | undefined = undefined
+  /** These faults outlast `heal` too. */
+  readonly lasting: LastingTrouble = { isNearlyFull: false, errorPercent: 0, logMs: 0 }
 
   heal(): void {
     this.slowestMs = 1
@@ -163,15 +173,15 @@ export class SimulatedDisk implements Disk {
         const write = { file, bytes, at }
         this.#writes.add(write)
         if (this.#device.hangs === 'log') return
-        const { quickestLogMs, slowestLogMs } = this.#device
+        const { lasting, quickestLogMs, slowestLogMs } = this.#device
         this.#after(
-          slowestLogMs,
+          slowestLogMs + lasting.logMs,
           () => {
             if (!this.#writes.delete(write)) return
             const error = finish(bytes, at)
             this.#process.enter(() => done(error))
           },
-          quickestLogMs,
+          quickestLogMs + lasting.logMs,
         )
       },
       writeNow: (bytes, at) => {
@@ -202,11 +212,13 @@ export class SimulatedDisk implements Disk {
   }
 
   get #freeBytes(): number {
-    return Math.max(0, this.#device.sizeBytes - this.#volume.usedBytes)
+    const { lasting, sizeBytes } = this.#device
+    const freeBytes = Math.max(0, sizeBytes - this.#volume.usedBytes)
+    return lasting.isNearlyFull ? Math.min(freeBytes, 0.9 * writeReserve(sizeBytes)) : freeBytes
   }
 
   #refusal(moreBytes: number): Error | undefined {
-    const { errorPercent } = this.#device
+    const errorPercent = Math.max(this.#device.errorPercent, this.#device.lasting.errorPercent)
     if (errorPercent > 0 && this.#world.random.chance(errorPercent)) {
       return new Error('EIO: i/o error, write')
     }

@@ -60,6 +60,8 @@ export class Machine {
   hasRot = false
   /** It behaves like a member of Apache's (`apache.ts`). */
   isApache = false
+  /** False: it never hands over by itself, not even because of its disk. No setting does that. */
+  handsOverByItself = true
   /** What the administrator does when all faults have ended. */
   remedy: (() => void) | undefined = undefined
   /** Gets the log of the member from `info` on. */
@@ -214,6 +216,8 @@ export class Machine {
   async #open(run: Run): Promise<void> {
     const server = await Server.open(this.#readConfig(), this.#portsOf(run))
     run.server = server
+    const { handOvers } = server.ensemble ?? {}
+    if (!this.handsOverByItself && handOvers !== undefined) handOvers.review = () => false
     await server.serve()
   }
 

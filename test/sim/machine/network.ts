@@ -101,6 +101,7 @@ export class SimulatedNetwork implements Network, Endpoint {
   #events: NetworkEvents | undefined = undefined
   #listening: LinkPort | undefined = undefined
   #answersChecks = false
+  #movedBytes = 0
 
   constructor(
     owner: Owner,
@@ -173,9 +174,10 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#answersChecks = isOn && !this.#isApache
   }
 
-  /** Simulated links have no limit on their bandwidth, so no traffic fills a queue. */
   takeMovedBytes(): number {
-    return 0
+    const bytes = this.#movedBytes
+    this.#movedBytes = 0
+    return bytes
   }
 
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
@@ -347,6 +349,7 @@ export class SimulatedNetwork implements Network, Endpoint {
   #take(id: LinkId, link: Link, message: Message): void {
     if (message instanceof Uint8Array) {
       const packets: QuorumPacket[] = []
+      this.#movedBytes += message.length
       link.input.push(message)
       for (let next = link.input.next(); next !== undefined; next = link.input.next()) {
         packets.push(this.#isApache ? readByApache(next) : next)
@@ -372,6 +375,7 @@ export class SimulatedNetwork implements Network, Endpoint {
     if (link.output.length === 0) return
     const bytes = link.output.copy()
     link.output.clear()
+    this.#movedBytes += bytes.length
     const { random } = this.#world
     const cut = random.chance(CUT_PERCENT) ? random.int(bytes.length) : 0
     if (cut > 0) this.#put(id, bytes.subarray(0, cut))

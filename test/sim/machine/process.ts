@@ -26,7 +26,7 @@ export class Process {
   /** Runs the callback in this process, after a pause if there is one. */
   enter(callback: () => void): void {
     if (this.isGone) return
-    if (this.#isStopped || (this.#held.length > 0 && !this.#isInside)) {
+    if (this.isStopped || (this.#held.length > 0 && !this.#isInside)) {
       this.#held.push(callback)
       return
     }
@@ -70,14 +70,14 @@ export class Process {
     }
   }
 
-  get #isStopped(): boolean {
+  get isStopped(): boolean {
     return this.#isPaused || this.#freezes > 0
   }
 
   /** Events of the pause come first and in their order, as the packets of a connection do. */
   #catchUp(): void {
     this.#world.after(0, () => {
-      const next = this.#isStopped ? undefined : this.#held.shift()
+      const next = this.isStopped ? undefined : this.#held.shift()
       if (next === undefined) return
       this.#run(next)
       this.#catchUp()

@@ -17,6 +17,12 @@ export type AddressKind = 'main' | 'spare' | 'ipv6'
  */
 export type Block = 'drop' | 'cut' | 'reject' | 'acceptAndClose'
 
+export interface Impairment {
+  readonly lossPercent?: number
+  /** The time that each packet waits, as on a line that other traffic has congested. */
+  readonly delayMs?: number
+}
+
 /** An absent field matches everything. */
 export interface NetRule {
   readonly from?: PeerId
@@ -27,7 +33,7 @@ export interface NetRule {
    */
   readonly port?: Port
   readonly address?: AddressKind
-  readonly effect: Block | { readonly lossPercent: number }
+  readonly effect: Block | Impairment
   /** `heal` doesn't remove it. */
   readonly isLasting?: boolean
 }
@@ -53,13 +59,18 @@ export function blockOf(rules: readonly NetRule[], flow: Flow): Block | undefine
   return PRECEDENCE[rank]
 }
 
-export function lossPercentOf(rules: readonly NetRule[], flow: Flow): number {
-  let percent = 0
+/** Returns the worst loss or delay among the rules that match. */
+export function impairmentOf(
+  rules: readonly NetRule[],
+  flow: Flow,
+  kind: keyof Impairment,
+): number {
+  let worst = 0
   for (const rule of rules) {
     if (typeof rule.effect === 'string' || !matches(rule, flow)) continue
-    percent = Math.max(percent, rule.effect.lossPercent)
+    worst = Math.max(worst, rule.effect[kind] ?? 0)
   }
-  return percent
+  return worst
 }
 
 function matches(rule: NetRule, flow: Flow): boolean {

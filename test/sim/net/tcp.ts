@@ -1,6 +1,6 @@
 /**
  * One end of a TCP connection, as the kernel keeps it. Messages keep their order and take time.
- * Simplification: bandwidth and buffers are unlimited.
+ * Simplification: buffers are unlimited.
  */
 import type { World } from '../world.ts'
 import type { Block, Flow, Port } from './rules.ts'
@@ -13,6 +13,8 @@ export interface Wires {
   loses(flow: Flow): boolean
   /** Draws the time that a packet takes. */
   delayMs(flow: Flow): number
+  /** Puts a message into the queue of its sender's uplink, and returns how long it waits there. */
+  queueMs(flow: Flow, message: unknown): number
   /** The sockets that are open. */
   readonly sockets: Set<TcpSocket>
   /** Each function continues a connection whose data waits in a cut. */
@@ -110,15 +112,9 @@ export class TcpSocket {
 
   #queue(message: unknown): void {
     const wires = this.#wires
-    let atMs = wires.world.nowMs + wires.delayMs(this.flow)
-    for (let lost = 0; lost < 10 && wires.loses(this.flow); lost++) atMs += this.#pauseMs(lost)
+    const atMs = wires.world.nowMs + wires.queueMs(this.flow, message) + transitMs(wires, this.flow)
     this.#inFlight.push({ message, atMs })
     this.#sendNext()
-  }
-
-  #pauseMs(retransmissions: number): number {
-    const firstMs = RETRANSMIT_MIN_MS + 2 * this.#wires.delayMs(this.flow)
-    return Math.min(firstMs * 2 ** retransmissions, RETRANSMIT_MAX_MS)
   }
 
   #sendNext(): void {
@@ -133,7 +129,7 @@ export class TcpSocket {
     const block = this.#inFlight.length === 0 ? undefined : this.#wires.blockOf(this.flow)
     if (block === 'cut') waitingInCuts.push(this.#arrive)
     else if (block === 'drop' || this.#lacksAcknowledgements()) {
-      world.after(this.#pauseMs(this.#retransmissions++), this.#arrive)
+      world.after(pauseMs(this.#wires, this.flow, this.#retransmissions++), this.#arrive)
     } else {
       this.#isSending = false
       this.#retransmissions = 0
@@ -152,7 +148,7 @@ export class TcpSocket {
     }
     const { nowMs } = this.#wires.world
     this.#unacknowledgedSinceMs ??= nowMs
-    return nowMs - this.#unacknowledgedSinceMs > this.#pauseMs(0)
+    return nowMs - this.#unacknowledgedSinceMs > pauseMs(this.#wires, this.flow, 0)
   }
 
   #receive(message: unknown): void {
@@ -161,6 +157,18 @@ export class TcpSocket {
     // The kernel answers data for a socket that no longer exists.
     else if (this.#peer.#isOpen && this.#inFlight.length === 0) this.#queue(FIN)
   }
+}
+
+/** Draws the time that a message takes, including its retransmissions. */
+export function transitMs(wires: Wires, flow: Flow): number {
+  let ms = wires.delayMs(flow)
+  for (let lost = 0; lost < 10 && wires.loses(flow); lost++) ms += pauseMs(wires, flow, lost)
+  return ms
+}
+
+function pauseMs(wires: Wires, flow: Flow, retransmissions: number): number {
+  const firstMs = RETRANSMIT_MIN_MS + 2 * wires.delayMs(flow)
+  return Math.min(firstMs * 2 ** retransmissions, RETRANSMIT_MAX_MS)
 }
 
 export function reverse({ from, to, address }: Flow): Flow {

@@ -13,6 +13,7 @@ import { EXPIRIES } from './expiries.ts'
 import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
 import { JOINING } from './joining.ts'
+import { LASTING_TROUBLES } from './lasting-troubles.ts'
 import { LEADERS } from './leaders.ts'
 import { LEASES } from './leases.ts'
 import { lostDisk, lostDiskAndFailedLeader } from './lost-disk.ts'
@@ -46,6 +47,7 @@ export const SCENES: readonly Scene[] = [
   ...DEPARTURES,
   ...PLANNED_STOPS,
   ...SLOW_MEMBERS,
+  ...LASTING_TROUBLES,
   ...EXPIRIES,
   ...DISKS,
   ...IN_FLIGHT,

@@ -1,0 +1,16 @@
+import { test } from 'node:test'
+import { seeds } from '../../tools/seed.ts'
+import { play } from './io/play.ts'
+import { NAMED_PAIRS } from './remedies/named-pairs.ts'
+
+const RANDOM_SCENES = 12
+
+for (const scene of Object.keys(NAMED_PAIRS)) {
+  test(`no client is worse off when ${scene}`, { tags: ['slow'] }, async () => {
+    await play({ seed: 1, scene, isPaired: true })
+  })
+}
+
+test('no client is worse off in random scenes', { tags: ['slow'] }, async () => {
+  for (const seed of seeds(RANDOM_SCENES)) await play({ seed, isPaired: true })
+})

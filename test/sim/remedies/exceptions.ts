@@ -1,0 +1,60 @@
+/**
+ * What the judge doesn't hold against the remedies: luck, and the two prices of a hand-over that
+ * the manual states (docs/reference/ensemble.md#automatic-remedies).
+ */
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { Cost } from './applications.ts'
+import type { Run, Strike } from './play.ts'
+
+/** The time in which a member notices that it is a slow leader, and hands over. */
+const NEXT_HAND_OVER_MS = 25_000
+/** A hand-over pauses the requests at a member for about this many of its round trips. */
+const HAND_OVER_ROUND_TRIPS = 7
+
+export class Exceptions {
+  readonly #run: Run
+  /**
+   * After a hand-over, a fault may strike a member in another role than it would have had. That
+   * could just as well have gone the other way, so it says nothing about the hand-over.
+   */
+  readonly #byLuck: readonly Strike[]
+
+  constructor(withRemedies: Run, without: Run) {
+    this.#run = withRemedies
+    this.#byLuck = withRemedies.strikes.filter(
+      ({ isOfLeader }, i) => isOfLeader !== without.strikes[i]?.isOfLeader,
+    )
+  }
+
+  /** Whether a cost of a client of the member `home` counts. The answer holds for both runs. */
+  counts({ atMs, isRequest }: Cost, home: PeerId): boolean {
+    const isLuck = this.#byLuck.some(strike => {
+      if (atMs < strike.atMs) return false
+      if (strike.isOfLeader) return atMs < strike.atMs + NEXT_HAND_OVER_MS
+      // A follower whose disk hangs loses its clients, whereas a leader would have kept them.
+      return strike.trouble.isOfDisk === true && strike.victim === home
+    })
+    return !isLuck && !(isRequest && this.#isInHandOver(atMs))
+  }
+
+  /**
+   * A leader that loses packets waits only for the luckiest of its links. As a follower, it has
+   * one link, so the writes of its own clients can take twice as long.
+   */
+  extraFactorAt(home: PeerId): number {
+    const { handOvers, strikes } = this.#run
+    const losesPackets = strikes.some(
+      ({ trouble }) => trouble.impairment?.lossPercent !== undefined,
+    )
+    return losesPackets && handOvers.some(({ from }) => from === home) ? 1 : 0
+  }
+
+  #isInHandOver(ms: number): boolean {
+    const { handOvers, strikes } = this.#run
+    return handOvers.some(({ atMs, writeMs }) => {
+      const earlier = strikes.filter(strike => strike.atMs <= atMs)
+      const addedMs = earlier.map(({ trouble }) => 2 * (trouble.impairment?.delayMs ?? 0))
+      return ms >= atMs && ms < atMs + HAND_OVER_ROUND_TRIPS * Math.max(writeMs, ...addedMs)
+    })
+  }
+}

@@ -1,0 +1,94 @@
+/** Paired scenes with a name: `npm run sim -- --remedies --scene NAME`. */
+import { invariant } from '../../../lib/base/invariant.ts'
+import { leaderOf } from '../scenes/stage.ts'
+import {
+  type Episode,
+  type Outcome,
+  type PairedPlan,
+  pairedPlanOf,
+  TEN_LARGE_WRITES,
+} from './plan.ts'
+import {
+  badInterface,
+  congestedLine,
+  HANGING_DISK,
+  pausingSteadily,
+  type Trouble,
+} from './troubles.ts'
+
+const ONE_SITE = { voters: 3, sites: [0, 0, 0], siteRoundTripsMs: [0] }
+/** Member 3 is the first leader. */
+const ONE_FAR_VOTER = { voters: 3, sites: [1, 0, 0], siteRoundTripsMs: [0, 80] }
+const STALL = pausingSteadily(1700, 100)
+
+function once(trouble: Trouble, victim: number, durationMs: number): readonly Episode[] {
+  return [{ trouble, victim, startMs: 10_000, durationMs }]
+}
+
+function inTurn(victims: readonly number[], durationMs: number, gapMs = 0): readonly Episode[] {
+  return victims.map((victim, i) => {
+    return { trouble: STALL, victim, startMs: 10_000 + i * (durationMs + gapMs), durationMs }
+  })
+}
+
+function nothingActs({ remedies }: Outcome): void {
+  invariant(remedies.length === 0, 'no remedy acts', () => ({ remedies }))
+}
+
+function waitsHalve({ waitedMs }: Outcome): void {
+  invariant(2 * waitedMs.with < waitedMs.without, 'the remedy helps', () => waitedMs)
+}
+
+export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
+  "the line of an observer's site is congested": {
+    voters: 3,
+    sites: [0, 0, 0, 1],
+    siteRoundTripsMs: [0, 80],
+    episodes: once(congestedLine({ delayMs: 200 }), 3, 45_000),
+    expect: nothingActs,
+  },
+  'two near voters stall one after the other': {
+    ...ONE_FAR_VOTER,
+    episodes: inTurn([0, 2], 25_000),
+    expect: ({ ensemble }) =>
+      invariant(leaderOf(ensemble).id !== 1, 'a near voter leads in the end'),
+  },
+  'all voters stall one after the other': { ...ONE_SITE, episodes: inTurn([0, 2, 1], 45_000) },
+  "the leader's links take 300 ms during large writes": {
+    ...ONE_SITE,
+    episodes: once(badInterface({ delayMs: 150 }), 0, 60_000),
+    bulkWrites: { ...TEN_LARGE_WRITES, startMs: 2000, durationMs: 68_000 },
+    expect: waitsHalve,
+  },
+  "large writes fill every leader's uplink": {
+    ...ONE_SITE,
+    episodes: [],
+    bulkWrites: {
+      valueBytes: 20_000,
+      everyMs: 10,
+      inFlight: 10,
+      startMs: 5000,
+      durationMs: 30_000,
+    },
+    uplinkBytesPerMs: 1250,
+    expect: nothingActs,
+  },
+  'a follower keeps pausing': { ...ONE_SITE, episodes: once(STALL, 1, 120_000) },
+  'a follower in a far site keeps pausing': {
+    ...ONE_FAR_VOTER,
+    episodes: once(STALL, 1, 45_000),
+    expect: nothingActs,
+  },
+  "the leader's disk hangs for a minute": {
+    ...ONE_FAR_VOTER,
+    episodes: once(HANGING_DISK, 0, 60_000),
+    expect: nothingActs,
+  },
+}
+
+/** Returns the named scene, or a random one if the name is empty. */
+export function pairedPlanFor(name: string, seed: number): PairedPlan {
+  const plan = name === '' ? pairedPlanOf(seed) : NAMED_PAIRS[name]
+  if (plan !== undefined) return plan
+  throw new Error(`no paired scene ${name}; expected ${Object.keys(NAMED_PAIRS).join(', ')}`)
+}

@@ -1,0 +1,137 @@
+/** What members remember about a fault must not harm the clients when the next fault comes. */
+import { invariant } from '../../../lib/base/invariant.ts'
+import type { Ensemble } from '../ensemble.ts'
+import { addRules, troubleDisk } from '../liveness/lasting-faults.ts'
+import { NoFalseAlarms } from '../liveness/no-false-alarms.ts'
+import { pausingSteadily } from '../remedies/troubles.ts'
+import type { Scene } from './scene.ts'
+import {
+  ask,
+  epoch,
+  leaderOf,
+  listen,
+  members,
+  others,
+  scene,
+  serve,
+  within,
+  write,
+} from './stage.ts'
+
+const DEFAULTS = ['tickTime=2000', 'initLimit=10', 'syncLimit=5']
+
+async function expectWrite(ensemble: Ensemble, ms: number): Promise<void> {
+  const { writes } = ensemble
+  for (let waitedMs = 0; ensemble.writes === writes; waitedMs += 200) {
+    invariant(waitedMs < ms, 'writes resume', () => ({ ms }))
+    for (const machine of ensemble.machines) ask(ensemble, machine, 1)
+    await ensemble.run(200)
+  }
+}
+
+/** The voter with the highest id wins every election among equal histories. */
+async function nearlyFullVoterWins(ensemble: Ensemble): Promise<void> {
+  const full = ensemble.machines.at(-1)!
+  troubleDisk(full, { isNearlyFull: true })
+  for (let crash = 0; crash < 3; crash++) {
+    await ensemble.run(4000)
+    await serve(ensemble, ...ensemble.machines)
+    leaderOf(ensemble).end(false)
+    // A leader accepts writes for a moment while it hands over, so look again after that.
+    await ensemble.run(5000)
+    await expectWrite(ensemble, 1000)
+  }
+}
+
+async function allDisksAreNearlyFull(ensemble: Ensemble): Promise<void> {
+  for (const machine of ensemble.machines) troubleDisk(machine, { isNearlyFull: true })
+  await ensemble.run(5000)
+  leaderOf(ensemble).end(false)
+  await ensemble.run(1000)
+  await serve(ensemble, ...ensemble.machines)
+  const before = epoch(leaderOf(ensemble))
+  await ensemble.run(20_000)
+  invariant(epoch(leaderOf(ensemble)) === before, 'the leadership does not circle')
+}
+
+/** One of the voters with space can't lead, and the members haven't found that out yet. */
+async function successorCannotLead(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const [closed, other] = others(ensemble, leader)
+  addRules(ensemble, [{ to: closed.id, port: 'quorum', effect: 'reject' }])
+  const before = epoch(leader)
+  troubleDisk(leader, { isNearlyFull: true })
+  await ensemble.run(15_000)
+  await expectWrite(ensemble, 1000)
+  const epochs = epoch(leaderOf(ensemble)) - before
+  invariant(other?.isLeading === true && epochs <= 3, 'the able voter leads', () => ({ epochs }))
+}
+
+/** The starved voter counts time in its own ticks, so it names the old leader for minutes. */
+async function starvedVoterAndVanishedLeader(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const [starved] = others(ensemble, leader)
+  ensemble.properties.push(new NoFalseAlarms())
+  pausingSteadily(5900, 100).strike(starved, ensemble, 0)
+  await ensemble.run(500)
+  addRules(ensemble, [
+    { from: leader.id, effect: 'drop' },
+    { to: leader.id, effect: 'drop' },
+  ])
+  await ensemble.run(90_000)
+  await expectWrite(ensemble, 1000)
+}
+
+async function threeShortEpisodes(ensemble: Ensemble): Promise<void> {
+  const [slow] = others(ensemble, leaderOf(ensemble))
+  const sheds = listen(slow, 'connections shed')
+  for (let episode = 1; episode <= 3; episode++) {
+    ensemble.world.after(49_000, pausingSteadily(1500, 100).strike(slow, ensemble, 0))
+    await within(ensemble, 70_000, 'clients are moved', () => sheds.length >= episode)
+    await ensemble.run(45_000)
+  }
+  const percentages = sheds.map(({ percentage }) => percentage)
+  invariant(
+    percentages.every(each => each !== 100),
+    'most clients stay',
+    () => ({ percentages }),
+  )
+}
+
+/** The observer is too far behind for the leader's memory, so it needs the log that hangs. */
+async function observerNeedsHungLeader(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const observer = ensemble.machines.at(-1)!
+  observer.keepOff(false)
+  await write(ensemble, 20)
+  leader.device.hangs = 'everything'
+  await write(ensemble, 2)
+  await ensemble.run(40_000)
+  invariant(leader.isLeading, 'a hung disk alone is no reason to hand over')
+  observer.start()
+  await within(ensemble, 30_000, 'the observer serves', () => observer.serving !== undefined)
+}
+
+function withVoters(voters: number): Partial<Scene> {
+  return { size: { ...members(voters, 0), timeoutsMs: [40_000] }, settings: DEFAULTS, seeds: 2 }
+}
+
+export const LASTING_TROUBLES: readonly Scene[] = [
+  scene('a voter with a nearly full disk keeps winning', nearlyFullVoterWins, withVoters(3)),
+  scene('all disks are nearly full', allDisksAreNearlyFull, withVoters(3)),
+  scene('a full leader chooses a successor that cannot lead', successorCannotLead, withVoters(3)),
+  scene('an observer needs a leader whose disk hangs', observerNeedsHungLeader, {
+    size: { ...members(3, 1), timeoutsMs: [40_000] },
+    settings: [
+      ...DEFAULTS,
+      'observerMasterPort=0',
+      'forceSnapshotSync=false',
+      'snapshotSizeFactor=100',
+      'snapCount=1000',
+    ],
+    historyCount: 3,
+    seeds: 2,
+  }),
+  scene('a starved voter and a vanished leader', starvedVoterAndVanishedLeader, withVoters(5)),
+  scene('a follower has three short episodes', threeShortEpisodes, { ...withVoters(3), seeds: 1 }),
+]
