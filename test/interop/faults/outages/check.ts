@@ -1,6 +1,7 @@
 /** `npm run faults -- --outages`: plays each scene on zkcluster and on Apache, one at a time. */
 import { join } from 'node:path'
 import { type ServerKind, startServer } from '../../harness/server.ts'
+import { REMEDIES } from './remedies.ts'
 import { OUTAGES, type Outage, type Outcome } from './scenes.ts'
 import { SLOWDOWNS } from './slowdowns.ts'
 
@@ -19,7 +20,8 @@ export async function checkOutages({ only, peer, repeat }: OutageOptions): Promi
   const kinds = choose('--peer', peer, KINDS, kind => kind)
   await fillCompileCache()
   const failed = new Set<string>()
-  for (const outage of choose('--only', only, [...OUTAGES, ...SLOWDOWNS], ({ name }) => name)) {
+  const all = [...OUTAGES, ...SLOWDOWNS, ...REMEDIES]
+  for (const outage of choose('--only', only, all, ({ name }) => name)) {
     console.log(`${outage.name}: ${outage.description} (bound: ${seconds(outage.boundMs)})`)
     for (const kind of kinds) {
       for (let play = 0; play < repeat; play++) {

@@ -38,12 +38,22 @@ const SETTLE_MS = 3000
 const ACCUSATION = /id is in use|another process is member/
 const TLS_WARNING = /a connection was refused|a TLS connection to a member failed/
 
+interface EnsemblePlan {
+  readonly kind: ServerKind
+  readonly voters: number
+  readonly observers?: number
+  readonly leaderId: number
+}
+
 export async function withEnsemble(
-  plan: { readonly kind: ServerKind; readonly voters: number; readonly leaderId: number },
+  plan: EnsemblePlan,
   options: EnsembleOptions,
   work: (ensemble: Ensemble, leader: Member) => Promise<Outcome>,
 ): Promise<Outcome> {
-  const plans = Array.from({ length: plan.voters }, () => ({ kind: plan.kind }))
+  const { kind, observers = 0, voters } = plan
+  const plans = Array.from({ length: voters + observers }, (_, i) =>
+    i < voters ? { kind } : { kind, role: 'observer' as const },
+  )
   const cfg = { ...SETTINGS, ...options.cfg }
   const ensemble = await Ensemble.prepare(plans, { ...options, cfg })
   let outcome!: Outcome

@@ -9,7 +9,8 @@ import { Cables, hostOf } from '../cables.ts'
 import { type Outage, others, withEnsemble } from './scenes.ts'
 
 const RECOVERY_MS = 30_000
-const GIVE_UP_MS = 60_000
+const NAMED_MS = 60_000
+const CLIENTS_LEFT_MS = 90_000
 /** Writes are fast again once this many in a row have each taken less than `FAST_MS`. */
 const FAST_WRITES = 20
 const FAST_MS = 150
@@ -33,14 +34,35 @@ const distant: Fault = async ({ id }, route) => {
   return () => route.setDelay(id, 1)
 }
 
-const pausing: Fault = async ({ server }) => {
+/** The links take 300 ms, while a client writes ten values of 20 kB a second. */
+const distantUnderLoad: Fault = async ({ id }, route, ensemble) => {
+  const client = await ensemble.member(1).connect({ timeOut: 40_000 })
+  const value = 'v'.repeat(20_000)
+  const writes = setInterval(() => void client.setData('/', value).catch(() => undefined), 100)
+  await pause(6000)
+  route.setDelay(id, 150)
+  return () => {
+    clearInterval(writes)
+    client.destroy()
+    route.setDelay(id, 1)
+  }
+}
+
+const pausing: Fault = async member => pauseRepeatedly(member, 3000, 1000)
+
+/** Returns a function that ends the pauses. */
+export function pauseRepeatedly(
+  { server }: Member,
+  pauseMs: number,
+  runMs: number,
+): () => Promise<void> {
   const end = new AbortController()
   const cycles = (async () => {
     while (!end.signal.aborted) {
       await server.suspend()
-      await pause(3000)
+      await pause(pauseMs)
       server.resume()
-      await pause(1000)
+      await pause(runMs)
     }
   })()
   return () => {
@@ -55,10 +77,13 @@ const closedPort: Fault = async ({ id, ports }, route) => {
   return () => route.machine(id).drop([])
 }
 
-/** The time until `isDone`, or Infinity after a minute. */
-async function msUntil(isDone: () => Promise<boolean>): Promise<number> {
+/** The time until `isDone`, or Infinity after `limitMs`. */
+export async function msUntil(
+  isDone: () => Promise<boolean>,
+  limitMs: number = NAMED_MS,
+): Promise<number> {
   const sinceMs = performance.now()
-  while (performance.now() - sinceMs < GIVE_UP_MS) {
+  while (performance.now() - sinceMs < limitMs) {
     const askedAtMs = performance.now()
     if (await isDone().catch(() => false)) return askedAtMs - sinceMs
     await pause(200)
@@ -101,13 +126,14 @@ interface Slowdown extends Pick<Outage, 'boundMs' | 'description' | 'name'> {
 
 function outageOf({ victimId, fault, culprit, watch, ...named }: Slowdown): Outage {
   const play = (kind: ServerKind): ReturnType<Outage['play']> => {
-    const route = new Cables(1, id => (fault === distant && id === victimId ? 1 : 0))
+    const isDelayed = fault === distant || fault === distantUnderLoad
+    const route = new Cables(1, id => (isDelayed && id === victimId ? 1 : 0))
     return withEnsemble({ kind, voters: 3, leaderId: 3 }, { route, cfg: ADMIN }, async ensemble => {
       const victim = ensemble.member(victimId)
       const hasCoped = await watch(ensemble, victim)
       const end = await fault(victim, route, ensemble)
       try {
-        const pauseMs = await msUntil(hasCoped)
+        const pauseMs = await msUntil(hasCoped, Math.max(NAMED_MS, named.boundMs))
         if (kind === 'apache') return { pauseMs, needless: [] }
         let said = ''
         await msUntil(async () => culprit.test((said = await doctorSays(ensemble))))
@@ -145,6 +171,13 @@ export const SLOWDOWNS: readonly Outage[] = [
   }),
   outageOf({
     ...SLOW_LEADER,
+    name: 'busy-distant-leader',
+    description: "the leader's links take 300 ms, while clients write ten values of 20 kB a second",
+    fault: distantUnderLoad,
+    culprit: /The network of member 3 loses/,
+  }),
+  outageOf({
+    ...SLOW_LEADER,
     name: 'pausing-leader',
     description: 'the leader pauses for three seconds in every four',
     fault: pausing,
@@ -162,10 +195,20 @@ export const SLOWDOWNS: readonly Outage[] = [
     name: 'lossy-follower',
     description: "a follower's links lose 30% of their packets",
     victimId: 1,
-    boundMs: GIVE_UP_MS,
-    measures: 'its clients stay for',
+    boundMs: NAMED_MS,
+    measures: 'zk doctor warns after',
     fault: lossy,
     culprit: /The network of member 1 loses/,
+    watch: async ensemble => async () => /network of member 1/.test(await doctorSays(ensemble)),
+  }),
+  outageOf({
+    name: 'pausing-follower',
+    description: 'a follower pauses for three seconds in every four',
+    victimId: 1,
+    boundMs: CLIENTS_LEFT_MS,
+    measures: 'its clients stay for',
+    fault: pausing,
+    culprit: /Member 1 keeps pausing/,
     watch: async (_, victim) => {
       const client = await victim.connect({ timeOut: 40_000 })
       return async () => {
@@ -178,7 +221,7 @@ export const SLOWDOWNS: readonly Outage[] = [
     name: 'unused-port',
     description: "a firewall drops a follower's quorum port",
     victimId: 1,
-    boundMs: GIVE_UP_MS,
+    boundMs: NAMED_MS,
     measures: 'zk doctor warns after',
     fault: closedPort,
     culprit: /The quorum port of member 1 can't be reached/,
