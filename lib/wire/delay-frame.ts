@@ -49,8 +49,8 @@ export interface DelayReport {
   readonly hasHeavyTraffic: boolean
   readonly links: readonly LinkReport[]
   /**
-   * Whether all members that the sender hears are in its own site. Only a leader hears the observers
-   * too. Version 0.5 doesn't send this field.
+   * Whether all members that the sender hears are in its own site. Only a leader hears the
+   * observers too. Version 0.5 doesn't send this field.
    */
   readonly areAllNear: boolean
 }

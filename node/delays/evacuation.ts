@@ -1,4 +1,6 @@
-/** Decides when a follower or observer that keeps pausing sends its clients to the other members. */
+/**
+ * Decides when a follower or observer that keeps pausing sends its clients to the other members.
+ */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type DelayFinding, shouldHaveClients } from '../../lib/wire/slow-members.ts'
 import type { Reports } from './estimate.ts'

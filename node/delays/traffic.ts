@@ -7,7 +7,9 @@ import { meanOf, Samples } from './samples.ts'
  * packet loss, because TCP doesn't reach this rate on a link that loses so many packets.
  */
 const HEAVY_BYTES_PER_SECOND = 1_100_000
-/** A line that has just carried some traffic without delay isn't filled by little more than that. */
+/**
+ * A line that has just carried some traffic without delay isn't filled by little more than that.
+ */
 const RISE_LEAST = 1.25
 
 export class Traffic {

@@ -30,7 +30,8 @@ const ELECTION_WAIT_MS = 1000
 const ROLE_WAIT_MS = 4000
 /**
  * After a hand-over, clients without ephemeral znodes wait for `ROLE_WAIT_MS` and this much longer.
- * A member behind a slow line needs the time to join the successor, and its clients may have no nearer member to go to.
+ * A member behind a slow line needs the time to join the successor, and its clients may have no
+ * nearer member to go to.
  */
 const HAND_OVER_EXTRA_WAIT_MS = 6000
 /**

@@ -30,8 +30,8 @@ export class Candidates {
 
   /**
    * The members that this member won't vote for, and against which it has evidence of its own: it
-   * has seen them fail as leaders, or it can't hear them. The value is a bit mask, and is sent to the
-   * other members as `Stance.passesOver`.
+   * has seen them fail as leaders, or it can't hear them. The value is a bit mask, and is sent to
+   * the other members as `Stance.passesOver`.
    */
   get ownObjections(): number {
     const { failedLeaders } = this.#core
@@ -52,8 +52,8 @@ export class Candidates {
   }
 
   /**
-   * The mask names voters by their position in the sender's committed configuration. So it is ignored
-   * if that has other voters than ours, as can happen during a reconfig.
+   * The mask names voters by their position in the sender's committed configuration. So it is
+   * ignored if that has other voters than ours, as can happen during a reconfig.
    */
   hear(from: PeerId, objections: number, config: string | undefined): void {
     const ours = this.#core.members.proven

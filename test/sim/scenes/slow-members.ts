@@ -121,7 +121,9 @@ const closedPort: Slowdown = ({ net, world }, { id }) => {
   net.add({ to: id, port: 'quorum', effect: world.random.pick(['drop', 'reject'] as const) })
 }
 
-/** Like a container with a CPU limit of 0.12 cores. Each machine's period begins at its own time. */
+/**
+ * Like a container with a CPU limit of 0.12 cores. Each machine's period begins at its own time.
+ */
 const throttled: Slowdown = (ensemble, machine) => {
   const { world } = ensemble
   world.after(world.random.int(100), () => pausing(12, 88)(ensemble, machine))
