@@ -190,3 +190,19 @@ test('a watcher of hundreds of shared paths gets their events in order', () => {
   member.finish()
   for (const [{ events }, wanted] of expected) assert.deepEqual(events, wanted)
 })
+
+test('the rest of a long backlog is withheld when the member loses its lease', () => {
+  const { member, waiting } = burst(100, [PATHS[0]!, PATHS[3]!])
+  const { pipeline } = member
+  const client = waiting[0]!
+  client.isReading = false
+  member.finish()
+  pipeline.gate.close()
+  client.isReading = true
+  client.drain()
+  member.finish()
+  assert.ok(client.events.length > 0 && client.events.length < 100)
+  pipeline.turn(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
+  member.finish()
+  assert.equal(client.events.length, 100)
+})

@@ -4,7 +4,7 @@
  */
 import type { Acl } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import type { Cursor, EventFeed, EventRun, Subscriber } from '../tree/event-feed.ts'
+import type { Cursor, EventRun, Subscriber } from '../tree/event-feed.ts'
 import type { Stream } from '../tree/streams.ts'
 
 interface Reader extends Subscriber {
@@ -14,6 +14,8 @@ interface Reader extends Subscriber {
 /** The runs of a feed from `run` up to and including `last`. */
 interface Span extends Cursor {
   readonly last: EventRun
+  /** A copy of `run.firstNumber`, which spares the merge a memory access for each comparison. */
+  number: number
 }
 
 export class EventBacklog {
@@ -41,13 +43,13 @@ export class EventBacklog {
   /** Removes the waiting events, and returns those that `reader` may see. */
   take(reader: Reader): EventStream {
     const doneNumber = this.#doneNumber
-    const spans = this.#cursors.map(({ feed, run }) => ({ feed, run, last: feed.catchUp(reader) }))
+    const spans = this.#cursors.map(cursor => spanOf(cursor, cursor.feed.catchUp(reader)))
     this.#cursors = []
     for (const { last } of spans) this.skip(last.lastNumber)
     return new EventStream(spans, doneNumber, reader)
   }
 
-  /** Counts a stream that isn't sent at once towards `heldBytes`, until it is closed. */
+  /** Counts a stream that isn't sent at once among the `cursors`, until it is closed. */
   keep(stream: EventStream): void {
     const streams = (this.#streams ??= new Set())
     streams.add(stream)
@@ -58,16 +60,10 @@ export class EventBacklog {
     for (const { feed } of this.#cursors.splice(0)) feed.leave()
   }
 
-  /** Returns how much of each feed stays in memory for this connection, or undefined if nothing. */
-  heldBytes(): Map<EventFeed, number> | undefined {
-    if (this.#cursors.length === 0 && (this.#streams?.size ?? 0) === 0) return undefined
-    const held = new Map<EventFeed, number>()
-    const count = ({ feed, run }: Cursor): void => {
-      held.set(feed, Math.max(held.get(feed) ?? 0, feed.totalBytes - run.position))
-    }
-    this.#cursors.forEach(count)
-    for (const stream of this.#streams ?? []) stream.cursors.forEach(count)
-    return held
+  /** The places in feeds from which this connection still needs the events. */
+  get cursors(): readonly Cursor[] {
+    if (this.#streams === undefined || this.#streams.size === 0) return this.#cursors
+    return [...this.#streams].flatMap(({ cursors }) => cursors).concat(this.#cursors)
   }
 }
 
@@ -84,7 +80,7 @@ export class EventStream implements Stream {
   readonly #denied: Set<readonly Acl[]> | undefined = undefined
 
   constructor(spans: Span[], doneNumber: number, reader: Reader) {
-    const copies = spans.map(({ feed, run, last }) => ({ feed, run, last }))
+    const copies = spans.map(span => spanOf(span, span.last))
     const merge = new Merge(copies, doneNumber)
     let allowed: readonly Acl[] | undefined
     for (let run = merge.next(); run !== undefined; run = merge.next()) {
@@ -134,6 +130,10 @@ export class EventStream implements Stream {
   }
 }
 
+function spanOf({ feed, run }: Cursor, last: EventRun): Span {
+  return { feed, run, last, number: run.firstNumber }
+}
+
 /** Visits the runs of several feeds in the order of their numbers, and leaves out repetitions. */
 class Merge {
   /** The current run. Its new events are the `count` frames from the offset `at`. */
@@ -181,13 +181,16 @@ class Merge {
     if (span.run === span.last) {
       span = spans.pop()!
       if (spans.length === 0) return
-    } else span.run = span.run.next!
-    const number = span.run.firstNumber
+    } else {
+      span.run = span.run.next!
+      span.number = span.run.firstNumber
+    }
+    const { number } = span
     let at = 0
     for (let child = 1; child < spans.length; child = 2 * at + 1) {
       const right = spans[child + 1]
-      if (right !== undefined && right.run.firstNumber < spans[child]!.run.firstNumber) child++
-      if (spans[child]!.run.firstNumber >= number) break
+      if (right !== undefined && right.number < spans[child]!.number) child++
+      if (spans[child]!.number >= number) break
       spans[at] = spans[child]!
       at = child
     }

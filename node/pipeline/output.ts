@@ -15,7 +15,7 @@ import type { Cursor } from '../tree/event-feed.ts'
 import { type SharedBytes, SharedStream } from '../tree/shared-bytes.ts'
 import { ByteStream, type Stream } from '../tree/streams.ts'
 import type { Watcher } from '../tree/watch-table.ts'
-import { EventBacklog } from './event-backlog.ts'
+import { EventBacklog, EventStream } from './event-backlog.ts'
 import type { MemoryBudget } from './memory/budget.ts'
 import type { Holder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
@@ -194,7 +194,7 @@ export class Output<Client extends Receiver> {
     this.#eventBytes += length
   }
 
-  get events(): Pick<EventBacklog, 'feedCount' | 'heldBytes'> | undefined {
+  get events(): Pick<EventBacklog, 'cursors' | 'feedCount'> | undefined {
     return this.#events
   }
 
@@ -336,6 +336,7 @@ export class Output<Client extends Receiver> {
     const { memory, outputs } = this.#owner
     while (this.#passedBytes > 0) {
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
+      if (this.#queue!.peek() instanceof EventStream && !this.#passGateAgain()) break
       if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
       if (this.#passedBytes > 0 && this.#client.yieldIfBusy()) break
     }
@@ -453,6 +454,21 @@ export class Output<Client extends Receiver> {
     this.#passedBytes += this.#withheldBytes
     this.#withheldBytes = 0
     this.#withholdsReply = false
+  }
+
+  /**
+   * Withholds the queue again if the `SendGate` has closed, and returns false in that case. A long
+   * backlog of events takes many turns, and the member may lose its lease meanwhile.
+   */
+  #passGateAgain(): boolean {
+    const { gate } = this.#owner
+    if (gate.isOpen(this.#client)) return true
+    const mayHaveReply = this.#queue!.length > 1
+    if (gate.tryOpen(this.#client, mayHaveReply)) return true
+    this.#withheldBytes += this.#passedBytes
+    this.#passedBytes = 0
+    this.#withholdsReply ||= mayHaveReply
+    return false
   }
 
   #sendPiece(maxBytes: number): void {

@@ -7,7 +7,7 @@
  * pile up, the watchers that are furthest behind are disconnected.
  */
 import { shownBytes } from '../../../lib/base/amounts.ts'
-import type { EventFeed } from '../../tree/event-feed.ts'
+import type { Cursor, EventFeed } from '../../tree/event-feed.ts'
 import type { Connection } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import { Pause } from '../pause.ts'
@@ -16,7 +16,7 @@ import type { TurnTime } from '../turn.ts'
 import { UNREAD_REPLIES_MAX_BYTES } from './unread-replies.ts'
 
 /** A watcher is far behind if this much is waiting for it, or an eighth of the limit. */
-export const FAR_BEHIND_BYTES: number = 1 << 20
+const FAR_BEHIND_BYTES: number = 1 << 20
 /** While watchers are far behind, writers may cause a million notifications per second. */
 const MS_PER_NOTIFICATION = 0.001
 const PAUSE_MAX_MS = 2000
@@ -55,7 +55,7 @@ export class EventLag {
 
   /** Measures the memory of the events that are waiting in feeds. */
   measureBytes(): number {
-    if (this.#heldBytes > 0) this.#heldBytes = sizeOf(this.#lags())
+    if (this.#heldBytes > 0) this.#measure()
     return this.#heldBytes
   }
 
@@ -86,40 +86,53 @@ export class EventLag {
   /** Call this at the end of a `Pipeline.turn`. */
   checkIfDue(): void {
     if (this.#creditBytes >= 0) return
-    const { memory, time } = this.#owner
-    const maxBytes = Math.min(memory.unreadMaxBytes, memory.besideTreeBytes / 4)
-    const farBytes = Math.min(FAR_BEHIND_BYTES, maxBytes / 8)
-    const lags = this.#lags()
-    this.#checkedAtMs = time.nowMs
-    this.#creditBytes = farBytes / 2
-    this.#heldBytes = sizeOf(lags)
-    this.#markCongested(lags, farBytes)
-    if (this.#heldBytes > Math.min(maxBytes, UNREAD_REPLIES_MAX_BYTES)) this.#limit(lags, maxBytes)
+    this.#checkedAtMs = this.#owner.time.nowMs
+    this.#creditBytes = this.#farBytes / 2
+    this.#measure()
+    if (this.#heldBytes > Math.min(this.#maxBytes, UNREAD_REPLIES_MAX_BYTES)) this.#limit()
   }
 
-  #lags(): Lag[] {
-    const lags: Lag[] = []
+  get #maxBytes(): number {
+    const { besideTreeBytes, unreadMaxBytes } = this.#owner.memory
+    return Math.min(unreadMaxBytes, besideTreeBytes / 4)
+  }
+
+  get #farBytes(): number {
+    return Math.min(FAR_BEHIND_BYTES, this.#maxBytes / 8)
+  }
+
+  /**
+   * Measures all feeds, and marks those whose watchers are far behind. There may be a million
+   * cursors, so nothing is allocated for each of them.
+   */
+  #measure(): void {
+    const farBytes = this.#farBytes
+    const feeds = new Map<EventFeed, { bytes: number; farCount: number; countedFor?: Connection }>()
     for (const connection of this.#owner.connections) {
-      const byFeed = connection.output.events?.heldBytes()
-      if (byFeed === undefined) continue
-      let bytes = 0
-      for (const each of byFeed.values()) bytes += each
-      lags.push({ connection, byFeed, bytes })
+      const cursors = connection.output.events?.cursors
+      if (cursors === undefined) continue
+      let ownBytes = 0
+      for (const cursor of cursors) ownBytes += bytesFrom(cursor)
+      for (const cursor of cursors) {
+        let seen = feeds.get(cursor.feed)
+        if (seen === undefined) feeds.set(cursor.feed, (seen = { bytes: 0, farCount: 0 }))
+        seen.bytes = Math.max(seen.bytes, bytesFrom(cursor))
+        if (ownBytes <= farBytes || seen.countedFor === connection) continue
+        seen.countedFor = connection
+        seen.farCount++
+      }
     }
-    return lags
+    this.#heldBytes = 0
+    for (const [feed, { bytes, farCount }] of feeds) {
+      this.#heldBytes += bytes
+      feed.isCongested = farCount > feed.subscriberCount / 2
+    }
   }
 
-  #markCongested(lags: readonly Lag[], farBytes: number): void {
-    const farCounts = new Map<EventFeed, number>()
-    for (const { byFeed, bytes } of lags) {
-      const isFar = Number(bytes > farBytes)
-      for (const feed of byFeed.keys()) farCounts.set(feed, (farCounts.get(feed) ?? 0) + isFar)
-    }
-    for (const [feed, count] of farCounts) feed.isCongested = count > feed.subscriberCount / 2
-  }
-
-  /** Keeps the watchers that are least behind, as far as their events fit into `maxBytes`. */
-  #limit(lags: Lag[], maxBytes: number): void {
+  /** Keeps the watchers that are least behind, as far as their events fit into the limits. */
+  #limit(): void {
+    const maxBytes = this.#maxBytes
+    const lags = [...this.#owner.connections].map(lagOf).filter(({ bytes }) => bytes > 0)
     const kept = new FeedSizes()
     const excess: Lag[] = []
     for (const lag of lags.sort((a, b) => a.bytes - b.bytes)) {
@@ -158,8 +171,19 @@ class FeedSizes {
   }
 }
 
-function sizeOf(lags: readonly Lag[]): number {
-  const sizes = new FeedSizes()
-  for (const lag of lags) sizes.add(lag)
-  return sizes.bytes
+/** The memory of the events that a cursor keeps alive. */
+function bytesFrom({ feed, run }: Cursor): number {
+  return feed.totalBytes - run.position
+}
+
+function lagOf(connection: Connection): Lag {
+  const byFeed = new Map<EventFeed, number>()
+  let bytes = 0
+  for (const cursor of connection.output.events?.cursors ?? []) {
+    const before = byFeed.get(cursor.feed) ?? 0
+    if (bytesFrom(cursor) <= before) continue
+    byFeed.set(cursor.feed, bytesFrom(cursor))
+    bytes += bytesFrom(cursor) - before
+  }
+  return { connection, byFeed, bytes }
 }
