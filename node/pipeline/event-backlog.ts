@@ -36,7 +36,7 @@ export class EventBacklog {
   }
 
   /** Records an event that the connection got directly, so that no feed repeats it. */
-  skip(number: number): void {
+  markSent(number: number): void {
     if (number > this.#doneNumber) this.#doneNumber = number
   }
 
@@ -45,7 +45,7 @@ export class EventBacklog {
     const doneNumber = this.#doneNumber
     const spans = this.#cursors.map(cursor => spanOf(cursor, cursor.feed.catchUp(reader)))
     this.#cursors = []
-    for (const { last } of spans) this.skip(last.lastNumber)
+    for (const { last } of spans) this.markSent(last.lastNumber)
     return new EventStream(spans, doneNumber, reader)
   }
 

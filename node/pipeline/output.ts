@@ -220,7 +220,7 @@ export class Output<Client extends Receiver> {
     const events = this.#events
     if (events === undefined || !this.#isBehind) return
     this.#isBehind = false
-    events.skip(this.#lastEventNumber)
+    events.markSent(this.#lastEventNumber)
     const stream = events.take(this.#client)
     const { count, leftBytes } = stream
     this.#client.countEvents(count, leftBytes)
