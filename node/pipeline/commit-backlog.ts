@@ -11,7 +11,8 @@ import type { Entry } from '../zab/inputs.ts'
 export const PIECE_MS = 5
 /**
  * A piece may last as long as the other work since the previous piece, up to this limit. So commits
- * get about half of the time even if each round of the event loop is long.
+ * get about half of the time even if each round of the event loop is long. That work is measured in
+ * CPU time, because a throttled process would otherwise spend its whole quota on one piece.
  */
 const PIECE_MAX_MS = 20
 /** Above this size, the member stops reading from other members until it has caught up. */
@@ -28,7 +29,7 @@ export class CommitBacklog {
   #bytes = 0
   /** Undefined until the first transaction of the current `Pipeline.turn`. */
   #pieceEndMs: number | undefined = undefined
-  /** When the next piece was scheduled. Undefined if none is. */
+  /** The CPU time at which the next piece was scheduled. Undefined if none is. */
   #pausedAtMs: number | undefined = undefined
   #isApplying = false
 
@@ -88,13 +89,13 @@ export class CommitBacklog {
 
   #schedule(): void {
     if (this.#pausedAtMs !== undefined) return
-    this.#pausedAtMs = this.#loop.monotonicMs()
+    this.#pausedAtMs = this.#loop.cpuMs()
     this.#loop.nextRound(() => this.#turn(this.#applyPiece))
   }
 
   readonly #applyPiece = (): void => {
     const nowMs = this.#loop.monotonicMs()
-    const pausedMs = nowMs - this.#pausedAtMs!
+    const pausedMs = this.#loop.cpuMs() - this.#pausedAtMs!
     this.#pausedAtMs = undefined
     this.#pieceEndMs = nowMs + Math.max(PIECE_MS, Math.min(pausedMs, PIECE_MAX_MS))
     this.#isApplying = true

@@ -185,7 +185,7 @@ export class Pipeline implements ConnectionOwner {
   readonly queue: FairQueue<Connection>
   /** The limits that provide back-pressure. */
   readonly limits: Limits
-  readonly eventLag: EventLag = new EventLag(this)
+  readonly eventLag: EventLag
   readonly memory: MemoryBudget
   /** Decides when sessions end. It exists only while this member leads or runs standalone. */
   closer: Closer | undefined = undefined
@@ -261,8 +261,9 @@ export class Pipeline implements ConnectionOwner {
     const loop = ports.loop ?? TIMELESS_LOOP
     this.queue = new FairQueue(loop, this.#takeTurn)
     const commit = (entry: Entry): void => stages.commit(this, entry)
-    this.commits = new CommitBacklog(loop, work => this.turn(work), commit)
+    this.commits = new CommitBacklog(loop, this.#runPiece, commit)
     this.gate = new SendGate(this)
+    this.eventLag = new EventLag(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new Outputs(this.memory.shares.bufferBytes)
     const onFreed = (): void => this.turn(() => {})
@@ -394,9 +395,18 @@ export class Pipeline implements ConnectionOwner {
   }
 
   wake(connection: Connection): void {
-    const hasWork = connection.hasWork || connection.output.isBehind
-    if (connection.isQueued || (hasWork && connection.yieldIfBusy())) return
+    const { hasWork, isQueued, output, usage } = connection
+    if (isQueued) return
+    // Sending events isn't charged, so a watcher's usage can't tell it from a light client.
+    if (output.isBehind && !hasWork) usage.joinCrowd()
+    if ((hasWork || output.isBehind) && connection.yieldIfBusy()) return
     this.turn(() => this.#stages.serve(this, connection))
+  }
+
+  /** Light clients whose requests have just been read needn't wait for a piece of commits. */
+  readonly #runPiece = (piece: () => void): void => {
+    this.queue.overtakeIfDue()
+    this.turn(piece)
   }
 
   readonly #takeTurn = (connection: Connection): void => {

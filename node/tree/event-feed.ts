@@ -50,6 +50,8 @@ export interface Subscriber {
 }
 
 export class EventFeed {
+  /** The watched path. */
+  readonly path: string
   /** The memory of all events that were ever appended. */
   totalBytes = 0
   /** True while most subscribers are far behind (`pipeline/limits/event-lag.ts`). */
@@ -64,7 +66,8 @@ export class EventFeed {
   readonly #onEnd: (feed: EventFeed) => void
 
   /** `onEnd` is called when no subscriber is behind any more. */
-  constructor(subscribers: Subscriber[], onEnd: (feed: EventFeed) => void) {
+  constructor(path: string, subscribers: Subscriber[], onEnd: (feed: EventFeed) => void) {
+    this.path = path
     this.#idle = subscribers
     this.#onEnd = onEnd
   }

@@ -306,7 +306,7 @@ export class WatchTable {
       if ((watches.get(id, Watch.modes) & mode) !== 0) subscribers.push(this.#holder(id).watcher)
       id = watches.get(id, Watch.nextOfPath)
     }
-    feed = new EventFeed(subscribers, ended => {
+    feed = new EventFeed(this.#text(pathId), subscribers, ended => {
       if (this.#feeds.get(key) === ended) this.#feeds.delete(key)
     })
     this.#feeds.set(key, feed)

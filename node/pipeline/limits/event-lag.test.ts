@@ -13,7 +13,14 @@ const PATH = '/watched/'.padEnd(EVENT_BYTES, 'x')
 
 function setUp(count: number, limitBytes = LIMIT_BYTES) {
   const reasons: unknown[] = []
-  const log: typeof NO_LOG = { ...NO_LOG, warn: (_, facts) => reasons.push(facts?.['reason']) }
+  const slowed: unknown[] = []
+  const log: typeof NO_LOG = {
+    ...NO_LOG,
+    warn: (event, facts) =>
+      event === 'connection closed'
+        ? reasons.push(facts?.['reason'])
+        : slowed.push(facts?.['path']),
+  }
   const member = new TestMember({ config: { 'client.unreadMaxBytes': limitBytes }, ports: { log } })
   const writer = member.connect()
   for (const path of ['/watched', PATH]) writer.create(path)
@@ -29,7 +36,7 @@ function setUp(count: number, limitBytes = LIMIT_BYTES) {
     }
     return wasPaused
   }
-  return { member, reasons, watchers, write, writer }
+  return { member, reasons, slowed, watchers, write }
 }
 
 function stall(...clients: TestClient[]): void {
@@ -52,7 +59,10 @@ test('the watcher that is furthest behind is disconnected, and the others lose n
   assert.ok(first.isOpen)
   write(LIMIT_BYTES / 2)
   assert.deepEqual([first.isOpen, second.isOpen, bystander.isOpen], [false, true, true])
-  assert.match(reasons.join(), /^it is 2\.\d MiB of watch events behind, and the limit is 2.* all/)
+  assert.match(
+    reasons.join(),
+    /^it is 2\.\d MiB of watch events behind, mostly of \/watched, and the limit is 2.* all/,
+  )
   resume(second)
   assert.deepEqual(second.events, reader.events)
   assert.equal(member.pipeline.eventLag.measureBytes(), 0)
@@ -90,11 +100,12 @@ test('a single watcher has a limit, however much memory the member has', { tags:
 })
 
 test('a writer is slowed down only while most watchers of its changes are far behind', () => {
-  const { member, watchers, write } = setUp(100)
+  const { member, slowed, watchers, write } = setUp(100)
   const other = member.connect()
   stall(...watchers)
   assert.equal(write(LIMIT_BYTES / 16), false)
   assert.equal(write(LIMIT_BYTES / 2), true)
+  assert.deepEqual(slowed, ['/watched'])
   other.setData('/', null)
   member.settle()
   assert.ok(!other.connection.isPaused, 'a writer of other znodes goes on')

@@ -7,6 +7,7 @@
  * pile up, the watchers that are furthest behind are disconnected.
  */
 import { shownBytes } from '../../../lib/base/amounts.ts'
+import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import type { Cursor, EventFeed } from '../../tree/event-feed.ts'
 import type { Connection } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
@@ -24,6 +25,7 @@ const PAUSE_MAX_MS = 2000
 const RECHECK_MS = 100
 /** Closing a connection is slow, so thousands of them are spread over several turns. */
 const CLOSED_AT_ONCE = 64
+const SHOWN_PATH_MAX = 200
 
 interface Owner {
   readonly connections: Iterable<Connection>
@@ -40,6 +42,7 @@ interface Lag {
 
 export class EventLag {
   readonly #owner: Owner
+  readonly #warnings: WarningLimiter
   /** The memory of all feeds at the last check. */
   #heldBytes = 0
   /** How many more bytes of events may be stored before the next check. */
@@ -47,10 +50,12 @@ export class EventLag {
   #checkedAtMs = 0
   /** The pause that the current transaction has earned its writer. */
   #owedMs = 0
+  #congestedPath = ''
   #paidUntilMs = 0
 
   constructor(owner: Owner) {
     this.#owner = owner
+    this.#warnings = new WarningLimiter(owner.ports.log, owner.ports.clock)
   }
 
   /** Measures the memory of the events that are waiting in feeds. */
@@ -63,6 +68,7 @@ export class EventLag {
   stored(feed: EventFeed, bytes: number): void {
     this.#creditBytes -= bytes
     if (!feed.isCongested) return
+    this.#congestedPath = shownPath(feed)
     this.#owedMs += feed.subscriberCount * MS_PER_NOTIFICATION
     if (this.#owner.time.nowMs >= this.#checkedAtMs + RECHECK_MS) this.#creditBytes = -1
   }
@@ -78,6 +84,12 @@ export class EventLag {
     this.#paidUntilMs = nowMs + waitMs
     if (waitMs < 1 || writer.isPausedFor(Pause.watchers)) return
     writer.pause(Pause.watchers)
+    const facts = { client: writer.client, session: writer.sessionId, path: this.#congestedPath }
+    this.#warnings.warn(
+      'a writer is slowed down until its watchers have caught up',
+      facts,
+      facts.path,
+    )
     // The client's pings wait too, and it must not conclude that the member is dead.
     const pauseMs = Math.ceil(Math.min(waitMs, writer.session.timeoutMs / 4))
     this.#owner.ports.timers.after(pauseMs, () => writer.resume(Pause.watchers))
@@ -140,16 +152,20 @@ export class EventLag {
       else excess.push(lag)
     }
     if (excess.length > CLOSED_AT_ONCE) this.#creditBytes = -1
-    for (const { connection, bytes } of excess.slice(-CLOSED_AT_ONCE)) {
+    for (const { byFeed, bytes, connection } of excess.slice(-CLOSED_AT_ONCE)) {
+      const [feed] = [...byFeed].reduce((most, each) => (each[1] > most[1] ? each : most))
       const limit =
         bytes > UNREAD_REPLIES_MAX_BYTES
           ? `${shownBytes(UNREAD_REPLIES_MAX_BYTES)} for one client`
           : `${shownBytes(maxBytes)} for all clients together`
-      connection.refuse(
-        `it is ${shownBytes(bytes)} of watch events behind, and the limit is ${limit}`,
-      )
+      const lag = `it is ${shownBytes(bytes)} of watch events behind, mostly of ${shownPath(feed)}`
+      connection.refuse(`${lag}, and the limit is ${limit}`)
     }
   }
+}
+
+function shownPath({ path }: EventFeed): string {
+  return path.length > SHOWN_PATH_MAX ? `${path.slice(0, SHOWN_PATH_MAX)}...` : path
 }
 
 /** The memory of feeds. Each is as large as its part that the slowest watcher hasn't read. */
