@@ -391,6 +391,10 @@ function quorumText({
   members,
 }: EnsembleStatus): string {
   if (split !== undefined) return shownName(split)
+  if (members.length > 0 && members.every(({ role }) => role.startsWith('not reachable'))) {
+    const others = gap === undefined ? '' : `; ${shownName(gap)}`
+    return `No quorum was found, because none of these servers answers${others}.`
+  }
   if (gap !== undefined) {
     return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${shownName(gap)}.`
   }

@@ -115,7 +115,7 @@ export function checkEnsemble({
       level: 'problem',
       check: 'quorum',
       text: members.every(({ role }) => role.startsWith('not reachable'))
-        ? 'No member can be reached from here, so it is unknown whether there is a quorum.'
+        ? `No ${gap === undefined ? 'member' : 'server that was named'} answers, so it is unknown whether there is a quorum.`
         : `No quorum was found${gap === undefined ? ', so clients cannot write' : ' among the members that are known'}.`,
       remedy,
     })
@@ -126,8 +126,13 @@ export function checkEnsemble({
     if (!isServing && role !== UNLOCATED) {
       const isLast = isVoter && margin === 0
       // On a shared machine, the AdminServer that answered may belong to another member.
-      const isOwn = join !== undefined && (status.id ?? join.id) === join.id
-      const why = isOwn ? `, because ${join.reason}` : ` (${refusal?.reason ?? role})`
+      const isOwn =
+        join !== undefined &&
+        status.disk?.trouble === undefined &&
+        (status.id ?? join.id) === join.id
+      const why = isOwn
+        ? `, because ${join.reason}`
+        : ` (${refusal?.reason ?? status.disk?.trouble ?? role})`
       const text = `${name} does not serve${why}.${isLast ? ' If one more voter fails, writes stop.' : ''}`
       findings.push({
         // If the member refuses to serve until an administrator runs a recovery, that is a problem

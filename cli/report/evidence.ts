@@ -24,6 +24,8 @@ export class Evidence {
   /** What couldn't be collected, and why. */
   readonly gaps: string[] = []
   readonly subjects: Subject[] = []
+  /** True if the time limit has ended the collection. */
+  isLate: boolean = false
   status: string | undefined = undefined
   doctor: Report | undefined = undefined
 

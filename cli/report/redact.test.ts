@@ -13,6 +13,9 @@ for (const line of [
   '{"ts":"1","url":"https://ann:PLANTED/x@proxy:3128/a?X-Amz-Signature=PLANTED","n":1}',
   `{"ts":"1","acl":"digest:ann:${HASH}:cdrwa"}`,
   '{"ts":"1","level":"info","event":"audit","znode":"/PLANTED"}',
+  '{"user":"ann","password":"a\\"PLANTED","apiToken": "PLANTED"}',
+  '  db_password: PLANTED',
+  '{"ts":"1","event":"configuration","warning":"PLANTED in zoo.cfg has no effect"}',
   '12:00:00.000 INFO  audit user=ann znode=/PLANTED',
   '-----BEGIN EC PRIVATE KEY-----\nPLANTED\n-----END EC PRIVATE KEY-----',
 ]) {
@@ -27,6 +30,7 @@ void test('lines that only talk about secrets stay as they are', () => {
   const log = [
     '{"ts":"1","error":"ssl.keyStore.password: the password is wrong","at":"zk1:2888"}',
     'ssl.keyStore.passwordPath=/etc/zk/pw digest.enabled=true',
+    '{"warning":"snapCont in zoo.cfg has no effect; the nearest key is snapCount"}',
     'at run (file:///app/dist/node/main.js:1:2)',
   ].join('\n')
   assert.equal(redactLog(log), log)

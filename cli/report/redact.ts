@@ -13,6 +13,14 @@ const RULES: readonly (readonly [RegExp, string])[] = [
   [/(:\/\/[^\s"?]{0,500}\?)[^\s"\\]+/g, `$1${HIDDEN}`],
   // The hash in a digest id, from which a weak password can be guessed.
   [/:[A-Za-z0-9+/]{27,86}={1,2}/g, `:${HIDDEN}`],
+  // A line of zoo.cfg that resembles no key may be a piece of a secret.
+  [
+    /(?<="warning":"| warning="|^Warning: )[^"\n]*( in zoo\.cfg has no effect)(?!;)/gm,
+    'an unknown key$1',
+  ],
+  // Fields in JSON, and lines of YAML.
+  [new RegExp(String.raw`("${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)*`, 'gi'), `$1${HIDDEN}`],
+  [new RegExp(String.raw`^( *${SECRET_NAME}: )\S+$`, 'gim'), `$1${HIDDEN}`],
   // Assignments in properties, Java options, variables and JAAS files.
   [
     new RegExp(

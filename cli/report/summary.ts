@@ -2,6 +2,7 @@
 import { shownDuration } from '../../lib/base/amounts.ts'
 import { shownName, shownText } from '../../lib/base/shown.ts'
 import { type Answer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
+import type { Check, Finding } from '../doctor/report.ts'
 import type { Evidence, Subject } from './evidence.ts'
 import { redactText } from './redact.ts'
 
@@ -11,20 +12,31 @@ const FACTS_MAX = 300
 const FRAMES_MAX = 3
 const CLOCK_SKEW_MS: number = 2 * 60_000
 /** The rates per second from which a single client is worth mentioning. */
-const HEAVY = { requests: 500, bytes: 5_000_000 }
+const HEAVY = { requests: 500, bytes: 250_000 }
+/** The warnings of `zk doctor` that are about a lasting setup, and don't explain an incident. */
+const ADVICE: ReadonlySet<Check> = new Set(['purging', 'root-acl', 'root-create', 'force-sync'])
+/** The events that show members refusing each other. From outside, that looks like a firewall. */
+const REFUSALS = ['SASL between members failed', 'a TLS connection to a member failed']
+/** A member repeats such a warning every minute for as long as the cause remains. */
+const REPEATED_MS = 90_000
+/** These reasons for an election don't say why a role has ended. */
+const ROUTINE: ReadonlySet<unknown> = new Set(['start', 'the role has ended'])
 
 const CONTENTS = `This archive has no passwords, keys, session passwords, audit log or znode data. It does
 have host names, IP addresses, file paths, user names and session ids, and the paths of busy,
-large and slow znodes. Read it before you publish it.`
+large and slow znodes. In the logs of other programs, only obvious secrets can be hidden.
+Read the archive before you publish it.`
 
 export function summaryText(evidence: Evidence, title: string, nowMs: number): string {
   const { doctor, gaps, problems, status, subjects } = evidence
-  const findings = (level: string): string[] =>
-    (doctor?.findings ?? []).filter(each => each.level === level).map(({ text }) => text)
-  // A member that doesn't serve is an incident, even if the others can do without it.
-  const isOutage = (text: string): boolean =>
-    doctor?.findings.some(each => each.text === text && each.check === 'quorum') === true
-  const wrong = [...problems, ...findings('problem'), ...findings('warning').filter(isOutage)]
+  const findings = doctor?.findings ?? []
+  const isAdvice = ({ level, check }: Finding): boolean => level === 'warning' && ADVICE.has(check)
+  const wrong = [
+    ...problems,
+    ...subjects.flatMap(each => refusedPeers(each, nowMs)),
+    ...findings.filter(each => !isAdvice(each)).map(({ text }) => text),
+    ...(evidence.isLate ? ['The time limit was reached, so this list may be incomplete.'] : []),
+  ]
   const missing = [...gaps, ...(doctor?.unchecked ?? []).map(text => `zk doctor left out ${text}`)]
   const sorted = [...subjects].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
   const sections = [
@@ -43,7 +55,7 @@ export function summaryText(evidence: Evidence, title: string, nowMs: number): s
     listOf('What could not be collected', missing, 'Everything was collected.'),
     listOf(
       'Other warnings',
-      findings('warning').filter(text => !isOutage(text)),
+      findings.filter(isAdvice).map(({ text }) => text),
     ),
     status === undefined ? '' : shownText(status),
     CONTENTS,
@@ -67,16 +79,40 @@ export function logEntry(line: string): Answer | undefined {
   }
 }
 
-function recentEvents(subject: Subject, nowMs: number): string[] {
-  const { name, process, busiest, logLines, expiries, folder } = subject
-  // Judge times by the member's own clock, which may differ from ours.
-  const ownMs = Date.parse(asText(process?.['time']) ?? '') || nowMs
-  const isRecent = (atMs: number): boolean => ownMs - atMs < RECENT_MS
-  const entries = [...logLines]
+/** Judge times by the member's own clock, which may differ from ours. */
+function clockOf({ process }: Subject, nowMs: number): number {
+  return Date.parse(asText(process?.['time']) ?? '') || nowMs
+}
+
+function entriesSince({ logLines }: Subject, sinceMs: number): Answer[] {
+  return [...logLines]
     .map(logEntry)
     .filter(entry => entry !== undefined)
-    .filter(({ ts }) => isRecent(Date.parse(String(ts))))
+    .filter(({ ts }) => Date.parse(String(ts)) >= sinceMs)
     .sort((a, b) => String(a['ts']).localeCompare(String(b['ts'])))
+}
+
+function refusedPeers(subject: Subject, nowMs: number): string[] {
+  const entries = entriesSince(subject, clockOf(subject, nowMs) - REPEATED_MS)
+  return REFUSALS.flatMap(event => {
+    const reasons = entries
+      .filter(each => each['event'] === event)
+      .map(({ reason, error }) => asText(reason ?? error) ?? 'see its log')
+    const text = `${subject.name} logs "${event}": ${[...new Set(reasons)].join('; ')}.`
+    return reasons.length === 0 ? [] : [text]
+  })
+}
+
+function recentEvents(subject: Subject, nowMs: number): string[] {
+  const { name, process, busiest, logLines, expiries, folder } = subject
+  const ownMs = clockOf(subject, nowMs)
+  const isRecent = (atMs: number): boolean => ownMs - atMs < RECENT_MS
+  const entries = entriesSince(subject, ownMs - RECENT_MS)
+  const [load = 0] = asList(process?.['machine_load'], asNumber)
+  const cores = Number(process?.['machine_cores'])
+  const left = entries.findLast(
+    ({ event, role, reason }) => event === 'role' && role === 'looking' && !ROUTINE.has(reason),
+  )
   const upMs = 1000 * (asNumber(process?.['uptime_seconds']) ?? Number.POSITIVE_INFINITY)
   const starts = entries.filter(({ event }) => event === 'starting').length
   const expired = expiries.filter(({ time }) => isRecent(Number(time)))
@@ -86,6 +122,10 @@ function recentEvents(subject: Subject, nowMs: number): string[] {
     starts > 1 && `${name} has started ${starts} times.`,
     starts <= 1 && upMs < RECENT_MS && `${name} started ${shownDuration(upMs)} ago.`,
     fatal !== undefined && `${name} has this crash in its log (${folder}): ${fatal}`,
+    left !== undefined &&
+      `${name} last lost its role at ${String(left['ts']).slice(11, 19)}: ${String(left['reason'])}`,
+    load > 2 * cores &&
+      `${name} is on a machine with a load of ${Math.round(load)} on ${cores} cores.`,
     skewMs > CLOCK_SKEW_MS && `${name} has a clock that differs by ${shownDuration(skewMs)}.`,
     isHeavy(busiest) &&
       `${name} has a busy client (${folder}/top.json): ${JSON.stringify(busiest)}`,
@@ -109,9 +149,11 @@ function warningsOf(entries: readonly Answer[]): string[] {
   const kinds = new Map<unknown, { readonly count: number; readonly last: Answer }>()
   for (const last of entries) {
     if (last['level'] !== 'warn' && last['level'] !== 'error') continue
-    const count = (kinds.get(last['event'])?.count ?? 0) + 1
-    kinds.delete(last['event'])
-    kinds.set(last['event'], { count, last })
+    // All warnings about zoo.cfg have the same event.
+    const kind = last['warning'] ?? last['event']
+    const count = (kinds.get(kind)?.count ?? 0) + 1
+    kinds.delete(kind)
+    kinds.set(kind, { count, last })
   }
   const all = [...kinds.values()].reverse()
   const errorsFirst = ['error', 'warn'].flatMap(level =>

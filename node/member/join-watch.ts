@@ -179,7 +179,7 @@ export class JoinWatch {
         return `member ${id} at ${places.join('|')}`
       })
     if (role !== 'looking' || missing.length === 0) return undefined
-    return `it has no connection to the election port of ${missing.join(' and of ')}. Check that the voters are running, and that no firewall blocks this port in either direction`
+    return `it has no connection to the election port of ${missing.join(' and of ')}. Check that the voters are running, that no firewall blocks this port in either direction, and whether the log reports failures of TLS or SASL`
   }
 
   #address({ to, port }: Call): string {

@@ -8,7 +8,7 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { mergedFindings } from '../../../lib/wire/slow-members.ts'
 import { shownValue } from '../../../node/config/shown-settings.ts'
-import { RESUMED_EVENT, STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
+import { RESUMED_EVENT, SPINNING_EVENT, STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
 import { type ClusterStatus, clusterText, conditionTexts } from '../../cluster-status.ts'
 import { checkEnsemble, checkMembers, type Examined } from '../../doctor/members.ts'
 import { merged, type Report, reportText } from '../../doctor/report.ts'
@@ -145,7 +145,7 @@ async function collectPod(
       const text = await cluster.text(namespace, path)
       collection.addLog(subject, file, text)
       const last = text.split('\n').map(logEntry).findLast(isAboutProgress)
-      if (query !== '' || last?.['event'] !== STUCK_EVENT) return
+      if (query !== '' || last === undefined || last['event'] === RESUMED_EVENT) return
       const what = `${String(last['activity'])}${framesText(last['stack'])}`
       collection.problems.push(`${name} is stuck since ${String(last['ts'])}. It is ${what}.`)
     })
@@ -157,7 +157,7 @@ async function collectPod(
 }
 
 function isAboutProgress(entry: Answer | undefined): boolean {
-  return entry?.['event'] === STUCK_EVENT || entry?.['event'] === RESUMED_EVENT
+  return [STUCK_EVENT, SPINNING_EVENT, RESUMED_EVENT].includes(String(entry?.['event']))
 }
 
 function containerText({ state, lastState, restartCount }: Container): string | undefined {

@@ -25,6 +25,7 @@ export class Collection extends Evidence {
     const hasEnded = await Promise.race([work.then(() => true), late]).finally(() =>
       clearTimeout(timer),
     )
+    this.isLate = !hasEnded
     if (!hasEnded && this.#running.size === 0)
       this.gaps.push('Everything: the time limit was reached')
     for (const { what } of this.#running) this.gaps.push(`${what}: the time limit was reached`)

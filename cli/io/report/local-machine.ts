@@ -8,6 +8,7 @@ import { readdirSync, readlinkSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { readAnswer } from '../../../lib/base/io/ask.ts'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
@@ -23,6 +24,8 @@ const ANSWER_MS = 4000
 /** What the watchdog of a stuck member tells. */
 export interface StuckMember {
   readonly identity: Answer
+  /** The fields of the log line about the stall, as they are now. */
+  readonly stall: Answer
   readonly stack: unknown
   readonly lines: readonly string[]
 }
@@ -36,8 +39,15 @@ export async function stuckMembers(): Promise<readonly StuckMember[]> {
   )
   return answers.flatMap(({ text }) => {
     try {
-      const { identity, stack, lines } = JSON.parse(text) as Answer
-      return [{ identity: Object(identity) as Answer, stack, lines: asList(lines, asText) }]
+      const { identity, stall, stack, lines } = JSON.parse(text) as Answer
+      return [
+        {
+          identity: Object(identity) as Answer,
+          stall: Object(stall) as Answer,
+          stack,
+          lines: asList(lines, asText),
+        },
+      ]
     } catch {
       // The member has recovered meanwhile.
       return []
@@ -65,6 +75,13 @@ export function listenerOf(addresses: readonly string[], port: number): number |
     )
   const pid = readdirSync('/proc').find(name => /^\d+$/.test(name) && holds(name))
   return pid === undefined ? undefined : Number(pid)
+}
+
+/** The zoo.cfg on the command line of a process. */
+export function configFileOf(pid: number): string | undefined {
+  const words = readSystemFile(`/proc/${pid}/cmdline`).split('\0')
+  const path = words.findLast(word => word.endsWith('.cfg'))
+  return path === undefined ? undefined : resolve(`/proc/${pid}/cwd`, path)
 }
 
 function orElse<T>(read: () => T, fallback: T): T {

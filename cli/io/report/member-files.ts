@@ -21,7 +21,8 @@ export function askerOf(admin: string): Ask {
     const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_MS).catch(
       (error: NodeJS.ErrnoException) => {
         const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
-        throw new Error(`no AdminServer answers at ${admin} (${reason})`)
+        const advice = error.name === 'AbortError' ? '; try zk report on that machine' : ''
+        throw new Error(`no AdminServer answers at ${admin} (${reason})${advice}`)
       },
     )
     if (status === 200 && text.startsWith('{')) return JSON.parse(text) as Answer

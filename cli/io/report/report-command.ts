@@ -17,6 +17,8 @@ import { tailOf } from './local-machine.ts'
 import { collectServers, fileName } from './server-report.ts'
 
 const LIMIT_SECONDS = '40'
+/** The part of the time limit that is kept for writing the archive. */
+const WRITING_MS = 900
 const PROFILE_MAX_SECONDS = 60
 
 export interface ReportPlaces {
@@ -51,7 +53,8 @@ export async function report(
     }),
   )
   const work = Promise.all([collect(collection), ...logs]).then(() => undefined)
-  const hasEnded = await collection.within(beganMs + limitSeconds * 1000 - Date.now(), work)
+  const endMs = (isShell ? beganMs : performance.timeOrigin) + limitSeconds * 1000
+  const hasEnded = await collection.within(endMs - WRITING_MS - Date.now(), work)
   world.signal.throwIfAborted()
   const title = `Report of ${shownName(target)} at ${time.replace('T', ' ')} UTC`
   const summary = summaryText(collection, title, Date.now())
@@ -61,7 +64,7 @@ export async function report(
   if (output === '-') await new Promise(done => process.stdout.write(archive, done))
   else writeFileSync(output, archive, { flag: 'wx', mode: 0o600 })
   // Requests that are still pending must not keep the program beyond its time limit.
-  if (!hasEnded && !isShell) setTimeout(() => process.exit(), 500).unref()
+  if (!hasEnded && !isShell) setTimeout(() => process.exit(), 200).unref()
   const text = `${summary}\n\nWrote ${shownName(output)} (${shownBytes(archive.length)}).`
   if (output !== '-') return { text, json: { output, summary, files: [...files.keys()] } }
   terminal.printError(summary)

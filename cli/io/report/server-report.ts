@@ -3,20 +3,30 @@ import { parseAddresses } from '../../../client/addresses.ts'
 import { shownDuration } from '../../../lib/base/amounts.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
-import { STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
 import { threadWait } from '../../../node/io/watchdog/thread-state.ts'
+import { checkEnsemble } from '../../doctor/members.ts'
 import { reportText } from '../../doctor/report.ts'
 import type { Subject } from '../../report/evidence.ts'
 import { framesText, logEntry } from '../../report/summary.ts'
 import { type MemberStatus, statusText, UNLOCATED } from '../../status.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
 import { adminAuth } from '../members/member-commands.ts'
-import { adminPortsOf, ensembleStatus, membersOf, portFor } from '../members/members.ts'
+import {
+  adminPortsOf,
+  askSrvr,
+  ensembleStatus,
+  findEnsemble,
+  membersOf,
+  portFor,
+  tlsOf,
+} from '../members/members.ts'
 import { withUnlisted } from '../members/unlisted-observers.ts'
+import type { Settings } from '../settings.ts'
 import type { ToolWorld } from '../tool.ts'
 import type { Collection } from './collection.ts'
 import {
   acceptsConnections,
+  configFileOf,
   journalLines,
   listenerOf,
   localAddresses,
@@ -25,6 +35,9 @@ import {
   tailOf,
 } from './local-machine.ts'
 import { askerOf, collectMember, collectProfiles } from './member-files.ts'
+
+/** Where our packages and images keep zoo.cfg. */
+const USUAL_CONFIGS = ['/etc/zkcluster/zoo.cfg', '/conf/zoo.cfg']
 
 export interface ServerRequest {
   readonly zooCfg: string | undefined
@@ -38,15 +51,18 @@ export async function collectServers(
   world: ToolWorld,
   request: ServerRequest,
 ): Promise<void> {
-  const { zooCfg, adminPorts, profileSeconds } = request
+  const { adminPorts, profileSeconds } = request
   const stuck = await stuckMembers()
   const server = await withPeersOfStuck(world.settings.server, stuck)
+  const zooCfg = request.zooCfg ?? (await zooCfgOfSilent({ ...world.settings, server }))
   const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await withUnlisted(listed, ports)
   collection.status = statusText(status)
   collection.addText('status.txt', collection.status)
   collection.addJson('status.json', status)
+  // These findings stay if the time doesn't suffice for all checks.
+  collection.doctor = checkEnsemble(status)
   const members = status.members.map(async (member, i) => {
     const { id, unlisted } = member
     const place = parseAddresses(member.server).servers[0]!
@@ -56,7 +72,7 @@ export async function collectServers(
         : collection.subject(`Member ${id}`, `members/${id}`)
     const admin = unlisted?.admin ?? printHostPort({ host: place.host, port: portFor(ports, i) })
     const { name } = subject
-    const fromAdmin = collection.step(`${name}'s state, settings, metrics and log`, async () => {
+    const fromAdmin = collection.step(`${name}'s answers over HTTP`, async () => {
       // On a shared machine, the default port would belong to another member or another ensemble.
       const isShared = status.members.some(
         each => each.adminPort !== undefined && each.server.startsWith(`${place.host}:`),
@@ -115,6 +131,28 @@ async function withPeersOfStuck(server: string, stuck: readonly StuckMember[]): 
   return members.map(({ place }) => printHostPort(place)).join()
 }
 
+/**
+ * If the only server is on this machine and is paused or down, finds its zoo.cfg, which lists the
+ * other members.
+ */
+async function zooCfgOfSilent(settings: Settings): Promise<string | undefined> {
+  const [only, ...others] = parseAddresses(settings.server).servers
+  if (only === undefined || others.length > 0) return undefined
+  const addresses = await localAddresses(only.host)
+  if (addresses.length === 0) return undefined
+  const pid = listenerOf(addresses, only.port)
+  const isPaused = pid !== undefined && /^t$/i.test(threadWait(pid).state)
+  if (!isPaused && (await askSrvr(only, tlsOf(settings.options))).text !== '') return undefined
+  const own = pid === undefined ? undefined : configFileOf(pid)
+  for (const path of own === undefined ? USUAL_CONFIGS : [own]) {
+    const { members = [] } = await findEnsemble(settings, path).catch(() => ({
+      members: undefined,
+    }))
+    if (members.some(({ place }) => place.port === only.port)) return path
+  }
+  return undefined
+}
+
 function stuckAt(
   { port }: HostPort,
   stuck: readonly StuckMember[],
@@ -146,7 +184,11 @@ async function inspectProcess(
   const state = pid === undefined ? '' : threadWait(pid).state
   if (stuck !== undefined) {
     collection.addLog(subject, 'log.jsonl', stuck.lines.join('\n'))
-    collection.addJson(`${folder}/stuck.json`, { ...stuck.identity, stack: stuck.stack })
+    collection.addJson(`${folder}/stuck.json`, {
+      ...stuck.identity,
+      ...stuck.stall,
+      stack: stuck.stack,
+    })
     collection.problems.push(`${name} ${stuckText(stuck)}. See ${folder}/stuck.json and log.jsonl.`)
   } else if (/^t$/i.test(state)) {
     collection.problems.push(
@@ -167,11 +209,11 @@ async function inspectProcess(
   }
 }
 
-function stuckText({ lines, stack }: StuckMember): string {
-  const entry = lines.map(logEntry).findLast(each => each?.['event'] === STUCK_EVENT) ?? {}
-  const { activity, forMs, ts, file, kernelFunction } = entry
-  const sinceMs = Date.now() - Date.parse(String(ts)) + Number(forMs)
+function stuckText({ stall, stack }: StuckMember): string {
+  const { activity, forMs, cpuMs, waitedForCpuMs, file, kernelFunction } = stall
+  const [lasted, used, waited] = [forMs, cpuMs, waitedForCpuMs].map(ms => shownDuration(Number(ms)))
   const at = asText(file) ?? asText(kernelFunction)
   const where = framesText(stack) || (at === undefined ? '' : ` (${at})`)
-  return `has been stuck for ${shownDuration(sinceMs)}. Its main thread is ${String(activity)}${where}`
+  const what = activity === 'not scheduled' ? 'getting almost no CPU' : String(activity)
+  return `has been stuck for ${lasted}, in which it has run for ${used} and waited ${waited} for a CPU. Its main thread is ${what}${where}`
 }

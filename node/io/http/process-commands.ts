@@ -1,5 +1,5 @@
 /** The AdminServer's commands that look into the member's process, for `zk report`. */
-import { availableParallelism, hostname, loadavg, release, type } from 'node:os'
+import { cpus, hostname, loadavg, release, type } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { Query } from '../../admin/command.ts'
@@ -51,7 +51,7 @@ function processFields(): JsonObject {
     main_thread_cpu_ms: Math.round(threadMs),
     main_thread_waited_for_cpu_ms: Math.round(threadWaitMs),
     cpu_limit_cores: Number.isFinite(limitCores) ? limitCores : null,
-    machine_cores: availableParallelism(),
+    machine_cores: cpus().length,
     machine_load: loadavg(),
     machine_pressure: {
       cpu: pressureOf('cpu'),

@@ -5,6 +5,7 @@ import type { LogLevel } from '../../../lib/base/ports.ts'
 export const BEAT_MS = 250
 
 export const STUCK_EVENT = 'the main thread is stuck'
+export const SPINNING_EVENT = 'the stuck main thread is computing, and is also short of CPU'
 export const RESUMED_EVENT = 'the main thread runs again'
 export const STACK_EVENT = 'stack of the main thread'
 

@@ -27,6 +27,8 @@ const FILE_CALLS: Readonly<Record<string, readonly number[]>> = {
 
 /** A thread that has run for this share of a stall is computing, even under a low CPU limit. */
 const COMPUTING_SHARE = 0.1
+/** No ordinary task needs this much CPU time, however long it has to wait for it. */
+const COMPUTING_MS = 1000
 
 function taskFile(pid: number, name: string): string {
   return readSystemFile(`/proc/${pid}/task/${pid}/${name}`)
@@ -72,7 +74,8 @@ export function activityOf(
 ): Activity {
   // A network file system lets a thread sleep in the ordinary state S.
   const isOnDisk = state === 'D' || (state === 'S' && /^\/(?!dev\/)/.test(file ?? ''))
-  if (spent.runMs >= stallMs * (isOnDisk ? 0.5 : COMPUTING_SHARE)) return 'computing'
+  const leastMs = isOnDisk ? stallMs / 2 : Math.min(stallMs * COMPUTING_SHARE, COMPUTING_MS)
+  if (spent.runMs >= leastMs) return 'computing'
   if (pausedMs >= stallMs / 2) return 'not scheduled'
   if (isOnDisk) return 'waiting for a disk'
   return state === 'R' || spent.queuedMs >= stallMs / 2 ? 'not scheduled' : 'blocked'

@@ -12,6 +12,7 @@ import {
   type FromWatchdog,
   RESUMED_EVENT,
   SOCKET_PREFIX,
+  SPINNING_EVENT,
   STACK_EVENT,
   STUCK_EVENT,
   type Stall,
@@ -35,6 +36,7 @@ interface Episode {
   /** Resolves when the first line about the stall has been logged. */
   readonly logged: Promise<void>
   readonly server: Server | undefined
+  seemsStarved: boolean
 }
 
 const data = workerData as WatchdogData
@@ -80,22 +82,23 @@ function check(): void {
   if (episode !== undefined) {
     if (beats.lastMs > episode.fromMs) endEpisode(episode)
     else if (episode.hasSignal()) void logStack()
+    else if (episode.seemsStarved) reconsider(episode)
     return
   }
   const stall = beats.stallAfter(reportedFromMs, nowMs)
-  if (stall !== undefined) beginEpisode(stall, nowMs)
+  if (stall !== undefined) beginEpisode(stall)
   if (nowMs - beats.lastMs < 2 * BEAT_MS) base = { times: ownThreadTimes(), pausedMs: 0 }
 }
 
-function beginEpisode({ fromMs, untilMs }: Stall, nowMs: number): void {
-  reportedFromMs = fromMs
-  const forMs = (untilMs ?? nowMs) - fromMs
+/** What the main thread has done since the stall began. */
+function factsOf({ fromMs, untilMs }: Stall): Record<string, number | string | undefined> {
+  const forMs = (untilMs ?? sharedNowMs()) - fromMs
   const { runMs, queuedMs } = ownThreadTimes()
   const spent = { runMs: runMs - base.times.runMs, queuedMs: queuedMs - base.times.queuedMs }
   const wait = threadWait(process.pid)
   const activity = activityOf(forMs, spent, wait, base.pausedMs)
   const isWaiting = untilMs === undefined && activity !== 'not scheduled'
-  const facts = {
+  return {
     activity,
     forMs,
     cpuMs: Math.round(spent.runMs),
@@ -104,19 +107,42 @@ function beginEpisode({ fromMs, untilMs }: Stall, nowMs: number): void {
     kernelFunction: isWaiting ? wait.kernelFunction : undefined,
     rssBytes: process.memoryUsage.rss(),
   }
+}
+
+function beginEpisode(stall: Stall): void {
+  const { fromMs, untilMs } = stall
+  reportedFromMs = fromMs
+  const facts = factsOf(stall)
   ownLines.length = 0
   const logged = stackOrNone().then(stack => log.warn(STUCK_EVENT, { ...facts, stack }))
-  const server = untilMs === undefined ? answerReports() : undefined
-  episode = { fromMs, hasSignal: signalDetector(), logged, server }
+  const server = untilMs === undefined ? answerReports(stall) : undefined
+  episode = {
+    fromMs,
+    hasSignal: signalDetector(),
+    logged,
+    server,
+    seemsStarved: facts['activity'] === 'not scheduled',
+  }
+}
+
+/** On a busy machine, a spinning thread takes a while to run long enough to be recognised. */
+function reconsider(current: Episode): void {
+  const facts = factsOf({ fromMs: current.fromMs, untilMs: undefined })
+  if (facts['activity'] !== 'computing') return
+  current.seemsStarved = false
+  void stackOrNone().then(stack => log.warn(SPINNING_EVENT, { ...facts, stack }))
 }
 
 function endEpisode({ fromMs, logged, server }: Episode): void {
+  const cpuMs = Math.round(ownThreadTimes().runMs - base.times.runMs)
   episode = undefined
   base = { times: ownThreadTimes(), pausedMs: 0 }
   server?.close()
   const afterMs = (beats.stallAfter(fromMs - 1, 0)?.untilMs ?? beats.lastMs) - fromMs
   // A stack that had to wait for a system call arrives now, and shows where that call was made.
-  void logged.then(async () => log.warn(RESUMED_EVENT, { afterMs, stack: await takeLateStack() }))
+  void logged.then(async () =>
+    log.warn(RESUMED_EVENT, { afterMs, cpuMs, stack: await takeLateStack() }),
+  )
 }
 
 async function logStack(): Promise<void> {
@@ -147,13 +173,13 @@ async function takeLateStack(): Promise<readonly string[] | undefined> {
  * Lets `zk report` on this machine read what the AdminServer would tell it, if that weren't stuck
  * too. Nothing is read from the caller.
  */
-function answerReports(): Server | undefined {
+function answerReports(stall: Stall): Server | undefined {
   if (identity === undefined || process.platform !== 'linux') return undefined
   const server = process.getBuiltinModule('node:net').createServer(socket => {
     socket.on('error', () => undefined).setTimeout(ANSWER_MS, () => socket.destroy())
     void Promise.all([episode?.logged, stackOrNone()]).then(([, stack]) => {
       const lines = byTime([...new Set([...new RecentLog(data.recentLog).lines(), ...ownLines])])
-      const rest = JSON.stringify({ stack, lines })
+      const rest = JSON.stringify({ stall: factsOf(stall), stack, lines })
       socket.end(`{"identity":${identity},${rest.slice(1)}`, () => socket.destroy())
     })
   })

@@ -55,7 +55,12 @@ void test('a stuck thread is reported once, with what it does and where', SLOW, 
   await expect(STACK_EVENT)
 
   child.stdin.write('spin\n')
-  assert.match(await expect(STUCK_EVENT, { activity: 'computing' }), /spin \(.*main\.mjs:9:/)
+  let stuck = await next()
+  assert.equal(stuck['event'], STUCK_EVENT)
+  // On an overloaded machine, only a second line can tell that the thread is computing.
+  if (stuck['activity'] === 'not scheduled') stuck = await next()
+  assert.equal(stuck['activity'], 'computing')
+  assert.match(String(stuck['stack']), /spin \(.*main\.mjs:9:/)
   if (process.platform === 'linux') {
     // A second report of the same episode would arrive in this time.
     await pause(2500)
@@ -106,3 +111,8 @@ for (const [name, runMs, queuedMs, state, expected] of [
     assert.equal(activityOf(3000, { runMs, queuedMs }, wait, 0), expected)
   })
 }
+
+void test('a starved thread that has spent a second in one task is computing', () => {
+  const wait = { state: 'R', file: undefined, kernelFunction: undefined }
+  assert.equal(activityOf(40_000, { runMs: 1100, queuedMs: 38_000 }, wait, 0), 'computing')
+})

@@ -56,6 +56,7 @@ void describe('zk report', () => {
         'ssl.quorum.trustStore.password': 'PLANTED-store',
         'ssl.keyStore.passwordPath': tlsFile('password', 'PLANTED-file'),
         'ssl.keyStore.pasword': 'PLANTED-misspelt',
+        'PLANTED-stray-line': '',
         'my.application.login': 'PLANTED-unknown',
         '# the old one was': 'PLANTED-comment',
         'dashboard.links': '1=http://ann:PLANTED-url@localhost:1',
@@ -140,8 +141,12 @@ void describe('zk report', () => {
     await stopped.server.suspend()
     process.kill(spinning.server.pid, 'SIGWINCH')
     const isReported = async (): Promise<boolean> =>
-      spinning.logged(/spinForever/) !== undefined && (await last.srvr()) === undefined
+      spinning.logged(/"computing".*spinForever/) !== undefined && (await last.srvr()) === undefined
     await until('the watchdog has logged, and the quorum is lost', isReported, 60_000)
+
+    // The zoo.cfg of a paused member lists the others.
+    const viaPaused = await reportFiles(addressOf(stopped), [''])
+    assert.match(viaPaused['members/3/state.json']!, /"server_id": 3/)
 
     // Only the spinning member is named, so even the list of members comes from its watchdog.
     const files = await reportFiles(addressOf(spinning), [''])
@@ -160,7 +165,10 @@ void describe('zk report', () => {
     const server = addressOf(ensemble.member(2))
     const admin = `--admin-port ${ensemble.member(2).ports.admin}`
     const files = await reportFiles(server, [`--time-limit 1 ${admin}`])
-    assert.match(files['summary.txt']!, /Nothing could be checked[^]*the time limit was reached/)
+    assert.match(
+      files['summary.txt']!,
+      /wrong:\n- The time limit was reached[^]*collected:\n- Everything/,
+    )
     const { out, exitCode } = await typed(server, [`expiries ${admin}`])
     assert.match(out, /^No member could be asked, so it is unknown/)
     assert.equal(exitCode, 1)
