@@ -89,6 +89,7 @@ const CASES: readonly (readonly [string, Case])[] = [
   ['PlugIns', { keys: { 'authProvider.1': 'com.example.Tokens' } }],
   ['Settings', { keys: { 'jute.maxbuffer': '4194304' } }],
   ['', { keys: { 'jute.maxbuffer': '0xfffff' } }],
+  ['', { keys: { 'jute.maxbuffer': '4M' } }],
   ...Object.entries({
     maxClientCnxns: ['0', '20'],
     minSessionTimeout: ['10000', '-1'],

@@ -12,7 +12,15 @@ import {
   printHostPort,
 } from '../../lib/wire/config-string.ts'
 import type { OldEnsemble, OldServer } from './old-ensemble.ts'
-import { lostSettings, printSettings, type Settings } from './settings.ts'
+import {
+  DIGEST_KEY,
+  DIGEST_LIMIT,
+  lostSettings,
+  MAX_BUFFER_KEY,
+  printSettings,
+  type Settings,
+  sourceOf,
+} from './settings.ts'
 
 export interface Obstacle {
   /** The obstacle's name, which users can list in `migrateFrom.accept`. */
@@ -270,7 +278,9 @@ function* ofAccess({ settings }: OldEnsemble): Found {
   if (settings === undefined) return
   const { keys, skipsAcl, isOfPravega, mayReconfig } = settings
   const unknown = [
-    keys === undefined ? 'TLS, SASL, plug-ins and limits, because no AdminServer answers' : [],
+    keys === undefined
+      ? 'TLS, SASL, plug-ins and limits such as jute.maxbuffer, because no AdminServer answers'
+      : [],
     skipsAcl === undefined ? 'skipACL' : [],
     mayReconfig === undefined ? 'the permission for a reconfig' : [],
   ].flat()
@@ -279,7 +289,7 @@ function* ofAccess({ settings }: OldEnsemble): Found {
       'SettingsUnknown',
       'Switch',
       `Settings of the old members could not be read: ${unknown.join('; ')}.`,
-      'Name the port of their AdminServer (Bitnami: ZOO_ENABLE_ADMIN_SERVER=yes), or compare the settings yourself.',
+      'Enable their AdminServer (Bitnami: ZOO_ENABLE_ADMIN_SERVER=yes) and name its port in migrateFrom.adminPort (zk: --admin-port), or compare the settings yourself.',
     )
   }
   if (skipsAcl === true) {
@@ -386,16 +396,27 @@ export function hasOwnObstacle(key: string): boolean {
 }
 
 /** `lost` names the settings with their old values. */
-export function settingsObstacle(lost: string): Obstacle {
-  return obstacle(
-    'Settings',
-    'Switch',
-    `Only the old members have ${lost}.`,
-    'Set the same in config. Put jute.maxbuffer in maxBufferBytes, and znode.container.* and readonlymode.enabled in the variable JVMFLAGS of pod.env, as -D flags.',
-  )
+export function settingsObstacle(lost: string, keys: readonly string[]): Obstacle {
+  const placeOf = (key: string): string => {
+    if (key === MAX_BUFFER_KEY) return 'maxBufferBytes'
+    return sourceOf(key) === 'flag' ? 'a -D flag in the variable JVMFLAGS of pod.env' : 'config'
+  }
+  const copied = keys.filter(key => key !== DIGEST_KEY)
+  const namesFor = (place: string): string =>
+    copied.filter(key => placeOf(key) === place).join(', ')
+  const remedies = [
+    ...[...new Set(copied.map(placeOf))].map(place => `Set ${namesFor(place)} in ${place}.`),
+    ...(keys.includes(DIGEST_KEY) ? [DIGEST_LIMIT] : []),
+  ]
+  const remedy = remedies.join(' ').slice(0, TEXT_MAX / 2)
+  return obstacle('Settings', 'Switch', `Only the old members have ${lost}.`, remedy)
 }
 
 function* ofSettings(old: OldEnsemble, target: TargetCluster): Found {
   const lost = [...neededSettings(old, target.keys)].filter(([key]) => !hasOwnObstacle(key))
-  if (lost.length > 0) yield settingsObstacle(printSettings(lost))
+  if (lost.length > 0)
+    yield settingsObstacle(
+      printSettings(lost),
+      lost.map(([key]) => key),
+    )
 }

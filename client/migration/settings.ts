@@ -22,6 +22,11 @@ interface Setting {
 
 export const WORDS_KEY = '4lw.commands.whitelist'
 export const MAX_BUFFER_KEY = 'jute.maxbuffer'
+export const DIGEST_KEY = 'DigestAuthenticationProvider.digestAlg'
+
+/** Why `DIGEST_KEY` can't be copied. */
+export const DIGEST_LIMIT =
+  'A ZkCluster must keep digestAlg=SHA1, because the operator logs in with it. So digest ACLs that were made with another algorithm stop matching, and you have to replace them.'
 
 const SETTINGS: Readonly<Record<string, Setting>> = {
   [MAX_BUFFER_KEY]: { source: 'flag', byDefault: '1048575' },
@@ -42,7 +47,7 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   localSessionsUpgradingEnabled: { source: 'file', byDefault: 'false' },
   enforceQuota: { source: 'both', byDefault: 'false' },
   'multiAddress.enabled': { source: 'both', byDefault: 'false' },
-  'DigestAuthenticationProvider.digestAlg': { source: 'both', byDefault: 'SHA1' },
+  [DIGEST_KEY]: { source: 'both', byDefault: 'SHA1' },
 }
 
 const PREFIX = 'zookeeper.'
@@ -99,7 +104,11 @@ export function printSettings(settings: Iterable<Entry>): string {
 function valueIn(settings: Settings, key: string): string {
   const { byDefault } = SETTINGS[key]!
   const given = settings.get(key)?.trim() || undefined
-  if (typeof byDefault === 'string') return given ?? byDefault
+  if (typeof byDefault === 'string') {
+    if (sourceOf(key) !== 'flag' || Number.isNaN(Number(byDefault))) return given ?? byDefault
+    // Java also reads hexadecimal numbers, and ignores a flag whose value isn't a number.
+    return Number.isInteger(Number(given)) ? String(Number(given)) : byDefault
+  }
   // For a session timeout, -1 stands for the default.
   if (given !== undefined && given !== '-1') return given
   return String(byDefault(Number(valueIn(settings, 'tickTime'))))

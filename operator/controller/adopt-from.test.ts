@@ -219,6 +219,47 @@ test("the manual's manifests adopt servers with default settings at once", async
   match(await verdict(besideServers(BITNAMI, { env })), /^OldEnsembleExists/)
 })
 
+test("the defaults of our chart and example don't hide the old servers' values", async () => {
+  const words = '4lw.commands.whitelist'
+  const chart = { maxSessionTimeout: '40000', snapCount: '100000', [words]: 'cons' }
+  const old = { maxSessionTimeout: '120000', snapCount: '500', [words]: 'cons,dump' }
+  const zooCfg = Object.entries(old)
+    .map(line => line.join('='))
+    .join('\n')
+  const world = besideServers({ ...BITNAMI, config: chart }, {}, { 'zoo.cfg': zooCfg })
+  deepEqual(await followAdvice(world), { config: old })
+})
+
+test('the spec may raise a limit, and change what the old servers left at its default', async () => {
+  const config = { maxClientCnxns: '900', maxSessionTimeout: '20000', extendedTypesEnabled: 'true' }
+  const spec = { ...BITNAMI, config, maxBufferBytes: 16 << 20 }
+  const files = { 'zoo.cfg': 'maxClientCnxns=500\nmaxSessionTimeout=40000' }
+  const world = besideServers(spec, variable('JVMFLAGS', BUFFER), files)
+  match(await verdict(world), /^OldEnsembleExists/)
+})
+
+test('another digest algorithm is explained instead of copied', async () => {
+  const flag = '-Dzookeeper.DigestAuthenticationProvider.digestAlg'
+  const world = besideServers(BITNAMI, variable('JVMFLAGS', `${flag}=SHA-256`))
+  match(await verdict(world), /must keep digestAlg=SHA1.*confirm it with \S+=SHA1 in JVMFLAGS/)
+  world.edit({ pod: variable('JVMFLAGS', `${flag}=SHA1`) })
+  match(await verdict(world), /^OldEnsembleExists/)
+})
+
+test('an event keeps the lost settings if the old StatefulSet is deleted too early', async () => {
+  for (const isEarly of [true, false]) {
+    const world = besideServers(BITNAMI, variable('JVMFLAGS', BUFFER))
+    await (isEarly ? verdict(world) : followAdvice(world))
+    world.kube.delete(world.kube.find('StatefulSet', 'zk')!)
+    await verdict(world)
+    const events = world.kube.events.filter(({ reason }) => reason === 'SettingsLost')
+    deepEqual(
+      events.map(({ message }) => message.includes('jute.maxbuffer=10485760')),
+      isEarly ? [true] : [],
+    )
+  }
+})
+
 test('a secret value is named, but never printed', async () => {
   const flag = '-Dzookeeper.SASLAuthenticationProvider.superPassword=hunter2'
   const env = [{ name: 'ZOO_CFG_snapCount', valueFrom: { secretKeyRef: { name: 'flags' } } }]

@@ -78,6 +78,24 @@ export function restoreAnnouncements(
   return [{ type: 'Warning', reason: 'StartedEmpty', message }]
 }
 
+/**
+ * Warns if an adoption stops waiting for the old servers' settings although the spec is unchanged.
+ * Their StatefulSet is then gone, and the members start rather than prolong the outage.
+ */
+export function adoptionAnnouncements(
+  now: ZkClusterStatus,
+  before: ZkClusterStatus,
+  isOldSetGone: boolean,
+): readonly Announcement[] {
+  const waiting = ({ conditions = [] }: ZkClusterStatus): Condition | undefined =>
+    conditions.find(({ reason }) => reason === 'SettingsDiffer')
+  const lost = waiting(before)
+  if (!isOldSetGone || lost === undefined || waiting(now) !== undefined) return []
+  if (now.observedGeneration !== before.observedGeneration) return []
+  const message = `The old StatefulSet was deleted too early, so the members start anyway. The last warning was: ${lost.message}`
+  return [{ type: 'Warning', reason: 'SettingsLost', message }]
+}
+
 /** An event for each running pod that has to stop to make room for a voter. */
 export function roomAnnouncements(
   { room: now }: ZkClusterStatus,

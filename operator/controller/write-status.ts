@@ -16,6 +16,7 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import type { Observed } from '../ports/observed.ts'
 import {
   type Announcement,
+  adoptionAnnouncements,
   announcements,
   poolAnnouncements,
   rebalanceAnnouncements,
@@ -74,6 +75,7 @@ export async function writeStatuses(
     const events = [
       ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
+      ...adoptionAnnouncements(status, cluster.status, observed.predecessor === undefined),
       ...roomAnnouncements(status, cluster.status),
       ...rebalanceAnnouncements(status, cluster.status),
     ]

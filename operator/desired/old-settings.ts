@@ -3,6 +3,7 @@
  * those that a ZkCluster would lose into fields of the spec.
  */
 import {
+  DIGEST_KEY,
   flagOf,
   fromProperties,
   fromZooCfg,
@@ -65,6 +66,8 @@ const STOCK_VALUES: Settings = new Map(
     snapCount: '10000',
     commitLogCount: '500',
     snapSizeLimitInKb: '4194304',
+    'autopurge.snapRetainCount': '3',
+    'autopurge.purgeInterval': '1',
     leaderConnectDelayDuringRetryMs: '1000',
   }),
 )
@@ -137,36 +140,48 @@ function isAllowedInConfig(key: string): boolean {
 }
 
 /**
- * Returns the values that someone has chosen for the old servers, whether applications depend on
- * them or not, and that the spec doesn't name. Keys that members ignore or that the operator manages are left out.
+ * Returns the values that someone has chosen for the old servers and that the members lack, whether
+ * applications depend on them or not. Keys that members ignore or that the operator manages are
+ * left out.
  */
 export function lostTuning(old: OldServerSettings, spec: ZkClusterSpec): OldServerSettings {
   const [own, given] = [memberSettings(spec), givenSettings(spec)]
-  const isOpen = (key: string): boolean =>
-    findKey(key)?.use === 'honoured' && isAllowedInConfig(key) && !given.has(key)
+  const isSettable = (key: string): boolean =>
+    findKey(key)?.use === 'honoured' && isAllowedInConfig(key)
+  // For a key on the list for applications, `lostSettings` judges whether the spec's value will do.
+  const isJudged = (key: string): boolean =>
+    key === WORDS_KEY || (sourceOf(key) !== undefined && given.has(key))
   const values = [...old.values].filter(
     ([key, value]) =>
-      key !== WORDS_KEY &&
-      isOpen(key) &&
-      value !== (own.get(key) ?? findKey(key)?.default) &&
-      value !== STOCK_VALUES.get(key),
+      isSettable(key) &&
+      !isJudged(key) &&
+      ![own.get(key), findKey(key)?.default, STOCK_VALUES.get(key)].includes(value),
   )
-  return { values: new Map(values), secretKeys: old.secretKeys.filter(isOpen) }
+  const secretKeys = old.secretKeys.filter(key => isSettable(key) && !given.has(key))
+  return { values: new Map(values), secretKeys }
 }
 
 /**
- * Returns the settings that an adoption would lose. A value that the spec names is the user's
- * decision, even if it differs from the old one.
+ * Returns the settings that an adoption would lose. The spec may change a setting for which the old
+ * servers had the default. Otherwise its value doesn't count as a decision, because it may be a
+ * default of our chart.
  */
 export function lostInAdoption(old: OldServerSettings, spec: ZkClusterSpec): OldServerSettings {
   const given = givenSettings(spec)
-  const needed = lostSettings(old.values, memberSettings(spec), () => true)
+  const chosen = lostSettings(old.values, new Map(), () => true)
+  const isDecided = (key: string, value: string): boolean => {
+    // Old and new servers never run together, so a larger limit does no harm.
+    if (key === MAX_BUFFER_KEY && Number(given.get(key)) >= Number(value)) return true
+    return given.has(key) && (!chosen.has(key) || key === DIGEST_KEY)
+  }
+  const needed = [...lostSettings(old.values, memberSettings(spec), () => true)].filter(
+    ([key, value]) => !isDecided(key, value) && !old.secretKeys.includes(key),
+  )
   const { values, secretKeys } = lostTuning(old, spec)
-  const isOpen = (key: string): boolean => !given.has(key) && !old.secretKeys.includes(key)
-  return { values: new Map([...[...needed].filter(([key]) => isOpen(key)), ...values]), secretKeys }
+  return { values: new Map([...needed, ...values]), secretKeys }
 }
 
-/** Names settings with their values, as in `tickTime=500, a.b (from a Secret)`. */
+/** Names settings with their values, as in `tickTime=500, a.b (its value is secret)`. */
 export function lostText({ values, secretKeys }: OldServerSettings): string {
   const secret = secretKeys.map(key => `${key} (its value is secret)`)
   return [printSettings(values), ...secret].filter(each => each !== '').join(', ')

@@ -153,7 +153,7 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   const { values, secretKeys } = missingSettings(observed, migration)
   const others = new Map([...values].filter(([key]) => !hasOwnObstacle(key)))
   const lost = lostText({ values: others, secretKeys })
-  if (lost !== '') yield settingsObstacle(lost)
+  if (lost !== '') yield settingsObstacle(lost, [...others.keys(), ...secretKeys])
   const missing = oldUsers(migration).filter(user => newUsers(observed)?.includes(user) === false)
   if (missing.length > 0) {
     const message = `The new members would refuse the SASL login of ${listed(missing)}.`

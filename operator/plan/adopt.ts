@@ -4,6 +4,7 @@
  * reported before the old ensemble is stopped.
  */
 
+import { DIGEST_KEY, DIGEST_LIMIT, flagOf } from '../../client/migration/settings.ts'
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
@@ -100,9 +101,12 @@ function settingsMismatch({ cluster, predecessor }: Observed): string | undefine
   if (names === '') return undefined
   const problem = `the adoption would lose these settings of the old servers: ${names}`
   const command = copySettings(cluster, lost.values)
-  return command === undefined
-    ? `${problem}. Set each of them in config, or as a -D flag in the variable JVMFLAGS of pod.env`
-    : `${problem}. Set each of them in your manifest, to this value or to another one, or run: ${command}`
+  const where = 'in your manifest or Helm values'
+  if (command !== undefined) return `${problem}. Add them ${where}, or run: ${command}`
+  if (!lost.values.has(DIGEST_KEY)) {
+    return `${problem}. Add them ${where}: to config, or as -D flags to JVMFLAGS in pod.env`
+  }
+  return `${problem}. ${DIGEST_LIMIT} Then confirm it with ${flagOf([DIGEST_KEY, 'SHA1'])} in JVMFLAGS of pod.env`
 }
 
 function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string | undefined {

@@ -265,7 +265,7 @@ test('an adoption that could lose data or settings is refused', () => {
       'a kept key': [
         NOTHING,
         having({ snapCount: '7', 'admin.serverPort': '1' }),
-        spec({ config: { snapCount: '9' } }),
+        spec({ config: { snapCount: '7' } }),
       ],
       'a lost buffer size': [DIFFER, having({ 'jute.maxbuffer': '4000000' })],
       'a kept buffer size': [
