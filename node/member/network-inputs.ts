@@ -2,7 +2,9 @@
  * Converts the events of the election and quorum connections into inputs for the consensus
  * protocol.
  */
+
 import type { Log } from '../../lib/base/ports.ts'
+import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
 import { readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
@@ -21,6 +23,7 @@ import { BACKLOG_FULL, type NetworkEvents } from './ports.ts'
 export class NetworkInputs implements NetworkEvents {
   readonly #parts: EnsembleParts
   readonly #log: Log
+  #warnings: WarningLimiter | undefined = undefined
   /**
    * Checks whether the incoming snapshot can be a later state of this member's former tree. The
    * field is set only if the former tree was freed to make room for the snapshot.
@@ -160,11 +163,26 @@ export class NetworkInputs implements NetworkEvents {
     )
   }
 
+  /** A link also breaks if the other member has accepted a write that is too large for this one. */
+  #warnIfTooLarge(member: PeerId, reason: string): void {
+    const sizeBytes = /unreasonable length (\d+)$/.exec(reason)?.[1]
+    if (sizeBytes === undefined) return
+    const { config, ports } = this.#parts.pipeline
+    this.#warnings ??= new WarningLimiter(this.#log, ports.clock)
+    this.#warnings.warn('another member sent more than jute.maxbuffer allows here', {
+      member,
+      sizeBytes: Number(sizeBytes),
+      maxBufferBytes: config.limits.maxBufferBytes,
+      remedy: 'restart this member with the highest jute.maxbuffer of the ensemble',
+    })
+  }
+
   onLinkDown(link: LinkId, reason: string): void {
     const { limits, memory } = this.#parts.pipeline
     const member = memberOn(this.#parts.peer, link)
     this.#log.info('quorum link down', { member, at: this.#parts.join.addressOf(link), reason })
     this.#parts.join.onLinkDown(link, reason)
+    if (typeof member === 'number') this.#warnIfTooLarge(member, reason)
     if (reason === BACKLOG_FULL && this.#parts.shared.onBacklogFull(link, memory.backlogMaxBytes)) {
       const { bytesPerSecond } = limits.pace
       this.#log.warn('heavy writers are slowed down until a voter has caught up', {
