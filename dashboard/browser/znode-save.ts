@@ -45,7 +45,7 @@ export function checkSize(path: string, data: Uint8Array | null, requestMaxBytes
   const maxBytes = requestMaxBytes - REQUEST_BYTES - plainUtf8Bytes(path).length
   if (data === null || data.length <= maxBytes) return
   throw new Error(
-    `The value was not saved. It has ${shownCount(data.length)} bytes, but the members’ ` +
-      `jute.maxbuffer leaves room for ${shownCount(maxBytes)}.`,
+    `The value was not saved. It has ${shownCount(data.length)} bytes, but the lowest ` +
+      `jute.maxbuffer of the members leaves room for ${shownCount(maxBytes)}.`,
   )
 }

@@ -73,13 +73,17 @@ function Shapes(props: { readonly data: Uint8Array; readonly content: Content })
 
 /** A hex dump takes five times the size of its data, so it ends after this many bytes. */
 const HEX_MAX_BYTES = 8 << 20
+const INDENT_AGAIN_MAX_BYTES = 1 << 20
 
 /** The formats that fit the data, best first. Each is cut to `limit` when it is shown. */
 function shapesOf({ bytes }: Content): ReadonlyMap<Shape, (limit: number) => string> {
   const shapes = new Map<Shape, (limit: number) => string>()
   const text = textOf(bytes)
   if (text !== undefined) {
-    const [format, lines] = [formatOf(text), indented(text)]
+    // Indenting megabytes takes a while, so skip it if the application has already done it.
+    const isIndented =
+      bytes.length > INDENT_AGAIN_MAX_BYTES && /^.*\r?\n[ \t]/.test(text.slice(0, 200))
+    const [format, lines] = [formatOf(text), isIndented ? undefined : indented(text)]
     if (format !== undefined && lines !== undefined)
       shapes.set(format, limit => lines.slice(0, limit))
     shapes.set('Text', limit => text.slice(0, limit))

@@ -141,6 +141,8 @@ export function utf8Bytes(text: string): Uint8Array {
 
 /** `text` in ordinary UTF-8, which Java uses everywhere except in Jute. */
 export function plainUtf8Bytes(text: string): Uint8Array {
+  // The two encodings differ only in surrogates, and the loop below is slow for megabytes.
+  if (!/[\ud800-\udfff]/.test(text)) return utf8Bytes(text)
   const out = new Uint8Array(utf8MaxLength(text))
   let end = 0
   for (const character of text) {

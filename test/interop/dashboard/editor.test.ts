@@ -157,7 +157,9 @@ void describe('the editor of the dashboard', () => {
     await edit('/full', 'a'.padEnd(LIMIT - 52, '-'))
     await typeOver(page, 'a', 'b'.repeat(40))
     await page.getByRole('button', { name: /^Save as/ }).click()
-    await page.getByText(/was not saved.*jute.maxbuffer leaves room for 4,194,279/).waitFor()
+    await page
+      .getByText(/was not saved.*jute.maxbuffer of the members leaves room for 4,194,279/)
+      .waitFor()
     await button('Cancel').click()
   })
 
