@@ -328,6 +328,7 @@ export class Session {
       zk: client,
       addresses: this.#addresses.get(client) ?? this.#server,
       options: { ...settings.options, signal },
+      note: line => terminal.printError(line),
     })
     return {
       zk,

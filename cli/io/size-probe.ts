@@ -10,7 +10,7 @@ import { type ConnectOptions, connect, type ZkClient } from '../../client/io/ind
 import { hasCode, unless } from '../../client/persist.ts'
 import { shownCount } from '../../lib/base/amounts.ts'
 import { shownName } from '../../lib/base/shown.ts'
-import { printHostPort } from '../../lib/wire/config-string.ts'
+import { parseMembership, printHostPort } from '../../lib/wire/config-string.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import { CommandError } from '../errors.ts'
 import { DEFAULT_MAX_BUFFER, type SizedWrite } from '../request-size.ts'
@@ -34,6 +34,7 @@ export interface Probed {
   readonly zk: ZkClient
   readonly addresses: string
   readonly options: ConnectOptions
+  readonly note: (line: string) => void
 }
 
 /** Rejects with CommandError if a write is too large for the user's limit or for any member. */
@@ -47,11 +48,25 @@ export async function checkSize(ensemble: Probed, { path, bytes }: SizedWrite): 
     )
   }
   if (bytes <= DEFAULT_MAX_BUFFER) return
-  const refusing = await withProbe(ensemble, probe => probe.refusing(bytes))
-  if (refusing.length === 0) return
+  const [refusing, unreached] = await withProbe(
+    ensemble,
+    async (probe, ids) => [await probe.refusing(bytes), ids] as const,
+  )
+  if (refusing.length === 0) {
+    if (unreached.length > 0) ensemble.note(unreachedText(need, unreached))
+    return
+  }
   throw new CommandError(
     `${need}, which is more than jute.maxbuffer allows on ${refusing.join(', ')}`,
     'nothing was changed; raise jute.maxbuffer on all members (maxBufferBytes in a ZkCluster), and repeat the command',
+  )
+}
+
+function unreachedText(need: string, ids: readonly number[]): string {
+  const members = `${ids.length === 1 ? 'member' : 'members'} ${ids.join(', ')}`
+  return (
+    `Warning: ${need}, and zk cannot reach ${members} to test that size. ` +
+    'A member with a lower jute.maxbuffer cannot follow the leader until you raise it.'
   )
 }
 
@@ -88,12 +103,18 @@ export async function measureMaxBuffer(
 
 /**
  * Probes every member that can be reached. One member isn't enough while the limit is being raised:
- * it would accept a write that the others can't replicate.
+ * it would accept a write that the others can't replicate. `work` also gets the ids of the members
+ * that couldn't be reached.
  */
-async function withProbe<T>(ensemble: Probed, work: (probe: SizeProbe) => Promise<T>): Promise<T> {
+async function withProbe<T>(
+  ensemble: Probed,
+  work: (probe: SizeProbe, unreached: readonly number[]) => Promise<T>,
+): Promise<T> {
   const { zk, options } = ensemble
+  const znode = await unless('noAuth', unless('noNode', zk.withChroot('').getData(CONFIG_PATH)))
+  const config = znode?.text ?? ''
   const opened = await Promise.allSettled(
-    (await membersOf(ensemble)).map(server =>
+    membersOf(ensemble, config).map(server =>
       connect(server, {
         ...options,
         requestMaxBytes: Math.max(REQUEST_MAX_BYTES, options.requestMaxBytes ?? 0),
@@ -105,20 +126,23 @@ async function withProbe<T>(ensemble: Probed, work: (probe: SizeProbe) => Promis
   try {
     const [first] = opened
     if (clients.length === 0 && first?.status === 'rejected') throw first.reason
-    return await work(new SizeProbe(clients, options.signal))
+    // The highest byte of a session id is the id of the member that has created the session.
+    const reached = clients.map(({ session }) => Number(((session?.id ?? 0n) >> 56n) & 0xffn))
+    const ids = parseMembership(config, true).members.map(({ id }) => id)
+    const unreached = ids.filter(id => !reached.includes(id % 256))
+    return await work(new SizeProbe(clients, options.signal), unreached)
   } finally {
     await Promise.all(clients.map(client => client.close()))
   }
 }
 
 /** The addresses of the connect string, and those in the ensemble's configuration. */
-async function membersOf({ zk, addresses, options }: Probed): Promise<readonly string[]> {
+function membersOf({ addresses, options }: Probed, config: string): readonly string[] {
   const { servers } = parseAddresses(addresses)
-  const config = await unless('noAuth', unless('noNode', zk.withChroot('').getData(CONFIG_PATH)))
-  const stated = options.tls ? [] : serversOf(config?.text ?? '', servers, false)
+  const stated = options.tls ? [] : serversOf(config, servers, false)
   // A configuration has no TLS ports, and no client ports that were set with `clientPort`. For such
   // members, assume the port of the connect string.
-  const assumed = serversOf(config?.text ?? '', servers, true)
+  const assumed = serversOf(config, servers, true)
   const listed = stated.length === assumed.length ? stated : [...stated, ...assumed]
   return [...new Set([...servers, ...listed].map(printHostPort))]
 }

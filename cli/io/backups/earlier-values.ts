@@ -5,10 +5,12 @@ import type { Scope } from '../../../archive/scope.ts'
 import type { Target } from '../../../archive/target.ts'
 import { type Change, changeOf } from '../../../client/values/change.ts'
 import { type Content, plainContent } from '../../../client/values/compression.ts'
+import { shownCount } from '../../../lib/base/amounts.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'
 import { decompress } from '../decompress.ts'
 
+const CREATED_LINES_MAX = 20
 const EMPTY = new Uint8Array(0)
 const UNKNOWN = 'The history does not have the earlier value.'
 
@@ -83,8 +85,16 @@ export class EarlierValues {
     const old = values?.get(body.path)
     values?.set(body.path, data)
     if (isUpdate(body.type)) return old === undefined ? UNKNOWN : changeFrom(decompress(old), data)
-    return data.length === 0 ? undefined : changeFrom(plainContent(EMPTY), data)
+    return data.length === 0 ? undefined : beginningOf(changeFrom(plainContent(EMPTY), data))
   }
+}
+
+/** Cuts the diff of a new znode, so that its whole value doesn't bury the later changes. */
+function beginningOf(change: Change): Change {
+  if (typeof change === 'string' || change.length <= CREATED_LINES_MAX) return change
+  const more = shownCount(change.length - CREATED_LINES_MAX)
+  const text = `${more} more lines, which get --decode --at prints`
+  return [...change.slice(0, CREATED_LINES_MAX), { sign: '…', text }]
 }
 
 function isUpdate(type: number): boolean {

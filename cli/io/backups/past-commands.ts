@@ -116,7 +116,7 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
 
 function diffLines(change: Change): readonly string[] {
   if (typeof change === 'string') return [`  (${change})`]
-  return change.map(({ sign, text }) => (sign === '…' ? sign : `${sign} ${text}`))
+  return change.map(({ sign, text }) => (sign === '…' && text === '' ? sign : `${sign} ${text}`))
 }
 
 /**

@@ -225,6 +225,8 @@ test('blame --diff shows the changed lines, also in compressed data and of the f
   match(out, /\n\+ red \\x1b\[31m\n\n.* delete \/state\n$/)
   const [created = ''] = (await past('blame --diff --json /state')).out.split('\n')
   deepEqual(JSON.parse(created).diff, ['+ {', '+   "a": "ONLINE",', '+   "b": "ONLINE"', '+ }'])
+  await client.create('/long', 'line\n'.repeat(1020).trim())
+  match((await past('blame --diff /long')).out, /\n(\+ line\n){20}… 1,000 more lines[^\n]*\n\n$/)
   match((await past(`get --decode --before ${since} /state`)).out, /"b": "ONLINE"/)
 })
 

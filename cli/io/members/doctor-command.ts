@@ -124,7 +124,8 @@ async function checkZnodes(
     const sources = sizeSources(world, job.zk, addresses, reported)
     if (isQuick) {
       const { findings } = checkReportedSizes(servers, sources.reported)
-      reports.push({ findings, unchecked: [`${sizes} of each znode, because of --quick.`] })
+      const what = findings.length === 0 ? sizes : `the other ${sizes}`
+      reports.push({ findings, unchecked: [`${what}, because of --quick.`] })
     } else reports.push(await unlessDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
     if (!(error instanceof ZkError)) throw error
@@ -139,13 +140,18 @@ async function checkZnodes(
 }
 
 function sizeSources(
-  { settings: { server, options }, signal }: ToolWorld,
+  { settings: { server, options }, signal, terminal }: ToolWorld,
   zk: ZkClient,
   addresses: string | undefined,
   reported: readonly Sized[],
 ): SizeSources {
   const top = zk.chroot || '/'
-  const ensemble = { zk, addresses: addresses ?? server, options: { ...options, signal } }
+  const ensemble = {
+    zk,
+    addresses: addresses ?? server,
+    options: { ...options, signal },
+    note: (line: string) => terminal.printError(line),
+  }
   return {
     reported: reported
       .filter(({ path }) => isWithin(path, top))

@@ -99,6 +99,11 @@ test('certificates from a Secret keep their meaning', async () => {
   deepEqual((await specOf({}))['tls'], undefined)
 })
 
+test('maxBufferBytes reaches the ZkCluster as a whole number, and is absent by default', async () => {
+  equal((await specOf({ maxBufferBytes: 4194304 }))['maxBufferBytes'], 4194304)
+  equal((await specOf({}))['maxBufferBytes'], undefined)
+})
+
 test('system properties of jvmFlags reach the members', async () => {
   const flags = '-Dzookeeper.maxCnxns=500'
   const { pod } = await specOf({ jvmFlags: flags, extraEnvVars: [{ name: 'A', value: 'b' }] })

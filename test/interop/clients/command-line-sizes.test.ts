@@ -6,6 +6,7 @@ import { connect, op } from '../../../client/io/index.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { startServer } from '../harness/server.ts'
+import { until } from '../harness/wait.ts'
 
 const LIMIT = 4 << 20
 
@@ -61,5 +62,17 @@ test("a large write is refused if a member that -server doesn't name has a lower
     const { err } = await typed(first!, [`create /large ${'x'.repeat(3_000_000)}`])
     match(err, new RegExp(`more than jute.maxbuffer allows on ${last}\\n`))
     equal((await typed(first!, ['ls /'])).out, '[zookeeper]\n')
+
+    const { server: lower } = ensemble.member(3)
+    await lower.terminate()
+    await until(
+      'the others serve',
+      async () => (await typed(first!, ['create -s /up'])).exitCode === 0,
+    )
+    const unchecked = await typed(first!, [`create /large ${'x'.repeat(3_000_000)}`])
+    match(unchecked.err, /^Warning: .* cannot reach member 3 to test that size.*\nCreated \/large/)
+    await lower.launch()
+    const warning = /another member sent more than jute.maxbuffer allows.*3000\d\d\d/
+    await until('the member explains why it cannot follow', () => warning.test(lower.log))
   })
 })
