@@ -31,8 +31,12 @@ async function overload(ensemble: Ensemble): Promise<void> {
   const clients = Array.from({ length: random.between(20, 50) }, (_, i) => {
     return new HeavyClient(world, machine, habits[i % habits.length]!, TIMEOUT_MS)
   })
-  // This writer doesn't wait for the saturated member.
-  clients.push(new HeavyClient(world, random.pick(others(ensemble, machine)), 'writer', TIMEOUT_MS))
+  // This writer doesn't wait for the saturated member. In a long overload, its writes would take
+  // most of the simulator's time.
+  if (requestMs < 3) {
+    const elsewhere = random.pick(others(ensemble, machine))
+    clients.push(new HeavyClient(world, elsewhere, 'writer', TIMEOUT_MS))
+  }
   machine.loop?.setCost(requestMs)
   const turns = new TurnWatch(machine, requestMs)
   workload.isOn = true
