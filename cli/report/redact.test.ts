@@ -16,6 +16,7 @@ for (const line of [
   '{"user":"ann","password":"a\\"PLANTED","apiToken": "PLANTED"}',
   '  db_password: PLANTED',
   '{"ts":"1","event":"configuration","warning":"PLANTED in zoo.cfg has no effect"}',
+  'session=0x1\tuser=ann\toperation=create\tznode=/PLANTED\tresult=success',
   '12:00:00.000 INFO  audit user=ann znode=/PLANTED',
   '-----BEGIN EC PRIVATE KEY-----\nPLANTED\n-----END EC PRIVATE KEY-----',
 ]) {

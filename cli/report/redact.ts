@@ -47,11 +47,12 @@ export function redactedJson(value: unknown): string {
 
 /** Redacts a log, and drops the lines of the audit log, which list ACLs and every changed path. */
 export function redactLog(text: string): string {
-  const isAudit = /"event":"audit"|^\S+ [A-Z]+ +audit |\boperation=\w+\s.*\bresult=/
+  const isAudit = /"event":"audit"|^\S+ [A-Z]+ +audit /
+  const isApacheAudit = (line: string): boolean => line.includes('\toperation=')
   return redactText(
     text
       .split('\n')
-      .filter(line => !isAudit.test(line))
+      .filter(line => !isAudit.test(line) && !isApacheAudit(line))
       .join('\n'),
   )
 }
