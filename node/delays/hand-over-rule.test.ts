@@ -74,9 +74,13 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
     { reports: reportsOf(MEMBER_1_IS_FAR, { ...PAUSING, 1: { hasYielded: true } }) },
     'slow 2',
   ],
-  'it pauses, and a fast voter has a full disk': [
+  'it pauses, and is needed for a quorum with free space': [
     { reports: reportsOf({}, PAUSING), ...followersWith(false, true) },
-    'slow 2',
+    'stays',
+  ],
+  'it pauses, and a voter has just left': [
+    { reports: reportsOf({}, PAUSING), ...followersWith(true) },
+    'stays',
   ],
   'it is far from two near voters': [
     { reports: reportsOf({ 13: [80, 80], 23: [80, 80] }) },

@@ -80,12 +80,13 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   // A successor that is known to have space never hands over for that reason itself, so the
   // leadership can't circle between full disks.
   const able = eligible.filter(({ hasSpace }) => hasSpace === true).map(({ id }) => id)
+  const hasSpace = (id: PeerId): boolean =>
+    followers.some(each => each.id === id && each.hasSpace === true)
   const to = (reason: HandOverChoice['reason'], isUrgent: boolean, ids: readonly PeerId[]) =>
     ids.length === 0 ? undefined : { reason, isUrgent, successors: bestOf(situation, ids) }
   if (disk.isNearlyFull) {
     // Without a quorum that has space, the successor would refuse writes too.
-    const helps = isQuorum(id => followers.some(each => each.id === id && each.hasSpace === true))
-    return helps ? to('fullDisk', true, able) : undefined
+    return isQuorum(hasSpace) ? to('fullDisk', true, able) : undefined
   }
   // The other voters commit without the leader's disk, whereas a hand-over would disconnect the
   // leader's clients until that disk works again. So a hung disk alone is no reason.
@@ -95,6 +96,9 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   // If the leadership has come back, the successor was slow too. Then the load is probably the
   // cause, and the ensemble is where it would have been without any hand-over.
   if (!situation.mindsSlowness || situation.isReturned) return undefined
+  // The reports of a voter that has just left still look good, but the successor couldn't start
+  // without this slow member.
+  if (!isQuorum(hasSpace)) return undefined
   // The former leader needs its disk to join the successor, and serves no client until then.
   if (diskDelayMs(situation.reports, situation.me) >= JOIN_DISK_MOST_MS) return undefined
   return to('slow', false, fasterOf(situation, able))
