@@ -39,9 +39,9 @@ const SAME_VALUE = new RegExp(
     'approximate_data_size)$',
 )
 
-/** Keys that only zkcluster has in `monitor` and `mntr` (docs/reference/limits.md). */
-const OWN = /^(memory_\w+_bytes|load_\w+)$/
-const OWN_LINES = /^zk_(memory_\w+_bytes|load_\w+)\t.*\n/gm
+/** Keys that only zkcluster has in `monitor` and `mntr` (docs/reference/metrics.md). */
+const OWN = /^(memory_\w+_bytes|load_\w+|largest_\w+_bytes|max_buffer_bytes)$/
+const OWN_LINES = /^zk_(memory_\w+_bytes|load_\w+|largest_\w+_bytes|max_buffer_bytes)\t.*\n/gm
 
 interface Seen {
   readonly words: ReadonlyMap<string, string>
