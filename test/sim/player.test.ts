@@ -7,7 +7,7 @@ test('an error in the thread fails its job, and the next job is played', {
 }, async () => {
   await assert.rejects(
     play({ seed: 1, scene: 'none' }),
-    /the scene is in the table.*--scene 'none' --seed 1/,
+    /the scene is in the table.*--scene "none" --seed 1/,
   )
   assert.ok((await play({ seed: 3 })).writes > 0)
 })
