@@ -59,7 +59,7 @@ export async function withEnsemble(
   let outcome!: Outcome
   await ensemble.during(async () => {
     const leader = ensemble.member(plan.leaderId)
-    await startWith(ensemble, leader)
+    await startWith(ensemble, leader, voters)
     await msUntilWrite([leader], performance.now())
     await pause(SETTLE_MS)
     outcome = await work(ensemble, leader)
@@ -70,8 +70,8 @@ export async function withEnsemble(
 }
 
 /** The member with the largest id wins the first election, so larger ids start afterwards. */
-async function startWith(ensemble: Ensemble, leader: Member): Promise<void> {
-  if (leader === ensemble.members.at(-1)) return ensemble.startUnder(leader)
+async function startWith(ensemble: Ensemble, leader: Member, voters: number): Promise<void> {
+  if (leader.id === voters) return ensemble.startUnder(leader)
   for (const group of [ensemble.members.slice(0, leader.id), ensemble.members.slice(leader.id)]) {
     for (const { server } of group) await server.launch()
     assert.equal((await ensemble.awaitServing()).id, leader.id, 'the intended member leads')
