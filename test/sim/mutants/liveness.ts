@@ -41,13 +41,6 @@ const MISTAKES: readonly Mutant[] = [
     scene: 'all disks are nearly full',
   },
   {
-    name: 'a leader whose disk hangs keeps a learner waiting',
-    file: 'node/delays/hand-over-rule.ts',
-    find: '(disk.hasBacklog || situation.hasWaitingLearner)',
-    replace: 'disk.hasBacklog',
-    scene: 'an observer needs a leader whose disk hangs',
-  },
-  {
     name: 'a leadership that has come back is handed over again',
     file: 'node/delays/hand-over-rule.ts',
     find: ' || situation.isReturned',

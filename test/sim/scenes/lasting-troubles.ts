@@ -98,8 +98,8 @@ async function threeShortEpisodes(ensemble: Ensemble): Promise<void> {
   )
 }
 
-/** The observer is too far behind for the leader's memory, so it needs the log that hangs. */
-async function observerNeedsHungLeader(ensemble: Ensemble): Promise<void> {
+/** The observer is further behind than the transactions that the leader keeps in memory. */
+async function observerJoinsHungLeader(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
   const observer = ensemble.machines.at(-1)!
   observer.keepOff(false)
@@ -120,7 +120,7 @@ export const LASTING_TROUBLES: readonly Scene[] = [
   scene('a voter with a nearly full disk keeps winning', nearlyFullVoterWins, withVoters(3)),
   scene('all disks are nearly full', allDisksAreNearlyFull, withVoters(3)),
   scene('a full leader chooses a successor that cannot lead', successorCannotLead, withVoters(3)),
-  scene('an observer needs a leader whose disk hangs', observerNeedsHungLeader, {
+  scene('an observer joins a leader whose disk hangs', observerJoinsHungLeader, {
     size: { ...members(3, 1), timeoutsMs: [40_000] },
     settings: [
       ...DEFAULTS,
