@@ -136,7 +136,7 @@ async function collectPod(
     if (text !== undefined)
       collection.problems.push(`The container ${container.name} of ${name} ${text}`)
   }
-  // Take only the log of our own container. Nobody knows what a sidecar logs.
+  // Take only the log of our own container. A sidecar's log may hold secrets.
   const own = asText(spec.containers[0]?.['name']) ?? ''
   const hasRestarted = containerStatuses.some(each => each.name === own && each.restartCount !== 0)
   const read = (file: string, query: string): Promise<void> =>
