@@ -135,7 +135,11 @@ export const LASTING_FAULTS: readonly LastingFault[] = [
       }
     },
   },
-  { name: 'nearly full disk', strike: victim => troubleDisk(victim, { isNearlyFull: true }) },
+  {
+    name: 'nearly full disk',
+    // Apache never looks at its free space, so it neither refuses writes nor tells its leader.
+    strike: victim => troubleDisk(victim, { isNearlyFull: !victim.isApache }),
+  },
   {
     name: 'slow disk for good',
     isOfDisk: true,
