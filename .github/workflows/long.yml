@@ -28,6 +28,8 @@ jobs:
             run: npm test && npm run test:slow
           - name: interop
             run: npm run test:interop
+          - name: behaviours on Apache
+            run: npm run test:apache
           - name: ordinary days
             run: npm run days -- --seed "$ZKCLUSTER_SEED" --days 10
           - name: the day of each commit

@@ -47,6 +47,17 @@ test('every test file belongs to a suite of test:all', () => {
   )
 })
 
+test('the apache suite has exactly the files that the interop suite runs without Apache', () => {
+  const withOneServer = (suite: string): ReadonlySet<string> => {
+    const jobs = SUITES[suite]!([]).workers.flat()
+    return new Set(jobs.flatMap(({ env, files }) => (env?.['ZKCLUSTER_SERVERS'] ? files : [])))
+  }
+  const moved = withOneServer('apache')
+  deepEqual(withOneServer('interop'), moved)
+  ok(moved.has('test/interop/clients/kazoo.test.ts'))
+  ok(!moved.has('test/interop/clients/own-client.test.ts'))
+})
+
 test('a filter may be a path as a shell or an editor writes it', () => {
   const texts = ['./lib/a.test.ts', resolve('lib/a.test.ts'), '/io/', 'tree/']
   deepEqual(texts.map(filterOf), ['lib/a.test.ts', 'lib/a.test.ts', '/io/', 'tree/'])

@@ -23,6 +23,17 @@ const OWN = `{${PRODUCT},test/sim,test/fuzz,test/bench,tools}/**/*.test.ts`
  * out.
  */
 const BEHAVIOURS = 'test/interop/{behaviours/*,clients/node-client}.test.ts'
+/**
+ * The interop tests whose repetition on Apache only proves that they expect the right thing. Tests
+ * of our client or tools against Apache, comparisons and mixed ensembles don't belong here.
+ */
+const PROVEN_ON_APACHE = `test/interop/{${[
+  'behaviours/*',
+  'clients/{c-client,go-shape,java-cli,java-client,java-tls,kazoo,node-client}',
+  'ensemble/{behaviours,modes}',
+  'faults/tolerated-config',
+  'storage/crash',
+].join()}}.test.ts`
 
 /** Tests start many processes. With this cache, each module is compiled once for all of them. */
 const ENV = { NODE_COMPILE_CACHE: resolve('build', 'compiled') }
@@ -55,6 +66,7 @@ export const SUITES: Readonly<Record<string, (filters: readonly string[]) => Pla
   unit: filters => planOf(jobsOf(find(OWN, filters).filter(isPure))),
   io: filters => planOf(jobsOf(find(OWN, filters).filter(file => !isPure(file)))),
   interop,
+  apache,
   apps,
   coverage,
 }
@@ -110,9 +122,11 @@ function slow(filters: readonly string[]): Plan {
  * half of its time.
  */
 function interop(filters: readonly string[]): Plan {
-  // Allow 30 minutes, because a test may first have to install or compile the software that it
-  // tests against.
-  const jobs = find('test/interop/**/*.test.ts', filters).map(file => jobOf(file, [file], [], 30))
+  const proven = find(PROVEN_ON_APACHE, filters)
+  const servers = process.env['ZKCLUSTER_SERVERS'] ?? 'ours'
+  const jobs = find('test/interop/**/*.test.ts', filters).map(file =>
+    interopJobOf(file, proven.includes(file) ? { ZKCLUSTER_SERVERS: servers } : {}),
+  )
   const below = (...folders: readonly string[]): readonly Job[] =>
     jobs.filter(({ name }) => folders.some(folder => name.startsWith(`test/interop/${folder}`)))
   const onlyApache = below('behaviours', 'ensemble', 'procedures', 'storage', 'wrong-disks')
@@ -127,6 +141,18 @@ function interop(filters: readonly string[]): Plan {
     ],
     ...(jobs.length > 1 && { setUp: apachePeer }),
   }
+}
+
+/** The plan for the repetitions on Apache that `interop` leaves out. */
+function apache(filters: readonly string[]): Plan {
+  const files = find(PROVEN_ON_APACHE, filters)
+  return { workers: [files.map(file => interopJobOf(file, { ZKCLUSTER_SERVERS: 'apache' }))] }
+}
+
+function interopJobOf(file: string, env: Readonly<Record<string, string>>): Job {
+  // Allow 30 minutes, because a test may first have to install or compile the software that it
+  // tests against.
+  return { ...jobOf(file, [file], [], 30), env: { ...ENV, ...env } }
 }
 
 /**
