@@ -131,13 +131,14 @@ function interop(filters: readonly string[]): Plan {
     jobs.filter(({ name }) => folders.some(folder => name.startsWith(`test/interop/${folder}`)))
   const onlyApache = below('behaviours', 'ensemble', 'procedures', 'storage', 'wrong-disks')
   const withHelm = below('charts', 'operator/api-server')
+  const withHelmAndLua = below('charts/platforms')
   const installing = jobs.filter(job => !onlyApache.includes(job) && !withHelm.includes(job))
   return {
     // apt-get and Maven cannot run twice at once, so only the first worker installs packages. The
     // tests that need Helm come last, so that CI has installed Helm by then.
     workers: [
-      [...installing, ...onlyApache],
-      [...onlyApache, ...withHelm],
+      [...installing, ...withHelmAndLua, ...onlyApache],
+      [...onlyApache, ...withHelm.filter(job => !withHelmAndLua.includes(job))],
     ],
     ...(jobs.length > 1 && { setUp: apachePeer }),
   }
