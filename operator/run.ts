@@ -20,6 +20,7 @@ import { TreeClient } from './io/tree-client.ts'
 import { watchAll } from './io/watches.ts'
 import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.ts'
 import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
+import { StoredQueue } from './upgrades/stored-queue.ts'
 
 /**
  * The timing of the lease. It leaves time to retry a renewal that fails, for example because the
@@ -55,6 +56,18 @@ const givesUsers = environment.detectsOpenShift
   ? await client.hasApiGroup('security.openshift.io')
   : environment.settings.givesUsers === true
 
+const upgrades = new StoredQueue({
+  kube: client,
+  clock: systemClock,
+  limit: environment.upgradesMax,
+  lease: {
+    namespace: environment.settings.operatorNamespace,
+    name: `${environment.leaseName}-upgrades`,
+    labels: environment.leaseLabels,
+  },
+  namespaces: environment.namespaces,
+})
+
 const controller: Controller = {
   ports: {
     kube: client,
@@ -67,6 +80,7 @@ const controller: Controller = {
   settings: { ...environment.settings, givesUsers },
   clock: systemClock,
   log,
+  upgrades: environment.upgradesMax === 0 ? undefined : upgrades,
   refreshed: new Map(),
   figures: new Map(),
   loginFailures: new Map(),

@@ -123,6 +123,7 @@ function schemaOf({ path, comment, value, inner }: Value): object {
   const description = comment === '' ? {} : { description: comment }
   if (inner !== undefined) return { ...objectSchema(inner), ...description }
   if (path === 'auth.client.closeRoot') return { enum: [true, false, 'auto'], ...description }
+  if (path === 'maxConcurrentUpgrades') return { type: 'integer', minimum: 0, ...description }
   const options = ENUMS[path]
   if (options !== undefined) return { type: 'string', enum: options, ...description }
   const loose = LOOSE[path]

@@ -851,6 +851,22 @@ export interface RoomStatus {
   readonly limits?: readonly RoomLimit[]
 }
 
+/** Whether the ensemble may use the operator's image yet. */
+export interface UpgradeStatus {
+  /**
+   * A `Waiting` ensemble keeps its image, and an `Upgrading` one counts towards the limit.
+   */
+  readonly state?: 'Waiting' | 'Upgrading' | 'Current' | 'Pinned'
+  /** The operator's image for members. */
+  readonly image?: string
+  /** What the ensemble is waiting for. */
+  readonly message?: string
+  /** The image that the ensemble keeps while it waits. */
+  readonly keptImage?: string
+  /** Identifies the previous operator's pod templates that the ensemble keeps. */
+  readonly keptTemplates?: readonly string[]
+}
+
 /** The old data that one member has saved. */
 export interface SetAsideStatus {
   /** Name of the pod. */
@@ -1077,6 +1093,8 @@ export interface ZkClusterStatus {
   readonly rebalance?: readonly RebalanceStatus[]
   /** Describes how the operator is freeing capacity for a voter. */
   readonly room?: RoomStatus
+  /** Whether the ensemble may use the operator's image yet. */
+  readonly upgrade?: UpgradeStatus
   /** Since when a voter has had no pod. */
   readonly voterMissingSince?: string
   /**

@@ -39,6 +39,7 @@ import {
 import { EXTRA_SERVICES, HEADLESS_SERVICE, MEMBER_SERVICES, SERVICE } from './service-fields.ts'
 import { SIZE_RULES, STORAGE } from './storage-fields.ts'
 import { TLS } from './tls-fields.ts'
+import { UPGRADE_STATUS } from './upgrade-fields.ts'
 
 export function nameLengthRule(max: number): ValidationRule {
   return {
@@ -487,6 +488,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     autoscaling: CLUSTER_AUTOSCALING,
     rebalance: REBALANCE_STATUS,
     room: ROOM_STATUS,
+    upgrade: UPGRADE_STATUS,
     voterMissingSince: {
       kind: 'string',
       format: 'date-time',

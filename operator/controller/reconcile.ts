@@ -7,7 +7,7 @@ import { applyAll } from '../act/apply.ts'
 import { shedClients } from '../act/shed.ts'
 import { keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
-import { type Desired, desire } from '../desired/desired.ts'
+import type { Desired } from '../desired/desired.ts'
 import { givenLabels } from '../desired/labels.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
 import { observe } from '../observe/observe.ts'
@@ -15,7 +15,6 @@ import { observeSameNamed } from '../observe/same-named.ts'
 import { nextLookMs } from '../plan/autoscale.ts'
 import type { StepFailure } from '../plan/conditions.ts'
 import { drainOf } from '../plan/drain-observers.ts'
-import { desiredInput } from '../plan/facts.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
 import { type Plan, plan } from '../plan/plan.ts'
 import { rebalancings } from '../plan/rebalance.ts'
@@ -23,6 +22,8 @@ import { clusterStatus } from '../plan/status.ts'
 import { isChange, type Step } from '../plan/steps.ts'
 import { applicable, outdatedManifests, setGenerations } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
+import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
+import { takeTurn, withUpgrade } from '../upgrades/take-turn.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
 import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
@@ -35,6 +36,8 @@ export interface Controller extends StatusWriter {
   readonly ports: ActPorts
   readonly settings: OperatorSettings
   readonly log: Log
+  /** Absent if any number of ensembles may take the operator's image at once. */
+  readonly upgrades?: UpgradeQueue | undefined
   /**
    * For each cluster, the time at which `refresh` last applied all of the cluster's objects again.
    * The first call of `refresh` for a cluster applies nothing, and only records the time. So the
@@ -93,7 +96,7 @@ export async function reconcile(
     const isOver = await stopOrphans(ports.kube, namespace, name, clock.wallMs())
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
-  const desired = desire(desiredInput(seen, settings))
+  const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings)
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
   const observed = await observeSameNamed(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
@@ -103,7 +106,7 @@ export async function reconcile(
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) failure = await refresh(controller, observed, decided)
   })
-  const status = clusterStatus(observed, decided, failure)
+  const status = withUpgrade(clusterStatus(observed, decided, failure), upgrade)
   controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], failure)
   controller.onStatus?.(namespace, name, status)
   const pools = desired.pools.map(({ pool }) => pool.resource)

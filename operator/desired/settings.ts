@@ -2,6 +2,7 @@
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
+import type { Part } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { MigrationRecord } from '../api/types.ts'
@@ -43,6 +44,10 @@ export interface Facts {
    * running instead.
    */
   readonly heldImage: string | undefined
+  /** The existing pod templates that stay until the ensemble's upgrade, by StatefulSet. */
+  readonly keptTemplates?: ReadonlyMap<string, Part | undefined>
+  /** True if the archiver's objects stay as they are until the ensemble's upgrade. */
+  readonly keepsArchiver?: boolean
   /** TLS between members, or undefined if they use plaintext. */
   readonly memberTls: MemberTls | undefined
   /** The members' Kerberos settings. Absent if they don't use Kerberos. */

@@ -97,7 +97,7 @@ function statefulSet(
     serviceName: names.headless(meta.name),
     minReadySeconds: spec.update.minReadySeconds,
     selector: { matchLabels: pod.selector },
-    template: podTemplate(pod),
+    template: pod.input.facts.keptTemplates?.get(pod.set) ?? podTemplate(pod),
     ...storage,
   }
   const more = { ...extra, labels: pod.selector }

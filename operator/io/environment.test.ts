@@ -1,4 +1,4 @@
-import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, equal, partialDeepStrictEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { readEnvironment } from './environment.ts'
 
@@ -31,6 +31,13 @@ test('every variable reaches its setting', () => {
     ratePerSecond: 3,
     logLevel: 'warn',
   })
+})
+
+test('a mistyped limit on upgrades is an error, and never means no limit', () => {
+  const limit = (value: string | undefined) =>
+    readEnvironment({ ZKCLUSTER_NODE_IMAGE: 'node:1', ZKCLUSTER_MAX_UPGRADES: value }).upgradesMax
+  deepEqual([undefined, '0', '2'].map(limit), [0, 0, 2])
+  for (const value of ['-1', '0.5', '10%', ' ']) throws(() => limit(value), /a number of ensembles/)
 })
 
 test('each switch turns on only its own feature', () => {

@@ -16,6 +16,8 @@ export interface Environment {
   readonly leaseLabels: Labels
   readonly healthPort: number
   readonly metricsPort: number
+  /** How many ensembles may take the operator's image at once; 0 means any number. */
+  readonly upgradesMax: number
   readonly logLevel: string
   readonly ratePerSecond: number
   /**
@@ -55,6 +57,7 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
     leaseLabels: labels('ZKCLUSTER_LEASE_LABELS', text('ZKCLUSTER_LEASE_LABELS', '')),
     healthPort: port('ZKCLUSTER_HEALTH_PORT', text('ZKCLUSTER_HEALTH_PORT', '8081')),
     metricsPort: port('ZKCLUSTER_METRICS_PORT', text('ZKCLUSTER_METRICS_PORT', '8080')),
+    upgradesMax: limit('ZKCLUSTER_MAX_UPGRADES', text('ZKCLUSTER_MAX_UPGRADES', '0')),
     logLevel: text('LOG_LEVEL', 'info'),
     guardsPods: text('ZKCLUSTER_GUARDS_PODS', 'false') === 'true',
     detectsOpenShift: env['ZKCLUSTER_GIVES_USERS'] === 'auto',
@@ -77,6 +80,11 @@ function port(name: string, value: string): number {
   const number = Number(value)
   if (Number.isInteger(number) && number >= 0 && number <= 65535) return number
   throw new Error(`${name}=${value}: expected a port from 0 to 65535`)
+}
+
+function limit(name: string, value: string): number {
+  if (/^\d+$/.test(value)) return Number(value)
+  throw new Error(`${name}=${value}: expected a number of ensembles, or 0 for no limit`)
 }
 
 function rate(name: string, value: string): number {

@@ -82,6 +82,7 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
     ...readObject(object),
     ...readSetup(objectAt(object, 'spec', 'template')),
     replicas: numberAt(object, 'spec', 'replicas') ?? 1,
+    template: objectAt(object, 'spec', 'template'),
     revision: isSeen ? textAt(object, 'status', 'updateRevision') : undefined,
     claimSizes,
     claimSettings,

@@ -157,6 +157,7 @@ export const archiver: Rule = world => {
   if (job !== undefined) return { step: 'remove', object: job, message: 'the restore is complete' }
   if (desired.archiver.length > 0) {
     const { input } = desired
+    if (input.facts.keepsArchiver === true) return undefined
     const heldImage = provenImage(world) ?? input.facts.heldImage
     return applyOutdated(
       observed,

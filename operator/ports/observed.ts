@@ -10,7 +10,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import type { JsonObject, Labels } from '../api/manifest.ts'
+import type { JsonObject, Labels, Part } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { OldServerSettings } from '../api/old-server-settings.ts'
@@ -89,6 +89,8 @@ export interface PodSetup {
 
 export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly replicas: number
+  /** The pod template, with the API server's defaults. */
+  readonly template?: Part
   /**
    * The revision that new pods get. Undefined until the StatefulSet controller has seen the last
    * change.

@@ -53,6 +53,8 @@ spec:
             {{- end }}
             - name: ZKCLUSTER_NODE_IMAGE
               value: {{ include "zk-operator.image" (dict "image" .Values.nodeImage "version" .Chart.AppVersion) | quote }}
+            - name: ZKCLUSTER_MAX_UPGRADES
+              value: {{ .Values.maxConcurrentUpgrades | default 0 | quote }}
             {{- with .Values.watchNamespaces }}
             - name: ZKCLUSTER_NAMESPACES
               value: {{ join "," . | quote }}

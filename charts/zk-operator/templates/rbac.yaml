@@ -188,7 +188,7 @@ subjects:
     namespace: {{ .Release.Namespace }}
 ---
 {{- end }}
-# Selects the active operator.
+# Selects the active operator, and stores the order of upgrades.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -29,7 +29,7 @@ import { linksOf, refusalOf } from './links.ts'
 import { TestNodes } from './nodes.ts'
 import { TestPki } from './pki.ts'
 
-const WORLD_SETTINGS: OperatorSettings = {
+export const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',
   operatorNamespace: 'zk-system',
   clusterDomain: 'cluster.local',
@@ -59,6 +59,8 @@ export class TestWorld {
   readonly #snapshots = new Map<string, Disk>()
   readonly loginFailures: Map<string, string> = new Map()
   readonly #controller: Controller
+  /** Replaces parts of the operator, as its upgrade does. */
+  operator: Partial<Pick<Controller, 'settings' | 'upgrades'>> = {}
   /** How far the operator's clock is ahead of all others. */
   clockErrorMs = 0
   /**
@@ -143,7 +145,7 @@ export class TestWorld {
   /** Runs one reconciliation. Undefined if the operator crashed, which the tests expect. */
   async reconcile(): Promise<Result | undefined> {
     try {
-      return await reconcile(this.#controller, 'apps', 'zk')
+      return await reconcile({ ...this.#controller, ...this.operator }, 'apps', 'zk')
     } catch (error) {
       if (!(error instanceof Crash)) throw error
       this.log.push(`crash at ${error.message}`)

@@ -2790,6 +2790,48 @@ spec:
                   description: Describes how the operator is freeing capacity for a voter. This field only exists
                     while observers or the backup pod use up the node capacity or ResourceQuota that
                     the voter needs.
+                upgrade:
+                  type: object
+                  properties:
+                    state:
+                      type: string
+                      enum:
+                        - Waiting
+                        - Upgrading
+                        - Current
+                        - Pinned
+                      description: A `Waiting` ensemble keeps its image, and an `Upgrading` one counts towards the limit.
+                        A `Current` ensemble uses the operator's image. A `Pinned` one sets
+                        `spec.image`, or has refused a downgrade.
+                    image:
+                      type: string
+                      maxLength: 4096
+                      description: The operator's image for members.
+                    message:
+                      type: string
+                      maxLength: 4096
+                      description: What the ensemble is waiting for.
+                    keptImage:
+                      type: string
+                      maxLength: 4096
+                      description: The image that the ensemble keeps while it waits.
+                    keptTemplates:
+                      type: array
+                      maxItems: 13
+                      x-kubernetes-list-type: atomic
+                      items:
+                        type: string
+                        maxLength: 4096
+                        description: A hash.
+                      description: Identifies the previous operator's pod templates that the ensemble keeps.
+                  description: "Whether the ensemble may use the operator's image yet. It is omitted unless the
+                    operator's chart sets `maxConcurrentUpgrades`. Ensembles join the queue once
+                    they are Ready, and neither paused, stopped nor migrating. To upgrade one
+                    sooner, set `spec.image`. New ensembles don't wait. A turn ends when the
+                    ensemble has been Ready with the new image for 30 seconds, and its backups work
+                    if they did before. With `update.strategy: OnDelete`, that can be before any pod
+                    has restarted. Deleting an ensemble ends its turn, but pausing or pinning it
+                    doesn't. To continue past a failed ensemble, raise the limit."
                 voterMissingSince:
                   type: string
                   format: date-time

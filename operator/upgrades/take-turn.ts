@@ -1,0 +1,156 @@
+/**
+ * Limits how many ensembles take the operator's image at once. Read this file first.
+ *
+ * The planner knows nothing about the limit. A waiting ensemble is planned as if the operator still
+ * had the old image, so its repairs and its user's changes go ahead as usual.
+ */
+import type { UpgradeStatus, ZkClusterStatus } from '../api/types.ts'
+import { type Desired, desire } from '../desired/desired.ts'
+import type { OperatorSettings } from '../desired/settings.ts'
+import { backupHealth } from '../plan/backups.ts'
+import { ageMs, lastCondition } from '../plan/clocks.ts'
+import { desiredInput } from '../plan/facts.ts'
+import { plan } from '../plan/plan.ts'
+import { reasonOf, SETTLED } from '../plan/steps.ts'
+import { isOlder } from '../plan/versions.ts'
+import { isInitialized, listed, voterPods, voterSetOf } from '../plan/world.ts'
+import type { Observed } from '../ports/observed.ts'
+import { keepTemplates } from './kept-templates.ts'
+import type { Turn } from './queue.ts'
+import type { Place, UpgradeQueue } from './stored-queue.ts'
+
+/**
+ * How long an upgraded ensemble must stay Ready before the next one begins. This catches members
+ * that crash soon after they start, and gives Kubernetes time to replace the archiver's pod.
+ */
+export const PROVEN_MS = 30_000
+
+/** Returns the objects that the ensemble should have now. Without a queue, there is no limit. */
+export async function takeTurn(
+  queue: UpgradeQueue | undefined,
+  observed: Observed,
+  settings: OperatorSettings,
+): Promise<{ readonly desired: Desired; readonly upgrade?: UpgradeStatus }> {
+  const desired = desire(desiredInput(observed, settings))
+  if (queue === undefined) return { desired }
+  const { image } = settings
+  const waiting = isPinned(desired) ? undefined : whileWaiting(observed, settings)
+  const isDue = waiting !== undefined && waiting.obstacle === undefined
+  const place = await queue.request(observed.cluster.meta, {
+    wanted: isDue ? { image, hadBackups: backupHealth(observed)?.status === 'True' } : undefined,
+    renew: turn => renewed(observed, desired, turn),
+  })
+  if (place.hasTurn) {
+    const message =
+      'other upgrades wait until this ensemble and its backups stay healthy with the new image'
+    return { desired, upgrade: { state: 'Upgrading', image, message } }
+  }
+  if (waiting === undefined) {
+    return { desired, upgrade: { state: isPinned(desired) ? 'Pinned' : 'Current', image } }
+  }
+  const message = `the upgrade waits ${waiting.obstacle ?? queueText(place)}`
+  return {
+    desired: waiting.desired,
+    upgrade: { state: 'Waiting', image, message, ...waiting.kept },
+  }
+}
+
+function isPinned({ input }: Desired): boolean {
+  return input.cluster.spec.image !== undefined || input.facts.heldImage !== undefined
+}
+
+interface Waiting {
+  readonly desired: Desired
+  readonly kept: Pick<UpgradeStatus, 'keptImage' | 'keptTemplates'>
+  /** Why the ensemble doesn't ask for a turn, as the end of a sentence. */
+  readonly obstacle: string | undefined
+}
+
+/** What the ensemble keeps until its turn. Undefined if it needs no turn. */
+function whileWaiting(observed: Observed, settings: OperatorSettings): Waiting | undefined {
+  const keptImage = imageToKeep(observed, settings.image)
+  if (keptImage === undefined) return undefined
+  const before = observed.cluster.status.upgrade
+  const { desired, hashes } = keepTemplates(
+    observed,
+    desiredInput(observed, { ...settings, image: keptImage }),
+    before?.image === settings.image ? (before.keptTemplates ?? []) : undefined,
+  )
+  const kept = { keptImage, ...(hashes.length === 0 ? {} : { keptTemplates: hashes }) }
+  return { desired, kept, obstacle: obstacleOf(observed, desired) }
+}
+
+function imageToKeep(observed: Observed, wanted: string): string | undefined {
+  const before = observed.cluster.status.upgrade
+  if (!isInitialized(observed)) return undefined
+  // Only a change of the operator's image begins a wait. Removing spec.image and allowing a
+  // downgrade are the user's own changes.
+  if (before?.image === wanted && before.state !== 'Waiting') return undefined
+  const set = voterSetOf(observed)
+  // Prefer the template to the pods, whose image an admission webhook may have rewritten.
+  const template = set?.isEdited === true ? undefined : set?.image
+  const present = template ?? before?.keptImage ?? voterPods(observed)[0]?.image ?? set?.image
+  if (present === undefined || present === wanted) return undefined
+  return isRepair(observed, present, wanted) ? undefined : present
+}
+
+/** Whether the operator's image cancels an earlier upgrade, or replaces one that has failed. */
+function isRepair(observed: Observed, present: string, wanted: string): boolean {
+  const voters = voterPods(observed)
+  if (voters.some(pod => pod.isReady && pod.image === wanted)) return true
+  if (lastCondition(observed, 'Degraded')?.status !== 'True') return false
+  const isStuck =
+    voters.some(pod => pod.isReady && pod.image !== present) &&
+    observed.pods.some(pod => !pod.isReady && pod.image === present)
+  return isStuck || isOlder(wanted, present)
+}
+
+function obstacleOf(observed: Observed, desired: Desired): string | undefined {
+  const { paused, stopped } = observed.cluster.spec
+  if (paused || stopped) return `while spec.${paused ? 'paused' : 'stopped'} is true`
+  if (observed.migration !== undefined) return 'until the migration has finished'
+  const { step, gate } = plan(observed, desired, new Set())
+  // Only the upgrade can cure members that are too old for the spec.
+  const isWell = step.step === 'settled' || reasonOf(step) === 'MemberTooOld'
+  return isWell && gate.isSettled ? undefined : 'until this ensemble is Ready'
+}
+
+/**
+ * Ends a turn once the image has proved to work. Pinning or pausing an ensemble to rescue it from
+ * a bad image doesn't end its turn, because the next ensemble would then get that image.
+ */
+function renewed(observed: Observed, desired: Desired, turn: Turn): Turn | undefined {
+  const { image } = desired.input.settings
+  const { spec } = observed.cluster
+  if (turn.image !== image) {
+    return isPinned(desired) || spec.paused || spec.stopped ? undefined : { ...turn, image }
+  }
+  const ready = lastCondition(observed, 'Ready')
+  const isProven =
+    voterSetOf(observed)?.image === image &&
+    ready?.status === 'True' &&
+    ageMs(observed, ready) >= PROVEN_MS &&
+    (!turn.hadBackups || (backupHealth(observed)?.status ?? 'True') === 'True') &&
+    obstacleOf(observed, desired) === undefined
+  return isProven ? undefined : turn
+}
+
+const NAMED_MAX = 3
+
+function queueText({ front, problem }: Place): string {
+  if (problem !== undefined) return `because the operator cannot use its queue in ${problem}`
+  if (front.length === 0)
+    return 'for other ensembles, first for those with status.upgrade.state: Upgrading'
+  const more = front.length > NAMED_MAX ? [`${front.length - NAMED_MAX} more`] : []
+  return `for ${listed([...front.slice(0, NAMED_MAX), ...more])} to be healthy with the new image`
+}
+
+/** Adds the upgrade to a status. Waiting is no problem, so the ensemble stays Ready. */
+export function withUpgrade(
+  status: ZkClusterStatus,
+  upgrade: UpgradeStatus | undefined,
+): ZkClusterStatus {
+  if (upgrade === undefined) return status
+  const summary = status.summary === SETTLED.message ? upgrade.message : undefined
+  return { ...status, upgrade, ...(summary === undefined ? {} : { summary }) }
+}
