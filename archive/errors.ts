@@ -28,6 +28,23 @@ export function inColdStorage(object: string): ArchiveError {
   return damaged(object, 'is in a cold storage class; restore it in the store first')
 }
 
+/**
+ * A request that the store refused or didn't answer. URLs in the text lose their user and their
+ * query, which can hold a proxy's password, a signature or the ID of an upload.
+ */
+export function storeFailure(
+  object: string,
+  ...causes: readonly (string | undefined)[]
+): ArchiveError {
+  const text = causes
+    .filter(Boolean)
+    .join(': ')
+    .replace(/\/\/[^/\s]*@/g, '//')
+    .replace(/(\/\/[^?\s]*)\?\S*/g, '$1')
+    .replace(/\s+/g, ' ')
+  return new ArchiveError('store', `${object}: ${text}`)
+}
+
 export function isDamage(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.kind === 'damaged'
 }

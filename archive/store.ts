@@ -22,7 +22,7 @@ export interface Listed {
  * A store of objects, with keys relative to `location`. All failures are reported as ArchiveError.
  */
 export interface Store {
-  /** `s3://bucket/prefix` or a folder, without a slash at the end. */
+  /** A URL such as `s3://bucket/prefix`, or a folder, without a slash at the end. */
   readonly location: string
   /**
    * Lists the objects below `prefix`, in any order. The prefix must end with a slash. If `after` is

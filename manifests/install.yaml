@@ -409,24 +409,25 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: The server-side encryption to request for each
-                          upload. Defaults to `aws:kms` if you set `kmsKeyId`, and
-                          otherwise to the bucket's own setting.
+                        description: The server-side encryption to request from S3.
+                          Defaults to `aws:kms` if you set `kmsKeyId`, and otherwise
+                          to the bucket's own setting.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: URL of an S3-compatible object store. Defaults
-                          to Amazon S3.
+                        description: URL of an S3-compatible object store, a private
+                          endpoint or a sovereign cloud. For Azure, it is the URL
+                          of the account's blob service. Defaults to the public cloud.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       kmsKeyId:
-                        description: ID of the KMS key for server-side encryption.
+                        description: ID of the AWS KMS key for server-side encryption.
                         maxLength: 2048
                         type: string
                       noProxy:
@@ -444,7 +445,7 @@ spec:
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                       proxy:
                         description: URL of an HTTP proxy for requests to the object
-                          store and to STS.
+                          store and its token service.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -460,14 +461,16 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       region:
-                        description: Region of the bucket. Defaults to us-east-1.
+                        description: Region of the S3 bucket. Defaults to us-east-1.
                         maxLength: 64
                         type: string
                       secretName:
                         description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID`
-                          and `AWS_SECRET_ACCESS_KEY`. You can rotate the keys without
-                          a restart. If this field is omitted, the cloud identity
-                          of the ServiceAccount `<name>-backup` is used.
+                          and `AWS_SECRET_ACCESS_KEY` for S3, `credentials.json` for
+                          Google Cloud, and `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`
+                          for Azure. You can rotate the keys without a restart. If
+                          this field is omitted, the cloud identity of the ServiceAccount
+                          `<name>-backup` is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -476,7 +479,7 @@ spec:
                           maxLength: 1024
                           type: string
                         description: Annotations for the ServiceAccount `<name>-backup`,
-                          such as `eks.amazonaws.com/role-arn`.
+                          such as `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         maxProperties: 16
                         type: object
                       stsEndpoint:
@@ -489,17 +492,21 @@ spec:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       url:
-                        description: Location of the backups in S3, such as `s3://bucket/path`.
-                          The bucket must already exist.
+                        description: 'Location of the backups: `s3://bucket/path`
+                          for S3, `gs://bucket/path` for Google Cloud Storage, or
+                          `azure://account/container/path` for Azure Blob Storage.
+                          The bucket or container must already exist.'
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
-                        - message: expected s3://bucket/path
-                          rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
+                        - message: expected s3://bucket/path, gs://bucket/path or
+                            azure://account/container/path
+                          rule: self.matches('^((s3|gs)://[^/ ]+(/[^ ]*)?|azure://[a-z0-9]{3,24}/[^/?
+                            ][^? ]*)$')
                       virtualHosts:
-                        description: Uses virtual-hosted-style URLs, which have the
-                          bucket name in the host name instead of the path. It only
-                          applies together with `endpoint`.
+                        description: Uses virtual-hosted-style S3 URLs, which have
+                          the bucket name in the host name instead of the path. It
+                          only applies together with `endpoint`.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -512,6 +519,16 @@ spec:
                     - message: 'kmsKeyId: not with the encryption AES256'
                       rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
                         != ''AES256'''
+                    - message: 'region: only with an s3:// url'
+                      rule: '!has(self.region) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'virtualHosts: only with an s3:// url'
+                      rule: '!has(self.virtualHosts) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'stsEndpoint: only with an s3:// url'
+                      rule: '!has(self.stsEndpoint) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'encryption: only with an s3:// url'
+                      rule: '!has(self.encryption) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'kmsKeyId: only with an s3:// url'
+                      rule: '!has(self.kmsKeyId) || !has(self.url) || self.url.startsWith(''s3://'')'
                   intervalSeconds:
                     default: 5
                     description: How often new transactions are uploaded, in seconds.
@@ -2254,24 +2271,25 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       encryption:
-                        description: The server-side encryption to request for each
-                          upload. Defaults to `aws:kms` if you set `kmsKeyId`, and
-                          otherwise to the bucket's own setting.
+                        description: The server-side encryption to request from S3.
+                          Defaults to `aws:kms` if you set `kmsKeyId`, and otherwise
+                          to the bucket's own setting.
                         enum:
                         - AES256
                         - aws:kms
                         - aws:kms:dsse
                         type: string
                       endpoint:
-                        description: URL of an S3-compatible object store. Defaults
-                          to Amazon S3.
+                        description: URL of an S3-compatible object store, a private
+                          endpoint or a sovereign cloud. For Azure, it is the URL
+                          of the account's blob service. Defaults to the public cloud.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       kmsKeyId:
-                        description: ID of the KMS key for server-side encryption.
+                        description: ID of the AWS KMS key for server-side encryption.
                         maxLength: 2048
                         type: string
                       noProxy:
@@ -2289,7 +2307,7 @@ spec:
                           rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                       proxy:
                         description: URL of an HTTP proxy for requests to the object
-                          store and to STS.
+                          store and its token service.
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
@@ -2305,14 +2323,16 @@ spec:
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
                       region:
-                        description: Region of the bucket. Defaults to us-east-1.
+                        description: Region of the S3 bucket. Defaults to us-east-1.
                         maxLength: 64
                         type: string
                       secretName:
                         description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID`
-                          and `AWS_SECRET_ACCESS_KEY`. You can rotate the keys without
-                          a restart. If this field is omitted, the cloud identity
-                          of the ServiceAccount `<name>-backup` is used.
+                          and `AWS_SECRET_ACCESS_KEY` for S3, `credentials.json` for
+                          Google Cloud, and `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`
+                          for Azure. You can rotate the keys without a restart. If
+                          this field is omitted, the cloud identity of the ServiceAccount
+                          `<name>-backup` is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2321,7 +2341,7 @@ spec:
                           maxLength: 1024
                           type: string
                         description: Annotations for the ServiceAccount `<name>-backup`,
-                          such as `eks.amazonaws.com/role-arn`.
+                          such as `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         maxProperties: 16
                         type: object
                       stsEndpoint:
@@ -2334,17 +2354,21 @@ spec:
                         - message: expected a URL that begins with https:// or http://
                           rule: self.matches('^https?://[^ ]+$')
                       url:
-                        description: Location of the backups in S3, such as `s3://bucket/path`.
-                          The bucket must already exist.
+                        description: 'Location of the backups: `s3://bucket/path`
+                          for S3, `gs://bucket/path` for Google Cloud Storage, or
+                          `azure://account/container/path` for Azure Blob Storage.
+                          The bucket or container must already exist.'
                         maxLength: 1024
                         type: string
                         x-kubernetes-validations:
-                        - message: expected s3://bucket/path
-                          rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
+                        - message: expected s3://bucket/path, gs://bucket/path or
+                            azure://account/container/path
+                          rule: self.matches('^((s3|gs)://[^/ ]+(/[^ ]*)?|azure://[a-z0-9]{3,24}/[^/?
+                            ][^? ]*)$')
                       virtualHosts:
-                        description: Uses virtual-hosted-style URLs, which have the
-                          bucket name in the host name instead of the path. It only
-                          applies together with `endpoint`.
+                        description: Uses virtual-hosted-style S3 URLs, which have
+                          the bucket name in the host name instead of the path. It
+                          only applies together with `endpoint`.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -2357,6 +2381,16 @@ spec:
                     - message: 'kmsKeyId: not with the encryption AES256'
                       rule: '!has(self.kmsKeyId) || !has(self.encryption) || self.encryption
                         != ''AES256'''
+                    - message: 'region: only with an s3:// url'
+                      rule: '!has(self.region) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'virtualHosts: only with an s3:// url'
+                      rule: '!has(self.virtualHosts) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'stsEndpoint: only with an s3:// url'
+                      rule: '!has(self.stsEndpoint) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'encryption: only with an s3:// url'
+                      rule: '!has(self.encryption) || !has(self.url) || self.url.startsWith(''s3://'')'
+                    - message: 'kmsKeyId: only with an s3:// url'
+                      rule: '!has(self.kmsKeyId) || !has(self.url) || self.url.startsWith(''s3://'')'
                   timeline:
                     description: The timeline (an unbroken history in the backups)
                       to restore from. You only need it if the restore fails with

@@ -117,9 +117,9 @@ const BUNDLES: readonly Bundle[] = [
     entries: ['cli/io/zk.ts', 'cli/io/zk-cli.ts'],
     folder: 'zk',
     target: 'node20',
-    // This package takes 62 MB, so it isn't bundled. Users of `zk status --cluster` install it
-    // themselves.
-    external: ['@kubernetes/client-node'],
+    // These packages are large, so they aren't bundled. Users of `zk status --cluster`, or of
+    // archives on Azure or Google Cloud, install them themselves.
+    external: ['@kubernetes/client-node', '@azure/*', 'google-auth-library'],
     banner: { js: REQUIRE },
   },
   { entries: ['node/main.ts'], folder: 'bin', banner: { js: REQUIRE }, ...FOR_NODE_20, ...MAPPED },

@@ -13,7 +13,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { createRequire } from 'node:module'
+import { createRequire, isBuiltin } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
 import { TABLE_SUFFIX } from '../lib/base/io/source-lines.ts'
@@ -55,7 +55,17 @@ const IMAGES: readonly Image[] = [
     },
     programs: ['dist/kerberos/ticket-process.js', 'dist/watchdog/watchdog-thread.js'],
     folders: ['dist/dashboard'],
-    packages: ['@aws-sdk/client-s3', 'croner', 'jks-js', 'node-forge', 'prom-client', 'ws'],
+    packages: [
+      '@aws-sdk/client-s3',
+      '@azure/identity',
+      '@azure/storage-blob',
+      'croner',
+      'google-auth-library',
+      'jks-js',
+      'node-forge',
+      'prom-client',
+      'ws',
+    ],
     // This package is needed only outside Kubernetes. In a pod, `zk` reaches the API server without
     // it.
     without: ['@kubernetes/client-node'],
@@ -70,6 +80,26 @@ const IMAGES: readonly Image[] = [
 /** Files of packages that are not needed at run time. */
 const UNUSED: RegExp =
   /\.(?:d\.[cm]?ts|[cm]?ts|map|md|markdown|flow)$|\/(?:test|tests|docs|\.github|node-forge\/dist)\//
+
+/** Some packages were published with the files of their authors' editors. */
+const EDITOR_FILES: RegExp = /^\.(?:eslintrc|editorconfig|history)/
+
+/** Microsoft's packages contain a build for each platform. */
+const OTHER_PLATFORMS: RegExp =
+  /\/@(?:azure|typespec)\/[^/]+\/dist\/(?:browser|react-native|workerd)\//
+
+const LICENCE: RegExp = /^(?:licen[cs]e|notice)(?:\.\w+)?$/i
+
+/**
+ * Dependencies that are never loaded. They serve logins in a browser, listings in Arrow's format,
+ * and versions of Node.js without web streams.
+ */
+const NEVER_LOADED: readonly string[] = [
+  '@azure/msal-browser',
+  'open',
+  'apache-arrow',
+  'web-streams-polyfill',
+]
 
 interface Reached {
   readonly files: ReadonlySet<string>
@@ -120,6 +150,7 @@ function closure(names: Iterable<string>): ReadonlySet<string> {
     const manifest = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as Manifest
     const needed = { ...manifest.dependencies, ...manifest.peerDependencies }
     for (const name of Object.keys(needed)) {
+      if (NEVER_LOADED.includes(name) || isBuiltin(name)) continue
       const isOptional = manifest.peerDependenciesMeta?.[name]?.optional === true
       // Type packages are needed only by the compiler.
       if (!isOptional && !name.startsWith('@types/')) open.push(findPackage(name, folder))
@@ -177,10 +208,14 @@ function stage({ name, entry, packages, ...more }: Image): void {
 }
 
 function copyPackage(folder: string, out: string): void {
+  // A package without a licence file may have its licence in the README.
+  const licence = readdirSync(folder).some(name => LICENCE.test(name)) ? LICENCE : /^readme\.md$/i
   for (const each of readdirSync(folder, { recursive: true, withFileTypes: true })) {
     const path = join(each.parentPath, each.name)
     const inner = relative(folder, path)
-    if (!each.isFile() || inner.startsWith('node_modules/') || UNUSED.test(`/${inner}`)) continue
+    if (!each.isFile() || inner.startsWith('node_modules/')) continue
+    if (EDITOR_FILES.test(inner) || OTHER_PLATFORMS.test(path)) continue
+    if (UNUSED.test(`/${inner}`) && !licence.test(inner)) continue
     copy(path, join(out, relative(ROOT, path)))
   }
 }

@@ -122,7 +122,14 @@ test('a volume that is not mounted, or an unknown URL, is no empty archive', asy
   const store = new FolderStore(join(folder.path, 'missing'))
   await assert.rejects(store.list('t/'), /no such folder/)
   await assert.rejects(store.write('t/a', []), /no such folder/)
-  for (const location of ['', 'gs://b', 's3://'])
+  for (const location of [
+    '',
+    'ftp://b',
+    's3://',
+    'gs://',
+    'azure://account',
+    'azure://a.example/b',
+  ])
     await assert.rejects(openStore(location, {}), /is no archive/)
 })
 

@@ -8,11 +8,9 @@ import { rootCertificates } from 'node:tls'
 import type { PutObjectRequest, S3ClientConfig } from '@aws-sdk/client-s3'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { ArchiveError } from '../errors.ts'
-
-export type Environment = Readonly<Record<string, string | undefined>>
+import { type Environment, proxiesOf, SILENT_MS } from './store-network.ts'
 
 const CONNECT_MS = 5000
-export const SILENT_MS = 30_000
 
 /**
  * Builds the configuration of the S3 client. Requests to STS use the same proxy and CAs. Throws
@@ -61,30 +59,6 @@ function keysIn(folder: string) {
     ...(hasToken ? { sessionToken: read('AWS_SESSION_TOKEN') } : {}),
     expiration: new Date(),
   }
-}
-
-/**
- * Reads the proxy variables as curl does. A proxy's URL may omit the scheme, and a domain in
- * NO_PROXY also covers its subdomains.
- */
-function proxiesOf(env: Environment): Record<string, string> | undefined {
-  const variable = (name: string): string => (env[name.toLowerCase()] || env[name] || '').trim()
-  const proxies = ['HTTP_PROXY', 'HTTPS_PROXY'].filter(variable).map(name => {
-    const url = variable(name).replace(/^(?!\w+:\/\/)/, 'http://')
-    if (/^https?:/i.test(url) && URL.canParse(url)) return [name, new URL(url).href] as const
-    // Don't print the value, which may contain a password.
-    throw new ArchiveError('target', `${name} names no HTTP proxy; expected http://host:port`)
-  })
-  if (proxies.length === 0) return undefined
-  if (!process.allowedNodeEnvironmentFlags.has('--use-env-proxy')) {
-    process.emitWarning(
-      `Node.js ${process.version} ignores the proxy; expected 22.21, 24.5 or later`,
-    )
-  }
-  const direct = variable('NO_PROXY')
-    .split(/[\s,]+/)
-    .flatMap(host => (/^[a-z]/i.test(host) ? [host, `.${host}`] : [host]))
-  return { ...Object.fromEntries(proxies), NO_PROXY: direct.join(',') }
 }
 
 export type Encryption = Pick<PutObjectRequest, 'ServerSideEncryption' | 'SSEKMSKeyId'>

@@ -21,7 +21,8 @@ import { after, beforeEach, type TestContext, test } from 'node:test'
 import { S3Client } from '@aws-sdk/client-s3'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { openStore } from './open-store.ts'
-import { configOf, type Environment, encryptionOf } from './s3-settings.ts'
+import { configOf, encryptionOf } from './s3-settings.ts'
+import type { Environment } from './store-network.ts'
 
 const SSE = 'x-amz-server-side-encryption'
 const sockets = new Set<Socket>()

@@ -1,5 +1,4 @@
 /** An archive in a bucket of S3, or of a store that is compatible with it. */
-import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import {
   AbortMultipartUploadCommand,
@@ -13,21 +12,11 @@ import {
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { messageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, damaged, inColdStorage } from '../errors.ts'
+import { ArchiveError, damaged, inColdStorage, storeFailure } from '../errors.ts'
 import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
-import {
-  configOf,
-  type Encryption,
-  type Environment,
-  encryptionOf,
-  SILENT_MS,
-} from './s3-settings.ts'
-
-/**
- * The size of a part in a multipart upload. S3 allows 10,000 parts, so an object can have up to 80
- * GB. The size is fixed, because some stores require parts of equal size.
- */
-const PART_BYTES: number = 8 << 20
+import { configOf, type Encryption, encryptionOf } from './s3-settings.ts'
+import { type Environment, SILENT_MS } from './store-network.ts'
+import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
 
 export class S3Store implements Store {
   readonly location: string
@@ -88,7 +77,7 @@ export class S3Store implements Store {
     let UploadId: string | undefined
     try {
       for await (const Body of inParts(chunks)) {
-        const content = { ...at, Body, ContentMD5: createHash('md5').update(Body).digest('base64') }
+        const content = { ...at, Body, ContentMD5: md5Of(Body).toString('base64') }
         if (parts.length === 0 && Body.length < PART_BYTES) {
           await client.send(new PutObjectCommand({ ...content, ...this.#encryption }))
           return
@@ -145,27 +134,10 @@ export class S3Store implements Store {
     const { name, code } = error as NodeJS.ErrnoException
     if (name === 'NoSuchKey') return damaged(fullObjectName(this, key), 'is missing')
     if (name === 'InvalidObjectState') return inColdStorage(fullObjectName(this, key))
-    const words = [name === 'Error' ? undefined : name, messageOf(error) || code]
-    // Remove credentials from URLs, because a proxy error quotes the proxy's URL with its password.
-    const text = words
-      .filter(Boolean)
-      .join(': ')
-      .replace(/\/\/[^/\s]*@/g, '//')
-    return new ArchiveError('store', `${fullObjectName(this, key)}: ${text}`)
+    return storeFailure(
+      fullObjectName(this, key),
+      name === 'Error' ? undefined : name,
+      messageOf(error) || code,
+    )
   }
-}
-
-/** Regroups the chunks into parts of PART_BYTES. Only the last part may be shorter. */
-async function* inParts(chunks: Chunks): AsyncGenerator<Buffer> {
-  let kept: Uint8Array[] = []
-  let length = 0
-  for await (const chunk of chunks) {
-    kept.push(chunk)
-    for (length += chunk.length; length >= PART_BYTES; length -= PART_BYTES) {
-      const all = Buffer.concat(kept)
-      kept = [all.subarray(PART_BYTES)]
-      yield all.subarray(0, PART_BYTES)
-    }
-  }
-  if (length > 0) yield Buffer.concat(kept)
 }

@@ -130,6 +130,16 @@ void describe('the npm package', () => {
     }
   })
 
+  void test('it leaves out the libraries of Azure and Google, and says how to get them', async () => {
+    const zk = join(folder, 'node_modules', '.bin', 'zk')
+    // If a library were there after all, these would stop it before its first request.
+    const missing = join(folder, 'missing')
+    const env = { ...process.env, ZK_AZURE_KEYS: missing, GOOGLE_APPLICATION_CREDENTIALS: missing }
+    for (const url of ['azure://account/backups', 'gs://backups']) {
+      await assert.rejects(run(USERS_NODE, [zk, 'backups', url], { env }), /run `npm install /)
+    }
+  })
+
   void test(`every command of zk works on ${USERS_NODE}`, () => runEveryCommand(USERS_NODE, folder))
 
   // The bundler's target covers only syntax. These are the functions that the compiler allows

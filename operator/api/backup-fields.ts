@@ -26,6 +26,8 @@ function text(maxLength: number, pattern: string, expected: string, description:
   return { kind: 'string', maxLength, description, rules } as const
 }
 
+const ONLY_FOR_S3 = ['region', 'virtualHosts', 'stsEndpoint', 'encryption', 'kmsKeyId']
+
 function location(name: string, description: string): ObjectSchema {
   return {
     kind: 'object',
@@ -34,32 +36,36 @@ function location(name: string, description: string): ObjectSchema {
     fields: {
       url: text(
         1024,
-        '^s3://[^/ ]+(/[^ ]*)?$',
-        's3://bucket/path',
-        'Location of the backups in S3, such as `s3://bucket/path`. The bucket must already ' +
-          'exist.',
+        '^((s3|gs)://[^/ ]+(/[^ ]*)?|azure://[a-z0-9]{3,24}/[^/? ][^? ]*)$',
+        's3://bucket/path, gs://bucket/path or azure://account/container/path',
+        'Location of the backups: `s3://bucket/path` for S3, `gs://bucket/path` for Google Cloud ' +
+          'Storage, or `azure://account/container/path` for Azure Blob Storage. The bucket or ' +
+          'container must already exist.',
       ),
       endpoint: text(
         1024,
         '^https?://[^ ]+$',
         'a URL that begins with https:// or http://',
-        'URL of an S3-compatible object store. Defaults to Amazon S3.',
+        'URL of an S3-compatible object store, a private endpoint or a sovereign cloud. For ' +
+          "Azure, it is the URL of the account's blob service. Defaults to the public cloud.",
       ),
       region: {
         kind: 'string',
         maxLength: 64,
-        description: 'Region of the bucket. Defaults to us-east-1.',
+        description: 'Region of the S3 bucket. Defaults to us-east-1.',
       },
       virtualHosts: {
         kind: 'boolean',
         description:
-          'Uses virtual-hosted-style URLs, which have the bucket name in the host name ' +
+          'Uses virtual-hosted-style S3 URLs, which have the bucket name in the host name ' +
           'instead of the path. It only applies together with `endpoint`.',
       },
       secretName: {
         ...OBJECT_NAME,
         description:
-          'Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. ' +
+          'Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` ' +
+          'for S3, `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or ' +
+          '`AZURE_STORAGE_SAS_TOKEN` for Azure. ' +
           'You can rotate the keys without a restart. If this field is omitted, the cloud ' +
           'identity of the ServiceAccount `<name>-backup` is used.',
       },
@@ -69,7 +75,7 @@ function location(name: string, description: string): ObjectSchema {
         maxLength: 1024,
         description:
           'Annotations for the ServiceAccount `<name>-backup`, such as ' +
-          '`eks.amazonaws.com/role-arn`.',
+          '`eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.',
       },
       caSecretName: {
         ...OBJECT_NAME,
@@ -88,7 +94,7 @@ function location(name: string, description: string): ObjectSchema {
         1024,
         '^https?://[^ @]+$',
         'a URL such as http://proxy:3128; one with a password belongs in proxySecretName',
-        'URL of an HTTP proxy for requests to the object store and to STS.',
+        'URL of an HTTP proxy for requests to the object store and its token service.',
       ),
       proxySecretName: {
         ...OBJECT_NAME,
@@ -106,13 +112,13 @@ function location(name: string, description: string): ObjectSchema {
         kind: 'string',
         enum: ['AES256', 'aws:kms', 'aws:kms:dsse'],
         description:
-          'The server-side encryption to request for each upload. Defaults to `aws:kms` if ' +
+          'The server-side encryption to request from S3. Defaults to `aws:kms` if ' +
           "you set `kmsKeyId`, and otherwise to the bucket's own setting.",
       },
       kmsKeyId: {
         kind: 'string',
         maxLength: 2048,
-        description: 'ID of the KMS key for server-side encryption.',
+        description: 'ID of the AWS KMS key for server-side encryption.',
       },
       claimName: {
         ...OBJECT_NAME,
@@ -139,6 +145,10 @@ function location(name: string, description: string): ObjectSchema {
         rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'",
         message: 'kmsKeyId: not with the encryption AES256',
       },
+      ...ONLY_FOR_S3.map(field => ({
+        rule: `!has(self.${field}) || !has(self.url) || self.url.startsWith('s3://')`,
+        message: `${field}: only with an s3:// url`,
+      })),
     ],
   }
 }

@@ -165,22 +165,29 @@ export interface Storage {
 
 /** Where the backups are stored. */
 export interface BackupDestination {
-  /** Location of the backups in S3, such as `s3://bucket/path`. */
+  /**
+   * Location of the backups: `s3://bucket/path` for S3, `gs://bucket/path` for Google Cloud
+   * Storage, or `azure://account/container/path` for Azure Blob Storage.
+   */
   readonly url?: string
-  /** URL of an S3-compatible object store. */
+  /** URL of an S3-compatible object store, a private endpoint or a sovereign cloud. */
   readonly endpoint?: string
-  /** Region of the bucket. */
+  /** Region of the S3 bucket. */
   readonly region?: string
   /**
-   * Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
-   * the path.
+   * Uses virtual-hosted-style S3 URLs, which have the bucket name in the host name instead
+   * of the path.
    */
   readonly virtualHosts?: boolean
-  /** Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
+  /**
+   * Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` for S3,
+   * `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
+   * `AZURE_STORAGE_SAS_TOKEN` for Azure.
+   */
   readonly secretName?: string
   /**
    * Annotations for the ServiceAccount `<name>-backup`, such as
-   * `eks.amazonaws.com/role-arn`.
+   * `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
    */
   readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
   /** Name of a Secret whose `ca.crt` holds the CA certificate of the object store. */
@@ -189,15 +196,15 @@ export interface BackupDestination {
    * URL of the Security Token Service (STS) that issues credentials for the cloud identity.
    */
   readonly stsEndpoint?: string
-  /** URL of an HTTP proxy for requests to the object store and to STS. */
+  /** URL of an HTTP proxy for requests to the object store and its token service. */
   readonly proxy?: string
   /** Name of a Secret that holds the proxy's URL in the key `url`. */
   readonly proxySecretName?: string
   /** A comma-separated list of hosts and domains that bypass the proxy. */
   readonly noProxy?: string
-  /** The server-side encryption to request for each upload. */
+  /** The server-side encryption to request from S3. */
   readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
-  /** ID of the KMS key for server-side encryption. */
+  /** ID of the AWS KMS key for server-side encryption. */
   readonly kmsKeyId?: string
   /** Name of an existing PersistentVolumeClaim that holds the backups. */
   readonly claimName?: string
@@ -231,22 +238,29 @@ export interface Backup {
 
 /** The location to restore from, which must contain a backup. */
 export interface RestoreSource {
-  /** Location of the backups in S3, such as `s3://bucket/path`. */
+  /**
+   * Location of the backups: `s3://bucket/path` for S3, `gs://bucket/path` for Google Cloud
+   * Storage, or `azure://account/container/path` for Azure Blob Storage.
+   */
   readonly url?: string
-  /** URL of an S3-compatible object store. */
+  /** URL of an S3-compatible object store, a private endpoint or a sovereign cloud. */
   readonly endpoint?: string
-  /** Region of the bucket. */
+  /** Region of the S3 bucket. */
   readonly region?: string
   /**
-   * Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
-   * the path.
+   * Uses virtual-hosted-style S3 URLs, which have the bucket name in the host name instead
+   * of the path.
    */
   readonly virtualHosts?: boolean
-  /** Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. */
+  /**
+   * Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` for S3,
+   * `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
+   * `AZURE_STORAGE_SAS_TOKEN` for Azure.
+   */
   readonly secretName?: string
   /**
    * Annotations for the ServiceAccount `<name>-backup`, such as
-   * `eks.amazonaws.com/role-arn`.
+   * `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
    */
   readonly serviceAccountAnnotations?: Readonly<Record<string, string>>
   /** Name of a Secret whose `ca.crt` holds the CA certificate of the object store. */
@@ -255,15 +269,15 @@ export interface RestoreSource {
    * URL of the Security Token Service (STS) that issues credentials for the cloud identity.
    */
   readonly stsEndpoint?: string
-  /** URL of an HTTP proxy for requests to the object store and to STS. */
+  /** URL of an HTTP proxy for requests to the object store and its token service. */
   readonly proxy?: string
   /** Name of a Secret that holds the proxy's URL in the key `url`. */
   readonly proxySecretName?: string
   /** A comma-separated list of hosts and domains that bypass the proxy. */
   readonly noProxy?: string
-  /** The server-side encryption to request for each upload. */
+  /** The server-side encryption to request from S3. */
   readonly encryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
-  /** ID of the KMS key for server-side encryption. */
+  /** ID of the AWS KMS key for server-side encryption. */
   readonly kmsKeyId?: string
   /** Name of an existing PersistentVolumeClaim that holds the backups. */
   readonly claimName?: string

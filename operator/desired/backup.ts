@@ -27,6 +27,7 @@ import { manifest } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
 import { CONTAINER_SECURITY, podLabels, securityContext, wantedImage } from './pod.ts'
 import type { DesiredInput } from './settings.ts'
+import { accessTo, type Mount } from './store-access.ts'
 import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
 import { Path } from './zoo-cfg.ts'
 
@@ -38,86 +39,6 @@ import { Path } from './zoo-cfg.ts'
 export const TOKEN_KEY = 'server-jvmflags'
 
 export const RESTORE_CONTAINER = 'restore'
-
-interface Mount {
-  readonly name: string
-  readonly mountPath: string
-  readonly source: Part
-  readonly subPath?: string | undefined
-}
-
-interface Access {
-  readonly location: string
-  readonly env: readonly Part[]
-  readonly mounts: readonly Mount[]
-}
-
-const ARCHIVE = '/archive'
-const KEYS = '/etc/zkcluster/s3-keys'
-const AUTHORITY = '/etc/zkcluster/s3-ca'
-
-/**
- * Escapes each `$`, because Kubernetes would expand `$(NAME)` in arguments and environment
- * variables.
- */
-function literal(text: string): string {
-  return text.replaceAll('$', '$$$$')
-}
-
-/**
- * Returns the location, environment variables and mounts that a pod needs to reach an archive
- * (stores.md).
- */
-function accessTo(place: BackupDestination): Access {
-  const { url = '', claimName, path, secretName, caSecretName } = place
-  if (claimName !== undefined) {
-    const source = { persistentVolumeClaim: { claimName } }
-    const mounts = [{ name: 'archive', mountPath: ARCHIVE, source, subPath: path }]
-    return { location: ARCHIVE, env: [], mounts }
-  }
-  const proxy = place.proxySecretName
-    ? { secretKeyRef: { name: place.proxySecretName, key: 'url' } }
-    : place.proxy
-  const variables = {
-    // Use the variable that is specific to S3, because AWS_ENDPOINT_URL would also redirect
-    // requests to STS.
-    AWS_ENDPOINT_URL_S3: place.endpoint,
-    AWS_ENDPOINT_URL_STS: place.stsEndpoint,
-    AWS_REGION: place.region,
-    AWS_CA_BUNDLE: caSecretName && `${AUTHORITY}/ca.crt`,
-    ZK_S3_KEYS: secretName && KEYS,
-    ZK_S3_VIRTUAL_HOSTS: place.virtualHosts === true ? 'true' : undefined,
-    ZK_S3_ENCRYPTION: place.encryption,
-    ZK_S3_KMS_KEY_ID: place.kmsKeyId,
-    HTTP_PROXY: proxy,
-    HTTPS_PROXY: proxy,
-    NO_PROXY: place.noProxy,
-  }
-  const items = [{ key: 'ca.crt', path: 'ca.crt' }]
-  return {
-    location: literal(url),
-    env: Object.entries(variables).flatMap(([name, value]): readonly Part[] => {
-      if (value === undefined) return []
-      return [
-        typeof value === 'string' ? { name, value: literal(value) } : { name, valueFrom: value },
-      ]
-    }),
-    mounts: [
-      ...(secretName
-        ? [{ name: 's3-keys', mountPath: KEYS, source: { secret: { secretName } } }]
-        : []),
-      ...(caSecretName
-        ? [
-            {
-              name: 's3-ca',
-              mountPath: AUTHORITY,
-              source: { secret: { secretName: caSecretName, items } },
-            },
-          ]
-        : []),
-    ],
-  }
-}
 
 /**
  * The environment variable that tells the archiver which cluster owns the archive. The value omits
@@ -245,7 +166,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const tls = memberTls?.stage === 'accepted' ? undefined : memberTls
   const kerberos = input.facts.kerberos?.members && input.facts.kerberos
   const data = { 'zoo.cfg': archiverCfg(input, tls !== undefined, kerberos) }
-  const { location, env, mounts } = accessTo(backup.destination)
+  const { location, labels, env, mounts } = accessTo(backup.destination)
   const own: readonly Mount[] = [
     { name: 'config', mountPath: Path.config, source: { configMap: { name } } },
     {
@@ -311,7 +232,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const tolerations = [...(spec.placement.tolerations ?? []), ...SOON_ELSEWHERE]
   const template = {
     metadata: {
-      labels: { ...podLabels(spec), ...asMember, ...selector },
+      labels: { ...podLabels(spec), ...labels, ...asMember, ...selector },
       annotations: {
         ...spec.pod.annotations,
         ...kerberosAnnotations(kerberos),
@@ -355,7 +276,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   const { restore, backup } = spec
   const source = restore?.source ?? backup?.destination
   if (restore === undefined || source === undefined) return undefined
-  const { location, env, mounts } = accessTo(source)
+  const { location, labels, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
   // Allow an empty archive if the cluster restores the newest data from its own backup destination.
   // Otherwise such a cluster could never be created for the first time, because it has no backups
@@ -381,7 +302,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   }
   const template = {
     metadata: {
-      labels: { ...podLabels(spec), ...backupSelector(meta.name, 'restore') },
+      labels: { ...podLabels(spec), ...labels, ...backupSelector(meta.name, 'restore') },
       ...defined({ annotations: spec.pod.annotations }),
     },
     spec: podSpec(

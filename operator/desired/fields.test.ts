@@ -422,6 +422,36 @@ test('the archiver and a restore get every field of their store', () => {
   }
 })
 
+test('pods log in to Azure and Google Cloud with a Secret, or else with their identity', () => {
+  const USE = 'azure.workload.identity/use'
+  const [azure, gs] = [{ url: 'azure://account/b' }, { url: 'gs://b' }]
+  const own = { endpoint: 'https://store.example', secretName: 'keys', caSecretName: 'ca' }
+  for (const key of [ARCHIVER, RESTORE]) {
+    const using = (place: JsonObject) =>
+      render(key === ARCHIVER ? { backup: { destination: place } } : { restore: { source: place } })
+    const label = (place: JsonObject, of = key) =>
+      objectAt(using(place).get(of), 'spec', 'template', 'metadata', 'labels')[USE]
+    for (const [place, endpoint, keys, file] of [
+      [azure, 'ZK_AZURE_ENDPOINT', 'ZK_AZURE_KEYS', ''],
+      [gs, 'ZK_GCS_ENDPOINT', 'GOOGLE_APPLICATION_CREDENTIALS', '/credentials.json'],
+    ] as const) {
+      const { env, mounted } = using({ ...place, ...own, proxy: 'http://p', noProxy: '.svc' })
+      const volume = (name: string, end: string) =>
+        mounted(key, textAt(env(key), name)!.replace(end, ''))
+      has(env(key), { [endpoint]: own.endpoint, NO_PROXY: '.svc,169.254.169.254' })
+      has(volume(keys, file), { secret: { secretName: 'keys' } })
+      has(volume('ZK_ARCHIVE_CA_BUNDLE', '/ca.crt'), { secret: { secretName: 'ca' } })
+      equal(using(place).env(key)[keys], undefined)
+    }
+    equal(label(azure), 'true')
+    equal(label(azure, 'StatefulSet/zk'), undefined)
+    for (const place of [{ ...azure, ...own }, gs]) equal(label(place), undefined)
+    const serviceAccountAnnotations = { 'azure.workload.identity/client-id': 'id' }
+    has(using({ ...azure, serviceAccountAnnotations }).env(key), { AZURE_CLIENT_ID: 'id' })
+    has(using(gs).env(key), { METADATA_SERVER_DETECTION: 'assume-present' })
+  }
+})
+
 test('the archiver gets its schedule, the timing of the members, and little CPU', () => {
   const backup = {
     ...BACKUP,

@@ -8,11 +8,16 @@ import { apply, kubectl, read } from './kube.ts'
 export const API = 'zkcluster.dev/v1alpha1'
 const WAIT_MS = 300_000
 
-/** SeaweedFS beside the control plane, where pods reach it. */
-export async function startStore(): Promise<S3Server> {
+/** An address of this machine that pods can reach. */
+export async function controlPlaneAddress(): Promise<string> {
   const [, plane] = /"serverAddress": ?"([^":]+)/.exec(await kubectl('get', '--raw', '/api')) ?? []
   assert.ok(plane !== undefined, 'the control plane has an address')
-  return await S3Server.start('seaweedfs', plane)
+  return plane
+}
+
+/** SeaweedFS beside the control plane. */
+export async function startStore(): Promise<S3Server> {
+  return await S3Server.start('seaweedfs', await controlPlaneAddress())
 }
 
 export function has({ conditions = [] }: ZkClusterStatus, type: string, reason: string): boolean {

@@ -4,6 +4,7 @@
  */
 import { basename, dirname } from 'node:path'
 import { buildSync } from 'esbuild'
+import { azuriteEntry } from '../interop/peers/azurite.ts'
 import { kazooPython } from '../interop/peers/kazoo.ts'
 import { kerberosPeer } from '../interop/peers/kerberos.ts'
 import { s3Programs } from '../interop/peers/s3.ts'
@@ -13,6 +14,7 @@ const PEERS_FOLDER = 'test/interop/peers'
 const HELPERS: readonly string[] = ['cache.ts', 'command.ts']
 
 export const INSTALLERS: Readonly<Record<string, () => Promise<unknown>>> = {
+  'azurite.ts': azuriteEntry,
   'kazoo.ts': kazooPython,
   'kerberos.ts': kerberosPeer,
   's3.ts': s3Programs,

@@ -38,7 +38,7 @@ const AT = '--at time|zxid | --before time|zxid'
 export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
   archive: {
     usage:
-      '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] [--take-over timeline] s3://bucket/path|folder zoo.cfg|host:port,host:port',
+      '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] [--take-over timeline] s3://bucket/path|gs://bucket/path|azure://account/container/path|folder zoo.cfg|host:port,host:port',
     does: 'backs up an ensemble continuously until you stop it; pass its zoo.cfg or its quorum ports',
     options: {
       schedule: valued('cron', 'the cron schedule for full copies, in UTC; default: daily'),

@@ -78,6 +78,20 @@ void describe('Kubernetes 1.29', () => {
   void test('stores what the operator writes unchanged', () =>
     apply(objectsIn('operator/desired/testdata/*.yaml'), '--dry-run=server'))
 
+  void test('takes the URL of each store, and the fields of S3 only for S3', async () => {
+    const create = (destination: object) => {
+      const kind = { apiVersion: 'zkcluster.dev/v1alpha1', kind: 'ZkCluster' }
+      const cluster = { ...kind, metadata: { name: 'stores' }, spec: { backup: { destination } } }
+      return server.kubectl('-n apps create --dry-run=server -f -', JSON.stringify(cluster))
+    }
+    await create({ url: 's3://bucket', kmsKeyId: 'key' })
+    for (const url of ['gs://bucket/zk', 'azure://account/container/zk']) {
+      await create({ url })
+      await rejects(create({ url, kmsKeyId: 'key' }), /kmsKeyId: only with an s3/)
+    }
+    await rejects(create({ url: 'azure://container' }), /azure:..account.container.path/)
+  })
+
   void test('a Service that is taken over keeps its type, address and ports', async () => {
     await server.kubectl('-n apps create service loadbalancer old --tcp=2181:1,2888:2')
     const parts = async (): Promise<readonly unknown[]> => {

@@ -1,7 +1,9 @@
 /** Installs all peers, or one, into the cache: `node test/interop/peers/install.ts [NAME]`. */
 import { apachePeer } from './apache.ts'
+import { azuriteEntry } from './azurite.ts'
 import { cClient } from './c-client.ts'
 import { curatorClassPath } from './curator.ts'
+import { fakeGcsProgram } from './fake-gcs.ts'
 import { kafkaClassPath } from './kafka.ts'
 import { kazooPython } from './kazoo.ts'
 import { saslCClient } from './kerberos.ts'
@@ -17,6 +19,8 @@ const peers: readonly (readonly [string, () => Promise<unknown>])[] = [
   ["MIT's KDC, and the C client with SASL", saslCClient],
   ['node-zookeeper-client', nodeClientEntry],
   ['S3 servers', s3Programs],
+  ['Azurite', azuriteEntry],
+  ['fake-gcs-server', fakeGcsProgram],
 ]
 
 // One after the other, because the package managers lock their caches.

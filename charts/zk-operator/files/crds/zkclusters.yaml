@@ -748,33 +748,38 @@ spec:
                         url:
                           type: string
                           maxLength: 1024
-                          description: Location of the backups in S3, such as `s3://bucket/path`. The bucket must already
-                            exist.
+                          description: "Location of the backups: `s3://bucket/path` for S3, `gs://bucket/path` for Google
+                            Cloud Storage, or `azure://account/container/path` for Azure Blob
+                            Storage. The bucket or container must already exist."
                           x-kubernetes-validations:
-                            - rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
-                              message: expected s3://bucket/path
+                            - rule: self.matches('^((s3|gs)://[^/ ]+(/[^ ]*)?|azure://[a-z0-9]{3,24}/[^/? ][^? ]*)$')
+                              message: expected s3://bucket/path, gs://bucket/path or azure://account/container/path
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of an S3-compatible object store. Defaults to Amazon S3.
+                          description: URL of an S3-compatible object store, a private endpoint or a sovereign cloud. For
+                            Azure, it is the URL of the account's blob service. Defaults to the
+                            public cloud.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         region:
                           type: string
                           maxLength: 64
-                          description: Region of the bucket. Defaults to us-east-1.
+                          description: Region of the S3 bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
-                          description: Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
-                            the path. It only applies together with `endpoint`.
+                          description: Uses virtual-hosted-style S3 URLs, which have the bucket name in the host name instead
+                            of the path. It only applies together with `endpoint`.
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. You can
-                            rotate the keys without a restart. If this field is omitted, the cloud
-                            identity of the ServiceAccount `<name>-backup` is used.
+                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` for S3,
+                            `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
+                            `AZURE_STORAGE_SAS_TOKEN` for Azure. You can rotate the keys without a
+                            restart. If this field is omitted, the cloud identity of the
+                            ServiceAccount `<name>-backup` is used.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -782,7 +787,7 @@ spec:
                             type: string
                             maxLength: 1024
                           description: Annotations for the ServiceAccount `<name>-backup`, such as
-                            `eks.amazonaws.com/role-arn`.
+                            `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         caSecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -800,7 +805,7 @@ spec:
                         proxy:
                           type: string
                           maxLength: 1024
-                          description: URL of an HTTP proxy for requests to the object store and to STS.
+                          description: URL of an HTTP proxy for requests to the object store and its token service.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
                               message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
@@ -821,12 +826,12 @@ spec:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: The server-side encryption to request for each upload. Defaults to `aws:kms` if you set
+                          description: The server-side encryption to request from S3. Defaults to `aws:kms` if you set
                             `kmsKeyId`, and otherwise to the bucket's own setting.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
-                          description: ID of the KMS key for server-side encryption.
+                          description: ID of the AWS KMS key for server-side encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -852,6 +857,16 @@ spec:
                           message: expected either proxy or proxySecretName
                         - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
                           message: "kmsKeyId: not with the encryption AES256"
+                        - rule: "!has(self.region) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "region: only with an s3:// url"
+                        - rule: "!has(self.virtualHosts) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "virtualHosts: only with an s3:// url"
+                        - rule: "!has(self.stsEndpoint) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "stsEndpoint: only with an s3:// url"
+                        - rule: "!has(self.encryption) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "encryption: only with an s3:// url"
+                        - rule: "!has(self.kmsKeyId) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "kmsKeyId: only with an s3:// url"
                     schedule:
                       type: string
                       maxLength: 128
@@ -931,33 +946,38 @@ spec:
                         url:
                           type: string
                           maxLength: 1024
-                          description: Location of the backups in S3, such as `s3://bucket/path`. The bucket must already
-                            exist.
+                          description: "Location of the backups: `s3://bucket/path` for S3, `gs://bucket/path` for Google
+                            Cloud Storage, or `azure://account/container/path` for Azure Blob
+                            Storage. The bucket or container must already exist."
                           x-kubernetes-validations:
-                            - rule: self.matches('^s3://[^/ ]+(/[^ ]*)?$')
-                              message: expected s3://bucket/path
+                            - rule: self.matches('^((s3|gs)://[^/ ]+(/[^ ]*)?|azure://[a-z0-9]{3,24}/[^/? ][^? ]*)$')
+                              message: expected s3://bucket/path, gs://bucket/path or azure://account/container/path
                         endpoint:
                           type: string
                           maxLength: 1024
-                          description: URL of an S3-compatible object store. Defaults to Amazon S3.
+                          description: URL of an S3-compatible object store, a private endpoint or a sovereign cloud. For
+                            Azure, it is the URL of the account's blob service. Defaults to the
+                            public cloud.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ ]+$')
                               message: expected a URL that begins with https:// or http://
                         region:
                           type: string
                           maxLength: 64
-                          description: Region of the bucket. Defaults to us-east-1.
+                          description: Region of the S3 bucket. Defaults to us-east-1.
                         virtualHosts:
                           type: boolean
-                          description: Uses virtual-hosted-style URLs, which have the bucket name in the host name instead of
-                            the path. It only applies together with `endpoint`.
+                          description: Uses virtual-hosted-style S3 URLs, which have the bucket name in the host name instead
+                            of the path. It only applies together with `endpoint`.
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`. You can
-                            rotate the keys without a restart. If this field is omitted, the cloud
-                            identity of the ServiceAccount `<name>-backup` is used.
+                          description: Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` for S3,
+                            `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
+                            `AZURE_STORAGE_SAS_TOKEN` for Azure. You can rotate the keys without a
+                            restart. If this field is omitted, the cloud identity of the
+                            ServiceAccount `<name>-backup` is used.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -965,7 +985,7 @@ spec:
                             type: string
                             maxLength: 1024
                           description: Annotations for the ServiceAccount `<name>-backup`, such as
-                            `eks.amazonaws.com/role-arn`.
+                            `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         caSecretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -983,7 +1003,7 @@ spec:
                         proxy:
                           type: string
                           maxLength: 1024
-                          description: URL of an HTTP proxy for requests to the object store and to STS.
+                          description: URL of an HTTP proxy for requests to the object store and its token service.
                           x-kubernetes-validations:
                             - rule: self.matches('^https?://[^ @]+$')
                               message: expected a URL such as http://proxy:3128; one with a password belongs in proxySecretName
@@ -1004,12 +1024,12 @@ spec:
                             - AES256
                             - aws:kms
                             - aws:kms:dsse
-                          description: The server-side encryption to request for each upload. Defaults to `aws:kms` if you set
+                          description: The server-side encryption to request from S3. Defaults to `aws:kms` if you set
                             `kmsKeyId`, and otherwise to the bucket's own setting.
                         kmsKeyId:
                           type: string
                           maxLength: 2048
-                          description: ID of the KMS key for server-side encryption.
+                          description: ID of the AWS KMS key for server-side encryption.
                         claimName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1037,6 +1057,16 @@ spec:
                           message: expected either proxy or proxySecretName
                         - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
                           message: "kmsKeyId: not with the encryption AES256"
+                        - rule: "!has(self.region) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "region: only with an s3:// url"
+                        - rule: "!has(self.virtualHosts) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "virtualHosts: only with an s3:// url"
+                        - rule: "!has(self.stsEndpoint) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "stsEndpoint: only with an s3:// url"
+                        - rule: "!has(self.encryption) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "encryption: only with an s3:// url"
+                        - rule: "!has(self.kmsKeyId) || !has(self.url) || self.url.startsWith('s3://')"
+                          message: "kmsKeyId: only with an s3:// url"
                     at:
                       type: string
                       maxLength: 40

@@ -1,0 +1,110 @@
+/** An archive in a container of Azure Blob Storage. */
+import { createHash, randomBytes } from 'node:crypto'
+import type { BlockBlobClient, ContainerClient } from '@azure/storage-blob'
+import { messageOf } from '../../lib/base/error-message.ts'
+import { ArchiveError, damaged, inColdStorage, storeFailure } from '../errors.ts'
+import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
+import { azureLogin } from './azure-login.ts'
+import type { Environment } from './store-network.ts'
+import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
+
+/** Azure allows 5,000, but parsing that much XML at once would delay our answers to the leader. */
+const PAGE_SIZE = 1000
+
+export class AzureStore implements Store {
+  readonly location: string
+  readonly #container: () => ContainerClient
+  readonly #prefix: string
+
+  /** `path` has no slash at either end. */
+  constructor(account: string, container: string, path: string, env: Environment) {
+    this.#prefix = path === '' ? '' : `${path}/`
+    this.location = `azure://${account}/${container}/${path}`.replace(/\/$/, '')
+    this.#container = azureLogin(account, container, env)
+  }
+
+  /** Azure lists soft-deleted blobs, old versions and unfinished uploads only on request. */
+  async list(prefix: string, after?: string): Promise<readonly Listed[]> {
+    const objects: Listed[] = []
+    try {
+      const listing = this.#container().listBlobsFlat({
+        prefix: this.#prefix + prefix,
+        includeMetadata: true,
+        ...(after ? { startFrom: this.#prefix + after } : {}),
+      })
+      for await (const { segment } of listing.byPage({ maxPageSize: PAGE_SIZE })) {
+        for (const { name, properties, metadata } of segment.blobItems) {
+          // Some tools, and accounts with a hierarchical namespace, have a blob for each folder.
+          if (name.endsWith('/') || metadata?.['hdi_isfolder'] === 'true') continue
+          objects.push({
+            key: name.slice(this.#prefix.length),
+            bytes: properties.contentLength ?? 0,
+            writtenMs: properties.lastModified.getTime(),
+            // Despite their names, the tiers Cool and Cold can be read at once.
+            isCold: properties.accessTier === 'Archive',
+          })
+        }
+      }
+    } catch (error) {
+      throw this.#failure(prefix, error)
+    }
+    return objects
+  }
+
+  async *read(key: string): AsyncGenerator<Uint8Array> {
+    try {
+      const { readableStreamBody } = await this.#blob(key).download()
+      yield* readableStreamBody as AsyncIterable<Buffer>
+    } catch (error) {
+      throw this.#failure(key, error)
+    }
+  }
+
+  /** A failed upload can't be aborted. Azure discards its blocks after a week. */
+  async write(key: string, chunks: Chunks): Promise<void> {
+    const blocks: string[] = []
+    const whole = createHash('md5')
+    // Tools such as rclone check their copies against this checksum.
+    const checksum = () => ({ blobHTTPHeaders: { blobContentMD5: whole.digest() } })
+    try {
+      for await (const part of inParts(chunks)) {
+        whole.update(part)
+        if (blocks.length === 0 && part.length < PART_BYTES) {
+          await this.#blob(key).upload(part, part.length, checksum())
+          return
+        }
+        // All uploads of a blob share its blocks, so numbered IDs would mix two uploads.
+        const id = randomBytes(18).toString('base64')
+        const transactionalContentMD5 = md5Of(part)
+        await this.#blob(key).stageBlock(id, part, part.length, { transactionalContentMD5 })
+        blocks.push(id)
+      }
+      await this.#blob(key).commitBlockList(blocks, checksum())
+    } catch (error) {
+      throw this.#failure(key, error)
+    }
+  }
+
+  async remove(key: string): Promise<void> {
+    try {
+      await this.#blob(key).deleteIfExists()
+    } catch (error) {
+      throw this.#failure(key, error)
+    }
+  }
+
+  #blob(key: string): BlockBlobClient {
+    return this.#container().getBlockBlobClient(this.#prefix + key)
+  }
+
+  #failure(key: string, error: unknown): ArchiveError {
+    if (error instanceof ArchiveError) return error
+    const object = fullObjectName(this, key)
+    const { code, statusCode } = error as { code?: string; statusCode?: number }
+    if (code === 'BlobNotFound') return damaged(object, 'is missing')
+    if (code === 'BlobArchived' || code === 'BlobBeingRehydrated') return inColdStorage(object)
+    // Without the request's ID and time, the status stays the same while the failure does.
+    const message = messageOf(error).replace(/\s*RequestId:.*/s, '')
+    return storeFailure(object, code ?? statusCode?.toString(), message)
+  }
+}

@@ -1,0 +1,224 @@
+/**
+ * What the emulators of Azure and Google Cloud lack: identities, proxies and rare answers. The rest
+ * is in test/interop/backups/stores.test.ts.
+ */
+import { deepEqual, doesNotMatch, equal, match, rejects } from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
+import { type AddressInfo, connect, type Server, type Socket } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { buffer } from 'node:stream/consumers'
+import { after, beforeEach, test } from 'node:test'
+import { Authority, LOCALHOST } from '../../tools/certificates.ts'
+import { storeFailure } from '../errors.ts'
+import { openStore } from './open-store.ts'
+import type { Environment } from './store-network.ts'
+import { googleKey } from './testing/google-key.ts'
+import { PART_BYTES } from './upload-parts.ts'
+
+type Answer = readonly [status: number, body?: object, headers?: object]
+
+const sockets = new Set<Socket>()
+/** The local ports of the proxy's tunnels. */
+const tunnels = new Set<number | undefined>()
+let seen: IncomingMessage[] = []
+/** The store's next answers. Afterwards, it accepts everything. */
+let answers: Answer[] = []
+let tokens = 0
+let isAccountKnown = true
+
+async function listen(server: Server): Promise<string> {
+  server.unref().on('connection', socket => sockets.add(socket))
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+function answering(answer: (request: IncomingMessage, body: Buffer) => Answer) {
+  return (request: IncomingMessage, response: ServerResponse): void =>
+    void buffer(request).then(body => {
+      const [status, json, headers] = answer(request, body)
+      response.writeHead(status, {
+        ...(json && { 'content-type': 'application/json' }),
+        ...headers,
+      })
+      response.end(JSON.stringify(json))
+    })
+}
+
+const newToken = () => ({
+  access_token: `token-${++tokens}`,
+  token_type: 'Bearer',
+  expires_in: 3600,
+})
+
+/** Entra ID and both stores, which can be reached only through the proxy. */
+function answerAsCloud(request: IncomingMessage, body: Buffer): Answer {
+  const { url = '', socket, headers } = request
+  if (!tunnels.has(socket.remotePort)) return [403]
+  if (url.includes('openid-configuration')) {
+    const names = ['issuer', 'authorization_endpoint', 'token_endpoint', 'jwks_uri']
+    return [
+      200,
+      Object.fromEntries(names.map(name => [name, `https://${headers.host}/tenant/${name}`])),
+    ]
+  }
+  if (url.includes('token_endpoint')) {
+    const isKnown = isAccountKnown && body.includes('client_assertion=from-kubernetes')
+    return isKnown
+      ? [200, newToken()]
+      : [400, { error: 'invalid_client', error_description: 'AADSTS70021' }]
+  }
+  seen.push(request)
+  return answers.shift() ?? [202]
+}
+
+const authority = new Authority('company')
+const { key, certificate: cert } = authority.issue({ name: 'store', ...LOCALHOST })
+const cloud = await listen(createTlsServer({ key, cert }, answering(answerAsCloud)))
+const metadata = await listen(
+  createServer(
+    answering(() => (isAccountKnown ? [200, newToken(), { 'metadata-flavor': 'Google' }] : [404])),
+  ),
+)
+const proxy = await listen(
+  createServer().on('connect', ({ url }, client) => {
+    if (url !== cloud) return void client.end('HTTP/1.1 403 No\r\n\r\n')
+    const tunnel = connect(Number(url.split(':')[1]), '127.0.0.1', () => {
+      tunnels.add(tunnel.localPort)
+      client.write('HTTP/1.1 200 OK\r\n\r\n')
+    })
+    pipeline(client, tunnel, client, () => {})
+  }),
+)
+
+const folder = mkdtempSync(join(tmpdir(), 'zkcluster-clouds-'))
+function saved(name: string, content: string | Buffer): string {
+  writeFileSync(join(folder, name), content)
+  return join(folder, name)
+}
+
+const ENV = {
+  ZK_AZURE_ENDPOINT: `https://${cloud}/account`,
+  ZK_GCS_ENDPOINT: `https://${cloud}`,
+  ZK_ARCHIVE_CA_BUNDLE: saved('ca.crt', authority.certificate),
+  AZURE_AUTHORITY_HOST: `https://${cloud}`,
+  AZURE_TENANT_ID: 'tenant',
+  AZURE_CLIENT_ID: 'client',
+  AZURE_FEDERATED_TOKEN_FILE: saved('token', 'from-kubernetes'),
+  GCE_METADATA_HOST: metadata,
+  METADATA_SERVER_DETECTION: 'assume-present',
+  CLOUDSDK_CONFIG: folder,
+}
+// The libraries read the variables of the process, and must find none that leads to a real cloud.
+for (const name of Object.keys(process.env)) {
+  if (/^(AZURE|MSAL|GOOGLE|GCE)_|_PROXY$/i.test(name)) delete process.env[name]
+}
+Object.assign(process.env, ENV)
+
+const [AZURE, GCS] = ['azure://account/backups/zk', 'gs://backups/zk']
+const open = (location: string, more: Environment = {}) =>
+  openStore(location, { ...ENV, HTTPS_PROXY: proxy, ...more })
+const sent = (header: string) => seen.map(({ headers }) => headers[header])
+
+beforeEach(() => {
+  seen = []
+  answers = []
+  tokens = 0
+  isAccountKnown = true
+})
+after(() => {
+  for (const socket of sockets) socket.destroy()
+  rmSync(folder, { recursive: true })
+})
+
+for (const [location, refusal] of [
+  [AZURE, /AADSTS70021/],
+  [GCS, /cannot log in/],
+] as const) {
+  test(`${location}: a workload identity works as soon as it exists, and keeps its token`, async () => {
+    const store = await open(location)
+    isAccountKnown = false
+    await rejects(buffer(store.read('a')), { kind: 'store', message: refusal })
+    await rejects(store.remove('a'), { kind: 'store' })
+    isAccountKnown = true
+    await store.remove('a')
+    await store.remove('b')
+    deepEqual(sent('authorization'), ['Bearer token-1', 'Bearer token-1'])
+  })
+
+  test(`${location}: the answer of another service is no empty archive`, async () => {
+    answers = [[200, { welcome: true }]]
+    await rejects((await open(location)).list('t/'), { kind: 'store' })
+  })
+}
+
+const asWindowsSaves = (text: string): Buffer => Buffer.from(`\ufeff${text}\r\n`, 'utf16le')
+
+test("Azure's Secret is reread, and an empty one doesn't fall back to an identity", async () => {
+  const store = await open(AZURE, { ZK_AZURE_KEYS: folder })
+  await rejects(store.remove('a'), /has neither AZURE_STORAGE_KEY nor/)
+  for (const token of ['?sig=old', asWindowsSaves('sig=new')]) {
+    saved('AZURE_STORAGE_SAS_TOKEN', token)
+    await store.remove('a')
+  }
+  deepEqual(
+    seen.map(({ url }) => url),
+    ['old', 'new'].map(age => `/account/backups/zk/a?sig=${age}`),
+  )
+})
+
+test("Google's key is reread, and a broken one isn't quoted", async () => {
+  const store = await open(GCS, { GOOGLE_APPLICATION_CREDENTIALS: saved('key.json', 'PLANTED') })
+  await rejects(store.remove('a'), /key\.json is not valid JSON$/)
+  for (const age of ['old', 'new']) {
+    saved('key.json', asWindowsSaves(googleKey(age)))
+    await store.remove('a')
+    const [, claims = ''] = String(sent('authorization').at(-1)).split('.')
+    match(Buffer.from(claims, 'base64url').toString(), new RegExp(`${age}@example`))
+  }
+})
+
+test('a token that Google rejects is replaced, but a refusal is final', async () => {
+  answers = [[401], [403, { error: { message: 'needs storage.objects.delete' } }]]
+  await rejects((await open(GCS)).remove('a'), /403: needs storage.objects.delete/)
+  deepEqual(sent('authorization'), ['Bearer token-1', 'Bearer token-2'])
+})
+
+test('a missing bucket at Google is no damage', async () => {
+  answers = [[404, { error: { message: 'The specified bucket does not exist.' } }]]
+  await rejects(buffer((await open(GCS)).read('a')), { kind: 'store' })
+})
+
+test('an upload to Google continues from what was kept, and must be confirmed', async () => {
+  const upload = async (last: Answer): Promise<void> => {
+    answers = [
+      [200, {}, { location: `https://${cloud}/?upload_id=1` }],
+      kept(PART_BYTES / 2),
+      kept(PART_BYTES),
+      last,
+    ]
+    await (await open(GCS)).write('a', [new Uint8Array(PART_BYTES + 1)])
+  }
+  const kept = (bytes: number): Answer => [308, {}, { range: `bytes=0-${bytes - 1}` }]
+  await upload([200])
+  deepEqual(sent('content-range').slice(1), [
+    `bytes 0-${PART_BYTES - 1}/*`,
+    `bytes ${PART_BYTES / 2}-${PART_BYTES - 1}/*`,
+    `bytes ${PART_BYTES}-${PART_BYTES}/${PART_BYTES + 1}`,
+  ])
+  equal(Number(sent('content-length')[2]), PART_BYTES / 2)
+  await rejects(upload(kept(PART_BYTES + 1)), /the upload stopped/)
+})
+
+test('messages leave out the credentials in URLs', async () => {
+  const { message } = storeFailure('a', 'request to https://ada:secret@host/a?sig=secret failed')
+  equal(message, 'a: request to https://host/a failed')
+  await rejects(open(`${AZURE}?sig=secret`), error => {
+    doesNotMatch(String(error), /secret/)
+    return true
+  })
+})
