@@ -1,6 +1,6 @@
 /**
  * The lease under which this member serves clients, and those that it grants to its learners
- * (docs/internals/sessions.md). Leases need a clock, and the consensus code has none. So this
+ * (docs/internals/leases.md). Leases need a clock, and the consensus code has none. So this
  * module inspects the packets between the members, and attaches the lease information to them as
  * extra fields, called notes (quorum.md "Leases").
  */

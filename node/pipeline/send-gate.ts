@@ -1,5 +1,5 @@
 /**
- * Decides when output may go to a client (docs/internals/sessions.md). Each time a client receives
+ * Decides when output may go to a client (docs/internals/leases.md). Each time a client receives
  * a frame, it considers itself connected for another two thirds of its session timeout, and may
  * rely on its locks. So the member sends output only if no leader can expire the session within
  * that time. Otherwise the member withholds the output. A session without ephemeral znodes can't
@@ -43,7 +43,7 @@ export class SendGate {
    */
   readonly #assumedPingMs = new WeakMap<Connection, number>()
   /**
-   * The time at which the member's lease ends (sessions.md "The lease"). A standalone server needs
+   * The time at which the member's lease ends (leases.md "The lease"). A standalone server needs
    * no lease.
    */
   #endMs = Number.POSITIVE_INFINITY
@@ -87,7 +87,7 @@ export class SendGate {
   }
 
   /**
-   * Checks whether this member must hold its lease (sessions.md "The lease") in order to send
+   * Checks whether this member must hold its lease (leases.md "The lease") in order to send
    * output to the session. That is the case if the client may believe that it holds a lock. Such a
    * client must notice a disconnection before it loses the lock.
    */

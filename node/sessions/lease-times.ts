@@ -1,5 +1,5 @@
 /**
- * The durations of the session lease (docs/internals/sessions.md). A member must stop answering a
+ * The durations of the session lease (docs/internals/leases.md). A member must stop answering a
  * client before the leader expires that client's session. The member and the leader both use these
  * functions, so that they agree on the timing.
  */

@@ -3,7 +3,7 @@ import { NEVER } from './lease-times.ts'
 
 /**
  * Decides when a leader may grant long leases. A learner answers the owners of ephemeral znodes
- * only while it holds a lease from its leader (docs/internals/sessions.md). A long lease lasts for
+ * only while it holds a lease from its leader (docs/internals/leases.md). A long lease lasts for
  * the whole of syncLimit. Learners that run zkcluster 0.2 need long leases. If such a learner gets
  * a shorter one, it considers its leader outdated, and never tells a client that its session has
  * expired.
