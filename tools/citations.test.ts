@@ -38,6 +38,7 @@ function wrongCitations(files: ReadonlyMap<string, string>): readonly string[] {
         page =>
           page === near ||
           page === nearResults ||
+          (!isLink && page === join('docs', path)) ||
           (!isLink && `/${page}`.endsWith(`/${path.replace(/^\.\.\//, 'docs/')}`)),
       )
       if (cited.some(page => hasSection(headings.get(page) ?? [], groups))) continue

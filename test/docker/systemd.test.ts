@@ -193,7 +193,7 @@ void test('an installation made by the guide of 0.3 is upgraded to the package',
     HOSTS.map(() => 'zkcluster 0.3.0'),
   )
   await machines.underWrites(async () => {
-    const [upgrade] = commandBlocks(SYSTEMD, 'From an installation in /opt/zkcluster')
+    const [upgrade] = commandBlocks('../CHANGELOG.md', 'From an installation in /opt/zkcluster')
     assert.deepEqual(versionsIn(await machines.inTurn(upgrade)), [OURS, OURS, OURS])
   })
   assert.match(await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties'), /4194304/)

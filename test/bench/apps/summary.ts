@@ -20,10 +20,11 @@ export function worstApps(results: readonly AppResult[]): string {
   if (costliest === undefined) {
     throw new Error('results/ has no application workloads. Run: npm run bench -- apps')
   }
+  const profiles = results.filter(isProfile)
   return [
-    `Over [${results.length} application workloads](test/bench/results/apps/README.md), zkcluster needed`,
-    `${percent(meanCpuRatio(results))} of Apache's CPU time (geometric mean).`,
-    `The worst of them needed ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
+    `Over [${profiles.length} workloads modelled on applications](test/bench/results/apps/README.md), zkcluster needed`,
+    `${percent(meanCpuRatio(profiles))} of Apache's CPU time (geometric mean). We also measured ${results.length - profiles.length} extreme cases.`,
+    `The worst result of all was ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
   ].join('\n')
 }
 
