@@ -5,7 +5,7 @@ import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'
 import { VARIABLES } from '../node/config/image/official.ts'
 import { type Key, type KeyType, keysOf } from '../node/config/key.ts'
 import { UNUSED_KEYS } from '../node/config/keys/unused.ts'
-import { DOCUMENTED_NAMES, TABLES } from '../node/config/keys.ts'
+import { TABLES } from '../node/config/keys.ts'
 
 export const CONFIGURATION_PATH: string = fileURLToPath(
   new URL('../docs/reference/configuration.md', import.meta.url),
@@ -45,13 +45,8 @@ precedence. The member ignores flags in other variables, such as \`JAVA_OPTS\`, 
 The file \`java.env\` is read by the [drop-in images](../migrate/image.md) and by the
 [\`zkServer.sh\` of the packages](packages.md), but not by the standard image.
 
-In the tables below, the column "where" says how you can set each key:
-
-| where | meaning |
-|---|---|
-| zoo.cfg | You can only set the key in zoo.cfg. |
-| property | You can set the key in zoo.cfg or with \`-Dzookeeper.<key>\`. If you set both, zoo.cfg wins. |
-| -D | You can only set the key with \`-D<key>\`. In zoo.cfg, it is ignored with a warning. |
+You can set most keys either in zoo.cfg or with \`-Dzookeeper.<key>\`. If you set both, zoo.cfg wins.
+Keys that are marked (zoo.cfg) work only in that file, and keys that begin with \`-D\` work only as flags.
 
 If a key is unknown, the member logs a warning and suggests a similar key. If a key appears twice,
 the last value applies. A comment must be on its own line. Integer properties can also be written
@@ -69,8 +64,8 @@ export function renderConfiguration(): string {
     parts.push(
       [
         `## ${title}\n`,
-        '| key | where | type | default | meaning |',
-        '|---|---|---|---|---|',
+        '| key | type | default | meaning |',
+        '|---|---|---|---|',
         ...renderKeys(tables.flatMap(keysOf), meanings),
         '',
       ].join('\n'),
@@ -80,15 +75,14 @@ export function renderConfiguration(): string {
     renderUnused(
       'Keys without effect',
       'warned',
-      'zkcluster accepts these keys of Apache ZooKeeper, but ignores them. It logs a warning if you change one from its default.',
+      'zkcluster accepts these keys of Apache ZooKeeper, but ignores them. Most of them tune threads and queues that it does not have. If you change one from its default, a warning explains why it has no effect.',
     ),
     renderUnused(
       'Refused keys',
       'refused',
-      'A member refuses to start if you change one of these keys from its default.',
+      'A member refuses to start if you change one of these keys from its default, because it supports neither certificate revocation nor Java classes.',
     ),
   )
-  parts.push(renderMisnomers())
   return parts.join('\n')
 }
 
@@ -101,7 +95,6 @@ function renderVariables(): string {
     'By default, a member reads `zoo.cfg` from `$ZOO_CONF_DIR`, which is normally `/conf`. If that file is missing, the',
     'member writes it from these variables. If the file exists, the variables are ignored with a warning.',
     'Variables that belong to other ZooKeeper images also cause a warning, and some of them [prevent the member from starting](../troubleshooting/startup.md#a-container-refuses-its-variables).\n',
-    '[Container images](images.md) explains who must own the files, and where the server list is saved after a `reconfig`.\n',
     '| variable | default | key |',
     '|---|---|---|',
     ...rows,
@@ -163,7 +156,11 @@ function readMeanings(): ReadonlyMap<string, string> {
   )
 }
 
-const WHERE = { 'zoo.cfg': 'zoo.cfg', property: 'property', both: 'property', jvm: '-D' } as const
+/** A key's name, which also shows where the key can be set. */
+function nameCell({ name, source }: Key): string {
+  if (source === 'jvm') return `\`-D${name}\``
+  return source === 'zoo.cfg' ? `\`${name}\` (zoo.cfg)` : `\`${name}\``
+}
 
 /** Keys that differ only in their names, such as those of key stores, share a row. */
 function renderKeys(
@@ -172,7 +169,7 @@ function renderKeys(
 ): readonly string[] {
   const groups = Map.groupBy(keys, key => describeKey(key, meanings))
   return [...groups].map(([cells, group]) => {
-    return `| ${group.map(({ name }) => `\`${name}\``).join(', ')} ${cells}`
+    return `| ${group.map(nameCell).join(', ')} ${cells}`
   })
 }
 
@@ -180,31 +177,16 @@ function renderKeys(
 function describeKey(key: Key, meanings: ReadonlyMap<string, string>): string {
   const meaning = meanings.get(key.declaredAs)
   if (!meaning?.endsWith('.')) throw new Error(`${key.name} needs a comment that is a sentence`)
-  return row(
-    WHERE[key.source],
-    typeName(key.type, key.unit),
-    key.default === '' ? '-' : `\`${key.default}\``,
-    meaning,
-  )
+  return row(typeName(key.type, key.unit), key.default === '' ? '-' : `\`${key.default}\``, meaning)
 }
 
-/** Keys with the same reason share a row. */
+/** Lists the keys with their defaults. The member's own message gives the reason for each. */
 function renderUnused(title: string, use: Key['use'], introduction: string): string {
-  const keys = UNUSED_KEYS.filter(key => key.use === use)
-  const setting = ({ name, source, default: value }: (typeof keys)[number]): string =>
-    `\`${source === 'jvm' ? '-D' : ''}${name}${value === '' ? '' : `=${value}`}\``
-  const rows = [...new Set(keys.map(key => key.reason))].map(reason => {
-    const settings = keys.filter(key => key.reason === reason).map(setting)
-    return row(settings.join(', '), reason)
-  })
-  return [
-    `## ${title}\n`,
-    `${introduction}\n`,
-    '| keys, with their defaults | reason |',
-    '|---|---|',
-    ...rows,
-    '',
-  ].join('\n')
+  const settings = UNUSED_KEYS.filter(key => key.use === use).map(
+    ({ name, source, default: value }) =>
+      `\`${source === 'jvm' ? '-D' : ''}${name}${value === '' ? '' : `=${value}`}\``,
+  )
+  return `## ${title}\n\n${introduction}\n\n${settings.join(',\n')}\n`
 }
 
 function row(...cells: readonly string[]): string {
@@ -231,18 +213,6 @@ function typeName(type: KeyType, unit: string): string {
     return named.map(one => `\`${one}\``).join(', ')
   }
   return unit === '' ? TYPE_NAMES[type.kind] : unit
-}
-
-function renderMisnomers(): string {
-  const rows = [...DOCUMENTED_NAMES].map(([wrong, right]) => `| \`${wrong}\` | \`${right}\` |`)
-  return [
-    '## Wrong names in the documentation of Apache\n',
-    'The documentation of Apache ZooKeeper 3.9 gives wrong names for some keys. Use the names in the second column, with both Apache and zkcluster.\n',
-    '| name in the documentation | correct name |',
-    '|---|---|',
-    ...rows,
-    '',
-  ].join('\n')
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {

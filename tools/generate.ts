@@ -3,7 +3,6 @@ import { isAbsolute, relative } from 'node:path'
 import { summaryPages } from '../test/bench/summary.ts'
 import { installHelm } from '../test/interop/peers/helm.ts'
 import { chartFiles } from './gen-charts.ts'
-import { CLIENT_API_PATH, renderClientApi } from './gen-client-api.ts'
 import { generatedFiles, inRepository, staleFiles, writeFiles } from './gen-crd.ts'
 import { CONFIGURATION_PATH, renderConfiguration } from './gen-docs.ts'
 import { installFiles, staleInstallFiles } from './gen-install.ts'
@@ -28,6 +27,3 @@ update(summaryPages())
 // only if the chart has changed.
 if (staleInstallFiles().length > 0)
   update(installFiles(process.env['HELM'] ?? (await installHelm())))
-// This step comes last. It compiles the sources, which need the newly generated types of the
-// operator's API.
-update([[CLIENT_API_PATH, renderClientApi()]])

@@ -95,6 +95,7 @@ test('invalid notifications are skipped', () => {
   }
 })
 
+// In ZOOKEEPER-3769 and 4787, a malformed notification ended the receiver.
 test('random bytes never throw', () => {
   fc.assert(
     fc.property(

@@ -17,6 +17,7 @@ function diskWith(files: Readonly<Record<string, string>>): MemoryDisk {
   return disk
 }
 
+// In ZOOKEEPER-2307, 4269 and 1653, epoch files were half written or contradicted the data.
 test('an epoch is decimal text without a newline and survives a crash once written', async () => {
   const disk = diskWith({ currentEpoch: '1' })
   await writeEpoch(disk, DIR, EPOCH_FILES.current, 23)

@@ -110,6 +110,7 @@ test('the base of a slice skips an epoch without transactions', async () => {
   assert.equal(slice.entries.length, 5)
 })
 
+// In ZOOKEEPER-2846 and 2418, a log with a gap was sent as complete.
 test('a gap is refused: at the beginning, within an epoch, and at its end', async () => {
   const late = new Log()
   await late.append(1, 10, 20)

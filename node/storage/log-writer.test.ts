@@ -359,6 +359,7 @@ test('files grow in steps of the preallocation behind a header of 16 bytes', asy
   )
 })
 
+// In ZOOKEEPER-2249, a record larger than the preallocation damaged the log.
 test('a batch larger than the preallocation still fits into it', async () => {
   const world = new World({ preAllocSizeBytes: KB })
   world.append(1)
@@ -382,6 +383,7 @@ test('without preallocation a file ends with its last record', async () => {
   assert.equal(size, 16 + bytes[0]! + bytes[1]! + 2 * 13)
 })
 
+// In ZOOKEEPER-5011 and 5055, log files were used after they were closed.
 test('closing writes what is waiting, reports it and can be asked for twice', async () => {
   const world = new World()
   world.disk.hold()

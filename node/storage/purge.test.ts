@@ -22,6 +22,7 @@ async function left(disk: MemoryDisk, retain: number): Promise<string[]> {
   return (await disk.list(DIR)).sort()
 }
 
+// In ZOOKEEPER-3231 and 2574, logs were purged that the oldest snapshot needed.
 test('purging keeps the newest snapshots, and every log that the oldest of them needs', async () => {
   const disk = diskWith(
     ['snapshot.10', 'snapshot.20', 'snapshot.30', 'snapshot.40', 'snapshot.50'],

@@ -144,6 +144,7 @@ test('a snapshot that does not load leaves no sessions in the database', async (
   assert.equal(recovered.database.sessions.size, 0)
 })
 
+// In ZOOKEEPER-2332 and 1621, an empty log after a crash kept the member from starting.
 test('a last log file without records is removed', async () => {
   const disk = diskOf('15-empty-last-file')
   await recover(recoveryOptions(disk))

@@ -321,6 +321,7 @@ test('a cancelled snapshot leaves no file', async () => {
   assert.deepEqual(await disk.list(DIR), [])
 })
 
+// In ZOOKEEPER-3082, a full disk filled with empty snapshots.
 test('a full disk fails the snapshot, with the file in the error, and leaves no file', async () => {
   const disk = new MemoryDisk()
   const database = newDatabase()
@@ -383,6 +384,8 @@ function possible(database: Database, body: TxnBody): boolean {
   return exists
 }
 
+// In ZOOKEEPER-1090, 3127, 3144, 3125, 3145 and 3249, a snapshot taken during writes gave a
+// different tree after replay.
 test('a fuzzy snapshot and the log after it give the same tree', async () => {
   let fuzzy = 0
   const change = fc.tuple(fc.nat(20), fc.nat(50), fc.nat(500))

@@ -44,6 +44,7 @@ test('a deposed leader loses its uncommitted transactions, as in the test vector
   assert.equal((await recover(recoveryOptions(disk))).lastZxid, at(0x23))
 })
 
+// In ZOOKEEPER-1489, the log was cut in the wrong place.
 test('truncating after any transaction gives exactly the history up to it', async () => {
   for (let target = 1; target <= 20; target++) {
     const disk = await member(20, [5, 6, 14], [0, 6, 9, 17])

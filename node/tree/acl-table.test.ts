@@ -88,6 +88,7 @@ test('the ACL section of a snapshot is read back, without unused lists', () => {
   assert.ok(!ids.includes(again.acquire(LISTS[0]!)))
 })
 
+// In ZOOKEEPER-3306, 4846, 4689 and 2141, ACLs were lost, confused or never released.
 test('a missing or empty list is lost, even if another list has taken its id', () => {
   const table = new AclTable()
   table.read(new Reader(new Writer().vector([{ id: 2, list: [] }], writeAclEntry).copy()))

@@ -13,6 +13,7 @@ const FIVE = quorumRule(
   ),
 )
 
+// In ZOOKEEPER-335, one epoch had two leaders.
 test('the epoch is above every accepted one of the quorum that decides it', () => {
   fc.assert(
     fc.property(

@@ -63,6 +63,8 @@ test('while a newer configuration is proposed, decisions need a quorum of both, 
   assert.equal(members.activate({ ...FOUR, version: 0x200000001n }), true)
 })
 
+// In ZOOKEEPER-3829, 3814, 3830 and 3842, configurations from other members or from an old file
+// were used although reconfig was disabled.
 test('with reconfig disabled, configurations from other members are ignored (3829)', () => {
   const members = new Members(THREE, THREE, false)
   assert.ok(!members.see(FOUR))

@@ -134,6 +134,7 @@ test('without an identity it stands back for a while, because the other leader m
   assert.equal(peer.describe().role, 'leading')
 })
 
+// In ZOOKEEPER-3109, a leader waited for a voter that had changed its vote.
 test('an elected leader without a quorum steps down if a voter has another leader', () => {
   const peer = elected([3])
   tick(peer, 2)

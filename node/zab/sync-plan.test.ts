@@ -84,6 +84,8 @@ function planSlow(peer: Zxid, base: Zxid, cached: Zxid[], max: Zxid): string {
   return epochOf(after) === epochOf(peer) ? `trunc ${hex(before)}` : 'snap'
 }
 
+// In ZOOKEEPER-3526, valid data was truncated, because the bounds of the history in memory were
+// wrong.
 test('every branch agrees with the table, for every zxid that a learner can report', () => {
   let compared = 0
   fc.assert(

@@ -85,6 +85,7 @@ test('a sync from an Apache learner is answered before the commits of later writ
   )
 })
 
+// In ZOOKEEPER-1675 and 2136, after `sync` a client read old data.
 test('a sync from a zkcluster learner waits until a quorum has answered a ping', () => {
   const stage = new Stage()
   const { lastProposed } = stage.broadcast

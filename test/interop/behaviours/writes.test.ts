@@ -108,6 +108,7 @@ suite('delete and setData', {}, item => {
     assert.equal(ok(await client.getData(root)).data?.length, 0)
   })
 
+  // In ZOOKEEPER-2623 and 3472, a `check` outside a multi was logged, and no member could read it.
   item('77: check is refused outside of a multi', async ({ connect, root }) => {
     const client = await connect()
     ok(await client.create(root))

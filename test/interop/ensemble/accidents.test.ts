@@ -1,5 +1,5 @@
 /**
- * Accidents known from Apache that need whole members to reproduce (docs/internals/accidents.md).
+ * Accidents known from Apache that need whole members to reproduce. Numbers are ZOOKEEPER tickets.
  */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'

@@ -265,8 +265,11 @@ async function killedThenDark(ensemble: Ensemble): Promise<void> {
 
 export const DISKS: readonly Scene[] = [
   scene('2325, 3056: a disk is lost', lostDisk),
+  // In ZOOKEEPER-2325, 3056, 3644 and 3781, a member that had lost its snapshots started empty and
+  // overwrote the others.
   scene('2325: a quorum of disks is lost', lostQuorum),
   scene('the epoch files are lost', lostPromise),
+  // In ZOOKEEPER-4837 and 1549, truncated transactions returned from a snapshot.
   scene('3701, 4837: no snapshot old enough for a truncation', nothingToCutBackTo, {
     settings: ['forceSnapshotSync=false'],
   }),

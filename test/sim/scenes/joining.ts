@@ -205,6 +205,8 @@ export const JOINING: readonly Scene[] = [
     ...SNAP,
     ...OBSERVER,
   }),
+  // In ZOOKEEPER-3911, 4646, 4785, 3023 and 2678, NEWLEADER was acknowledged before the history was
+  // durable; two crashes lost it.
   scene(
     '3911, 4646, 3023: two stop when the ack of one has committed a history',
     acknowledgedIsDurable,

@@ -271,12 +271,16 @@ async function deafLeader(ensemble: Ensemble): Promise<void> {
 const SLOW_TICK = { settings: ['tickTime=2000'] }
 
 export const LEADERS: readonly Scene[] = [
+  // In ZOOKEEPER-2845, 1154, 1156, 1264 and 1282, transactions that only a deposed leader had
+  // logged were visible after a restart.
   scene('2845, 1154, 1156: a deposed leader returns', deposedLeader),
   scene('a leader pauses and continues', frozenLeader),
   scene('a leader whose machine is gone', unreachableLeader, { settings: ['syncLimit=30'] }),
   scene('a leader that hears no follower', deafLeader, { settings: ['syncLimit=30'] }),
   scene('a follower whose packets are lost', silentFollower),
   scene('a follower that restarts again and again', flappingFollower),
+  // In ZOOKEEPER-1732, 1805, 1818, 3537 and 1514, a returning member compared votes too strictly
+  // and did not join.
   scene('3537: old votes arrive late', oldVotes),
   scene('2959: observers give no quorum', observersDoNotCount, { size: members(3, 2) }),
   scene('hand-over within 100 ms', handOver),
