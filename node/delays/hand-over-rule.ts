@@ -112,8 +112,20 @@ function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly 
     const link = hears(reports, me, id) ? linkBetween(reports, me, id) : undefined
     const writeMs = successorMs(id, reports, isQuorum)
     if (link === undefined || !isClearlySlower(ownMs, writeMs)) return false
+    if (strandsFollower(situation, id)) return false
     return link.distanceMs + link.jitterMs + writeMs <= DETOUR_MOST * ownMs
   })
+}
+
+/**
+ * Whether a follower would exchange a good link to this leader for a faulty one to `successor`. The
+ * fault is then in the line between two sites. From here, a write needs only the luckiest of the
+ * links across that line, so a hand-over could make this site's writes several times slower.
+ */
+function strandsFollower({ followers, me, reports }: LeaderSituation, successor: PeerId): boolean {
+  const isFaulty = (a: PeerId, b: PeerId): boolean =>
+    (linkBetween(reports, a, b)?.jitterMs ?? 0) > 0
+  return followers.some(({ id }) => isFaulty(id, successor) && !isFaulty(id, me))
 }
 
 /**

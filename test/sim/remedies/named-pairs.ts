@@ -47,6 +47,13 @@ export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
     episodes: once(congestedLine({ delayMs: 200 }), 3, 45_000),
     expect: nothingActs,
   },
+  'the line of a site with the leader and another voter loses packets': {
+    voters: 5,
+    sites: [1, 0, 0, 2, 1],
+    siteRoundTripsMs: [0, 2, 2],
+    episodes: once(congestedLine({ lossPercent: 30 }), 0, 45_000),
+    expect: nothingActs,
+  },
   'two near voters stall one after the other': {
     ...ONE_FAR_VOTER,
     episodes: inTurn([0, 2], 25_000),
