@@ -6,12 +6,15 @@
 import { LineLog, parseLogLevel } from '../lib/base/line-log.ts'
 import { findAccount } from '../lib/kubernetes/io/account.ts'
 import { type ApplicationPorts, reconcileApplications } from './applications/reconcile.ts'
+import { ApplicationIndex } from './cache/application-index.ts'
+import { Cache } from './cache/cache.ts'
 import { Lease } from './controller/lease.ts'
 import { Queue, type Result } from './controller/queue.ts'
 import { type Controller, reconcile } from './controller/reconcile.ts'
 import { readEnvironment } from './io/environment.ts'
 import { GuardedClient } from './io/guarded-client.ts'
 import { serveHealth } from './io/health.ts'
+import { keepHeapSmall } from './io/heap.ts'
 import { KubeClient, TIMEOUTS } from './io/kube-client.ts'
 import { MemberClient } from './io/member-client.ts'
 import { OperatorMetrics } from './io/metrics.ts'
@@ -23,18 +26,20 @@ import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
 import { StoredQueue } from './upgrades/stored-queue.ts'
 
 /**
- * The timing of the lease. It leaves time to retry a renewal that fails, for example because the
- * API server restarts.
+ * The timing of the lease. The operator gives up 26 s after it began its last successful renewal.
+ * That outlasts a restart of the API server, or a node that leaves the operator no CPU for a while,
+ * and leaves time for a third attempt after two that got no answer.
  */
-const LEASE = { durationMs: 15_000, renewMs: 4000, callMs: 3000 } as const
+const LEASE = { durationMs: 30_000, renewMs: 4000, callMs: 8000 } as const
 const BACK_OFF_MS = { first: 500, max: 60_000 } as const
 const EXIT_LEASE_LOST = 1
 /**
- * The maximum number of concurrent reconciliations. Each makes about a dozen requests, and all
- * share sixteen connections to the API server.
+ * The maximum number of concurrent reconciliations while as many requests wait for the API server.
+ * A live pass makes about fifteen requests, and all share sixteen connections.
  */
 const WORKERS_MAX = 8
 
+keepHeapSmall()
 const environment = readEnvironment(process.env)
 const level = parseLogLevel(environment.logLevel)
 if (level === undefined) {
@@ -68,7 +73,10 @@ const upgrades = new StoredQueue({
   namespaces: environment.namespaces,
 })
 
+const cache = new Cache(client, environment)
+
 const controller: Controller = {
+  cache,
   ports: {
     kube: client,
     ensemble: new MemberClient(),
@@ -126,12 +134,17 @@ const PACE = {
   backOffMaxMs: BACK_OFF_MS.max,
   ratePerSecond: environment.ratePerSecond,
   workersMax: WORKERS_MAX,
+  isApiBusy: () => client.openCalls >= WORKERS_MAX,
 }
 
 const queue: Queue = new Queue({ ...PACE, work: reconcileCluster })
 
+const index = new ApplicationIndex(client, cache, systemClock)
+
 const forApplications: ApplicationPorts = {
   ...controller.ports,
+  kube: index.kube,
+  index,
   tree: new TreeClient(),
   clock: systemClock,
   namespaces: environment.namespaces,
@@ -140,22 +153,24 @@ const forApplications: ApplicationPorts = {
 
 const applications = new Queue({
   ...PACE,
-  work: name => {
+  work: (name, expectsWork) => {
     const [namespace = '', cluster = ''] = name.split('/')
-    return reconcileApplications(forApplications, namespace, cluster).catch((error: unknown) => {
-      log.error('applications failed', { namespace, cluster, error: String(error) })
-      return { againMs: undefined, failed: true }
-    })
+    return reconcileApplications(forApplications, namespace, cluster, expectsWork).catch(
+      (error: unknown) => {
+        log.error('applications failed', { namespace, cluster, error: String(error) })
+        return { againMs: undefined, failed: true }
+      },
+    )
   },
 })
 
 const metrics: OperatorMetrics = new OperatorMetrics(() => queue.depth)
 
-async function reconcileCluster(name: string): Promise<Result> {
+async function reconcileCluster(name: string, expectsWork: boolean): Promise<Result> {
   const [namespace = '', cluster = ''] = name.split('/')
   const startedMs = systemClock.monotonicMs()
   try {
-    const result = await reconcile(controller, namespace, cluster)
+    const result = await reconcile(controller, namespace, cluster, expectsWork)
     metrics.reconciles.inc({ result: result.failed ? 'failed' : 'done' })
     return result
   } catch (error) {
@@ -183,9 +198,9 @@ const lease = new Lease({
     watchAll({
       client,
       log,
-      namespaces: environment.namespaces,
-      onCluster: (namespace, cluster) => queue.add(`${namespace}/${cluster}`),
-      onApplications: (namespace, cluster) => applications.add(`${namespace}/${cluster}`),
+      stores: cache.stores,
+      onWake: ({ loop, cluster, isEdit }) =>
+        (loop === 'cluster' ? queue : applications).add(cluster, isEdit),
       signal: ending.signal,
     }).catch((error: unknown) => {
       log.error('watching failed', { error: String(error) })

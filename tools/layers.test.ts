@@ -161,6 +161,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
   'operator/desired': [...OPERATOR_BASE, 'node/config', 'operator/api'],
   'operator/plan': [...OPERATOR_BASE, 'operator/api', 'operator/desired', 'operator/ports'],
   'operator/observe': [...OPERATOR_BASE, 'operator/api', 'operator/ports', 'operator/desired'],
+  'operator/cache': [...OPERATOR_BASE, 'operator/api', 'operator/ports', 'operator/desired'],
   'operator/act': [
     ...OPERATOR_BASE,
     'operator/api',
@@ -184,6 +185,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'operator/plan',
     'operator/observe',
     'operator/act',
+    'operator/cache',
   ],
   'operator/applications': [
     ...OPERATOR_BASE,
@@ -193,6 +195,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'operator/plan',
     'operator/observe',
     'operator/act',
+    'operator/cache',
     'operator/controller',
   ],
   'operator/io': [
@@ -208,6 +211,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'operator/api',
     'operator/ports',
     'operator/desired',
+    'operator/cache',
   ],
   'operator/main.ts': ['lib/base/io', 'operator/run.ts'],
   'operator/run.ts': [
@@ -217,6 +221,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'lib/kubernetes/io',
     'operator/api',
     'operator/applications',
+    'operator/cache',
     'operator/controller',
     'operator/io',
     'operator/ports',

@@ -39,8 +39,13 @@ watchNamespaces: []
 # DNS domain of the Kubernetes cluster.
 clusterDomain: cluster.local
 
-# Maximum number of reconciliations per second. Each one makes about fifteen requests to the API server. Clusters that
-# need work come first, and healthy ones are checked at most every 20 seconds.
+# Lets the operator watch the Secrets that it has created, instead of reading each of them two or three times a minute. We
+# recommend it for more than about a hundred ZkUsers or ten ensembles. It grants `list` and `watch` on all Secrets in the
+# watched namespaces, because RBAC can't select by label.
+watchSecrets: false
+
+# Maximum number of reconciliations per second. One that finds work makes about fifteen requests to the API server. Clusters
+# that need work come first, and healthy ones are checked at most every 20 seconds.
 reconcilesPerSecond: 10
 # The former name of `reconcilesPerSecond`. It applies if you leave `reconcilesPerSecond` at its default.
 looksPerSecond: 10
@@ -80,8 +85,8 @@ serviceAccount:
 # Resource requests and limits of the operator.
 resources:
   requests:
-    cpu: 50m
-    memory: 96Mi
+    cpu: 100m
+    memory: 128Mi
   limits:
     memory: 512Mi
 

@@ -80,3 +80,18 @@ export function contentHash(value: unknown): string {
 }
 
 export type { Json, JsonObject }
+
+/**
+ * Whether an object has all the fields of a manifest, so that applying the manifest would change
+ * nothing. A list must have no further items, and a selector no further labels, because an apply
+ * may replace those as a whole.
+ */
+export function hasFields(found: unknown, wanted: unknown): boolean {
+  if (typeof wanted !== 'object' || wanted === null) return wanted === undefined || found === wanted
+  if (typeof found !== 'object' || found === null) return false
+  if (Array.isArray(wanted) && Reflect.get(found, 'length') !== wanted.length) return false
+  return Object.entries(wanted).every(([key, value]) => {
+    const present: unknown = Reflect.get(found, key)
+    return hasFields(present, value) && (key !== 'selector' || hasFields(value, present))
+  })
+}

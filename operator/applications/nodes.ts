@@ -69,7 +69,7 @@ export async function reconcileNode(
     const connectString = hosts + path
     const data = { ...discovery, ZOOKEEPER: connectString, ZOOKEEPER_CHROOT: path }
     const found = await getOwned(kube, KINDS.configMap, node)
-    const map = { ...KINDS.configMap, metadata: ownedBy(node), data }
+    const map = { ...KINDS.configMap, metadata: ownedBy(node, found), data }
     await applyChanged(kube, state.cluster, map, found)
     const notFound = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
     const problem = unknown.length > 0 ? no('UserNotFound', notFound) : usage && quotaProblem(state)

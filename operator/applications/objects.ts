@@ -11,6 +11,7 @@ import { parseTime } from '../api/time.ts'
 import type { ZkNodeSpec, ZkNodeStatus, ZkUserSpec, ZkUserStatus } from '../api/types.ts'
 import { ZK_NODE } from '../api/zk-node.ts'
 import { ZK_USER } from '../api/zk-user.ts'
+import type { ApplicationIndex } from '../cache/application-index.ts'
 import { metaOf } from '../observe/resources.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 
@@ -47,29 +48,57 @@ export function readNode(object: LiveObject): ZkNode {
   return read(ZK_NODE, object)
 }
 
+export interface ListPorts {
+  readonly kube: KubeApi
+  /** The namespaces that the operator manages; `['']` means all. */
+  readonly namespaces: readonly string[]
+  /** Without an index, everything is read live. With one, `kube` must be the index's client. */
+  readonly index?: ApplicationIndex | undefined
+}
+
+type ClusterName = Pick<ObjectKey, 'namespace' | 'name'>
+
 /**
  * Lists the ZkUsers and ZkNodes that name this cluster, oldest first. A list is empty if its CRD
  * isn't installed.
  */
 export async function listApplications(
-  kube: KubeApi,
-  namespaces: readonly string[],
-  cluster: Pick<ObjectKey, 'namespace' | 'name'>,
+  ports: ListPorts,
+  cluster: ClusterName,
 ): Promise<Applications> {
-  const all = async (kind: Kind): Promise<readonly LiveObject[]> => {
-    const lists = namespaces.map(each => unless('NotFound', kube.list(kind, each, '')))
-    return (await Promise.all(lists)).flatMap(list => list ?? [])
-  }
-  const own = <T extends Application>(objects: readonly T[]): readonly T[] =>
-    objects
-      .filter(({ spec }) => spec.cluster === cluster.name)
-      .filter(({ meta, spec }) => (spec.clusterNamespace ?? meta.namespace) === cluster.namespace)
-      .sort((a, b) => a.meta.createdMs - b.meta.createdMs || (nameOf(a) < nameOf(b) ? -1 : 1))
-  const [users, nodes] = await Promise.all([all(KINDS.user), all(KINDS.znode)])
-  return {
-    users: own(users.map((object): ZkUser => read(ZK_USER, object))),
-    nodes: own(nodes.map(readNode)),
-  }
+  const [users, nodes] = await Promise.all([
+    listOwn(ports, KINDS.user, cluster, (object): ZkUser => read(ZK_USER, object)),
+    listOwn(ports, KINDS.znode, cluster, readNode),
+  ])
+  return { users, nodes }
+}
+
+/** Lists the cluster's ZkNodes without the index, which makes the API server send all ZkNodes. */
+export function listNodesLive(
+  { kube, namespaces }: ListPorts,
+  cluster: ClusterName,
+): Promise<readonly ZkNode[]> {
+  return listOwn({ kube, namespaces }, KINDS.znode, cluster, readNode)
+}
+
+async function listOwn<T extends Application>(
+  { kube, namespaces, index }: ListPorts,
+  kind: Kind,
+  { namespace, name }: ClusterName,
+  readOne: (object: LiveObject) => T,
+): Promise<readonly T[]> {
+  const lists = namespaces.map(each =>
+    unless(
+      'NotFound',
+      index?.list(kind, each, `${namespace}/${name}`) ?? kube.list(kind, each, ''),
+    ),
+  )
+  return (await Promise.all(lists))
+    .flatMap(list => list ?? [])
+    .filter(object => objectAt(object, 'spec')['cluster'] === name)
+    .map(readOne)
+    .filter(({ meta, spec }) => (spec.clusterNamespace ?? meta.namespace) === namespace)
+    .sort((a, b) => a.meta.createdMs - b.meta.createdMs || (nameOf(a) < nameOf(b) ? -1 : 1))
 }
 
 /** Names an object, as in `ZkNode apps/orders`. */

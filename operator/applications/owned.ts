@@ -13,13 +13,18 @@ import type { Application } from './objects.ts'
 
 /**
  * Builds the metadata for the Secret of a ZkUser or the ConfigMap of a ZkNode. The object gets the
- * same name as its owner.
+ * same name as its owner. `found` is the existing object. It may come from the cache, so the write
+ * fails if the object has changed since.
  */
-export function ownedBy({ kind, meta }: Application): Manifest['metadata'] {
+export function ownedBy(
+  { kind, meta }: Application,
+  found: LiveObject | undefined,
+): Manifest['metadata'] {
   const { name, namespace, uid } = meta
   return {
     name,
     namespace,
+    ...(found && { resourceVersion: found.metadata.resourceVersion }),
     labels: { [Label.managedBy]: FIELD_MANAGER, [Label.application]: kind.kind },
     ownerReferences: [{ ...kind, name, uid, controller: true, blockOwnerDeletion: false }],
   }

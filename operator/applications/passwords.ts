@@ -100,7 +100,7 @@ export async function generatedPassword(
   const login = { username, password }
   const wanted = {
     ...KINDS.secret,
-    metadata: { ...ownedBy(user), annotations: { [Annotation.rotatedAt]: rotatedAt } },
+    metadata: { ...ownedBy(user, found), annotations: { [Annotation.rotatedAt]: rotatedAt } },
     type: 'Opaque',
     data: secretData({ ...login, 'jaas.conf': jaasSection('Client', Object.entries(login)) }),
   }

@@ -9,6 +9,7 @@ import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt } from '../api/read.ts'
+import { checkingEnsemble, checkingKube, foundWork, unlessWorkFound } from '../controller/check.ts'
 import type { Result } from '../controller/queue.ts'
 import { writeReadyStatus } from '../controller/write-status.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -21,7 +22,7 @@ import type { LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { findTenant, reasonToKeepData, refusedNodes } from './admission.ts'
 import { mayWrite, reconcileAuth } from './cluster-auth.ts'
-import { deleteData, reconcileFinalizer, release } from './deletion.ts'
+import { deleteData, FINALIZER, reconcileFinalizer, release } from './deletion.ts'
 import { readLogins } from './logins.ts'
 import { type MemberPod, observeMembers } from './members.ts'
 import { type NodeState, reconcileNode } from './nodes.ts'
@@ -29,7 +30,9 @@ import { findingOf } from './not-ready.ts'
 import {
   type Application,
   type Applications,
+  type ListPorts,
   listApplications,
+  listNodesLive,
   wasReady,
   type ZkNode,
 } from './objects.ts'
@@ -37,12 +40,10 @@ import type { PasswordPorts } from './passwords.ts'
 import { applyTenantQuotas, type TenantQuotas } from './quotas.ts'
 import { judgeUsers, userStatus } from './users.ts'
 
-export interface ApplicationPorts extends PasswordPorts {
+export interface ApplicationPorts extends PasswordPorts, ListPorts {
   readonly ensemble: EnsembleApi
   readonly tree: TreeApi
   readonly clock: Clock
-  /** The namespaces that the operator manages; `['']` means all. */
-  readonly namespaces: readonly string[]
   /**
    * Why the logins of a cluster (`namespace/name`) couldn't be updated in its last pass. The
    * reconciliation of the cluster reports this in the condition LoginsApplied. It is kept in
@@ -59,7 +60,7 @@ interface LoginsOutcome {
 
 /**
  * The pause before the next reconciliation: `wait` if work is left, and `rest` otherwise. The
- * operator isn't allowed to watch Secrets, so it notices a changed password only in the next
+ * operator doesn't watch users' Secrets, so it notices a changed password only in the next
  * reconciliation.
  */
 const AGAIN_MS = { wait: 2000, rest: 30_000 } as const
@@ -76,14 +77,24 @@ const PASSING: readonly string[] = [
 
 const NONE: Applications = { users: [], nodes: [] }
 
-/** Runs one pass. Rejects with KubeError if the cluster or its Secret can't be read or written. */
+/**
+ * Runs one pass, which begins as a check unless `expectsWork` is true. Rejects with KubeError if the
+ * cluster or its Secret can't be read or written.
+ */
 export async function reconcileApplications(
   ports: ApplicationPorts,
   namespace: string,
   name: string,
+  expectsWork: boolean = false,
 ): Promise<Result> {
   const outcome: LoginsOutcome = { isWritten: false, failure: undefined }
   try {
+    const checked = expectsWork
+      ? undefined
+      : await unlessWorkFound(check(ports, namespace, name, outcome))
+    if (checked !== undefined) return checked
+    outcome.isWritten = false
+    outcome.failure = undefined
     return await runPass(ports, namespace, name, outcome)
   } catch (error) {
     if (!outcome.isWritten) outcome.failure = error instanceof Error ? error.message : String(error)
@@ -92,6 +103,27 @@ export async function reconcileApplications(
     if (outcome.failure === undefined) ports.loginFailures.delete(`${namespace}/${name}`)
     else ports.loginFailures.set(`${namespace}/${name}`, outcome.failure)
   }
+}
+
+/** Runs a pass that reads from the cache and changes nothing (controller/check.ts). */
+async function check(
+  ports: ApplicationPorts,
+  namespace: string,
+  name: string,
+  outcome: LoginsOutcome,
+): Promise<Result | undefined> {
+  const { index } = ports
+  if (index === undefined) return undefined
+  const { cache } = index
+  const kube = checkingKube(ports.kube, {
+    // A cluster without `spec.auth` has no Secret with logins, so don't keep asking for it.
+    get: async key =>
+      key.name === names.logins(name) && cache.lacks(key) ? undefined : await index.get(key),
+    list: (...args) => cache.list(...args),
+  })
+  const ensemble = checkingEnsemble(ports.ensemble)
+  const tree: TreeApi = { open: (host, as) => ports.tree.open(host, as, foundWork) }
+  return await runPass({ ...ports, kube, ensemble, tree }, namespace, name, outcome)
 }
 
 async function runPass(
@@ -104,12 +136,10 @@ async function runPass(
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
   // An operator that still has the RBAC permissions of an older version can't list ZkUsers and
   // ZkNodes. Its clusters must work anyway, so continue without those objects.
-  const listing = await listApplications(kube, namespaces, { namespace, name }).catch(
-    (error: unknown) => {
-      if (hasReason(error, 'Forbidden')) return error
-      throw error
-    },
-  )
+  const listing = await listApplications(ports, { namespace, name }).catch((error: unknown) => {
+    if (hasReason(error, 'Forbidden')) return error
+    throw error
+  })
   const objects = listing instanceof KubeError ? NONE : listing
   const found = isManaged ? await kube.get({ ...KINDS.cluster, namespace, name }) : undefined
   const cluster = found && readCluster(found)
@@ -247,10 +277,15 @@ async function serve(
         discovery: objectAt(map, 'data'),
       }
       const refusals = refusedNodes(cluster, objects.nodes)
-      const work = (node: ZkNode) =>
-        node.meta.isDeleting
-          ? finalizeNode(ports, state, node, reasonToKeepData(node, objects.nodes, refusals))
-          : serveNode(ports, state, node, refusals.get(node.meta.uid))
+      let liveNodes: Promise<readonly ZkNode[]> | undefined
+      const work = async (node: ZkNode): Promise<boolean> => {
+        const { isDeleting, uid } = node.meta
+        if (!isDeleting) return await serveNode(ports, state, node, refusals.get(uid))
+        if (!node.finalizers.includes(FINALIZER)) return true
+        // The index may lack a ZkNode that claims the same data, or a change of `whenDeleted`.
+        liveNodes ??= listNodesLive(ports, cluster.meta)
+        return await finalizeNode(ports, state, uid, await liveNodes)
+      }
       done.push(await each(objects.nodes, work))
     }
     return done.every(Boolean)
@@ -278,9 +313,12 @@ async function openTree(
 async function finalizeNode(
   { kube, clock }: ApplicationPorts,
   { cluster, tree }: NodeState,
-  node: ZkNode,
-  reasonToKeep: string | undefined,
+  uid: string,
+  nodes: readonly ZkNode[],
 ): Promise<boolean> {
+  const node = nodes.find(({ meta }) => meta.uid === uid)
+  if (node === undefined) return true
+  const reasonToKeep = reasonToKeepData(node, nodes, refusedNodes(cluster, nodes))
   if (reasonToKeep !== undefined) {
     await release(kube, node, reasonToKeep)
     return true

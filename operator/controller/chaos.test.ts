@@ -1,7 +1,8 @@
 /**
  * Random histories of a cluster: the spec changes, pods die, a disk is lost, the operator crashes
- * between any two of its calls and reads stale lists. The operator must never cause the loss of a
- * quorum or of an acknowledged write. Once the disturbances end, the cluster must match its spec.
+ * between any two of its calls and reads stale lists, and its watches lag, hang and break. The
+ * operator must never cause the loss of a quorum or of an acknowledged write. Once the disturbances
+ * end, the cluster must match its spec.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
@@ -12,6 +13,7 @@ import type { JsonObject } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { isChange } from '../plan/steps.ts'
+import type { TestWatches } from './testing/watches.ts'
 import { TestWorld } from './testing/world.ts'
 
 const SEEDS = seeds(8)
@@ -178,10 +180,18 @@ function loseOneDisk(world: TestWorld): void {
   world.loseDisk(victim.id - 1)
 }
 
-async function live(world: TestWorld): Promise<void> {
+function disturbWatches({ random }: TestWorld, watches: TestWatches): void {
+  const kinds = watches.cache.stores.map(({ source }) => source.kind)
+  watches.lagMs = random.pick([0, 2000, 10_000, 60_000])
+  watches.hung = new Set(random.oneIn(2) ? [] : kinds.filter(() => random.oneIn(3)))
+  watches.failureOdds = random.pick([0, 5, 50])
+}
+
+async function live(world: TestWorld, watches: TestWatches): Promise<void> {
   for (let i = 0; i < EVENTS; i++) {
     const action = world.random.pick(world.random.oneIn(2) ? EDITS : ACCIDENTS)
     action(world)
+    disturbWatches(world, watches)
     for (let rounds = world.random.int(25); rounds > 0; rounds--) {
       world.tick(world.random.between(200, 3000))
       await world.reconcile()
@@ -218,7 +228,9 @@ function isVoterPod(labels: Readonly<Record<string, string>> | undefined): boole
 async function run(seed: number): Promise<TestWorld> {
   const world = new TestWorld(seed, { voters: [1, 3, 5][seed % 3] ?? 3 })
   for (const name of SECRETS) world.issue(name)
-  await live(world)
+  const watches = world.watch(seed % 2 === 0)
+  await live(world, watches)
+  watches.calm()
   calm(world)
   const isSettled = await world.settle(1500)
   const story = `seed ${seed}: ZKCLUSTER_SEED=${seed} ZKCLUSTER_SEEDS=1\n${world.log.slice(-60).join('\n')}`

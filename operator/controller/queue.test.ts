@@ -44,7 +44,10 @@ interface Bench {
   readonly seen: string[]
 }
 
-function bench(work: (name: string, seen: number) => Result | Promise<Result>): Bench {
+function bench(
+  work: (name: string, seen: number) => Result | Promise<Result>,
+  isApiBusy: boolean = true,
+): Bench {
   const time = new TestTime()
   const seen: string[] = []
   const queue = new Queue({
@@ -55,6 +58,7 @@ function bench(work: (name: string, seen: number) => Result | Promise<Result>): 
     backOffMaxMs: 1600,
     ratePerSecond: 100,
     workersMax: 2,
+    isApiBusy: () => isApiBusy,
     work: async name => {
       seen.push(`${name}@${time.nowMs}`)
       return work(name, seen.length)
@@ -140,11 +144,11 @@ test('the number of concurrent reconciliations is limited', async () => {
   deepEqual(seen, ['a@0', 'b@10'])
   ends[0]?.()
   await time.pass(1000)
-  deepEqual(seen, ['a@0', 'b@10', 'c@1000'])
+  deepEqual(seen, ['a@0', 'b@10', 'c@1010'])
   ends[1]?.()
   ends[2]?.()
   await time.pass(1000)
-  deepEqual(seen.at(-1), 'd@2000')
+  deepEqual(seen.at(-1), 'd@2010')
 })
 
 test('a cluster with work does not wait for hundreds of settled clusters', async () => {
@@ -186,3 +190,30 @@ test('after a success, a rejection gets the first back-off again', async () => {
   await time.pass(51)
   equal(seen.length, 6)
 })
+
+test('clusters that wait for their members do not use up the workers', async () => {
+  const { time, queue, seen } = bench(() => Promise.withResolvers<Result>().promise, false)
+  for (const name of ['a', 'b', 'c', 'd']) queue.add(name)
+  await time.pass(1000)
+  deepEqual(seen, ['a@0', 'b@10', 'c@20', 'd@30'])
+})
+
+for (const cause of ['an edit', 'an event in a settled cluster']) {
+  test(`the steps after ${cause} do not wait for a hundred new clusters`, async () => {
+    const isEdit = cause === 'an edit'
+    let steps = 0
+    const { time, queue, seen } = bench(name =>
+      name !== 'old' || --steps > 0
+        ? { againMs: 1, failed: false, hasMore: true }
+        : { againMs: 60_000, failed: false, isSettled: !isEdit },
+    )
+    queue.add('old')
+    for (let i = 0; i < 100; i++) queue.add(`new-${i}`)
+    await time.pass(100)
+    steps = 3
+    queue.add('old', isEdit)
+    await time.pass(60)
+    equal(steps, 0)
+    equal(seen.slice(-6).filter(line => line.startsWith('new')).length, 3, 'they take turns')
+  })
+}

@@ -3,9 +3,8 @@
  * and only one worker handles it at a time. If a name is added while a worker is handling it, the
  * name is queued again afterwards. A failed reconciliation is retried with a back-off.
  *
- * A cluster is "settled" if its last reconciliation left nothing to do. While other clusters are
- * waiting, settled clusters get at most half of the reconciliations, so that they don't delay real
- * work.
+ * Clusters wait in three lanes, which take turns. So neither a hundred periodic checks nor a
+ * hundred new or broken clusters delay the reaction to an edit, or to a new failure.
  */
 
 import { backoffMs } from '../../lib/base/backoff.ts'
@@ -21,11 +20,17 @@ interface QueueOptions {
   /** The maximum number of reconciliations per second, for all clusters together. */
   readonly ratePerSecond: number
   /**
-   * The maximum number of concurrent reconciliations. If the API server is slow, additional
-   * reconciliations would only slow each other down, and each would act on older data.
+   * The maximum number of concurrent reconciliations while the API server is busy. Additional ones
+   * would then only slow each other down, and each would act on older data.
    */
   readonly workersMax: number
-  readonly work: (name: string) => Promise<Result>
+  /**
+   * Whether many requests are waiting for the API server. If not, the workers are waiting for
+   * members that don't answer, which is no reason to hold up other clusters.
+   */
+  readonly isApiBusy: () => boolean
+  /** `expectsWork` is true for an urgent cluster, and after a pass that has failed or has more. */
+  readonly work: (name: string, expectsWork: boolean) => Promise<Result>
 }
 
 export interface Result {
@@ -40,6 +45,8 @@ export interface Result {
    * until its next event.
    */
   readonly isSettled?: boolean
+  /** True if the next step can follow at once. An urgent cluster then stays urgent. */
+  readonly hasMore?: boolean
 }
 
 export class Queue {
@@ -51,7 +58,13 @@ export class Queue {
    * nothing to do.
    */
   readonly #settled = new Set<string>()
-  #isTurnOfSettled = false
+  /** The clusters that are due now and are in `#urgent`. */
+  readonly #prompt = new Set<string>()
+  /** The lanes, starting with the one that has waited longest for its turn. */
+  #lanes = [this.#prompt, this.#due, this.#settled]
+  /** The clusters that a user has edited, or that were settled until their latest event. */
+  readonly #urgent = new Set<string>()
+  readonly #last = new Map<string, Result>()
   readonly #later = new Map<string, { readonly atMs: number; readonly alarm: Alarm }>()
   /**
    * The names of the clusters that are being reconciled. Each has a promise that resolves when its
@@ -69,25 +82,29 @@ export class Queue {
   }
 
   get depth(): number {
-    return this.#due.size + this.#settled.size
+    return this.#prompt.size + this.#due.size + this.#settled.size
   }
 
   /** Queues the cluster with this name. It is reconciled as soon as the rate limit allows. */
-  add(name: string): void {
+  add(name: string, isEdit: boolean = false): void {
     if (this.#isStopped) return
+    if (isEdit || this.#last.get(name)?.isSettled === true) this.#urgent.add(name)
     if (this.#busy.has(name)) {
       this.#again.add(name)
       return
     }
     this.#forgetLater(name)
     this.#settled.delete(name)
-    this.#due.add(name)
+    if (this.#urgent.has(name)) {
+      this.#due.delete(name)
+      this.#prompt.add(name)
+    } else this.#due.add(name)
     this.#schedule()
   }
 
   /** Queues the cluster with this name after a delay, unless it is already due earlier. */
   addAfter(name: string, ms: number, isSettled: boolean = false): void {
-    if (this.#isStopped || this.#due.has(name)) return
+    if (this.#isStopped || this.#due.has(name) || this.#prompt.has(name)) return
     const { clock, timers } = this.#options
     const atMs = clock.monotonicMs() + ms
     const known = this.#later.get(name)
@@ -115,8 +132,7 @@ export class Queue {
     this.#pump?.cancel()
     for (const { alarm } of this.#later.values()) alarm.cancel()
     this.#later.clear()
-    this.#due.clear()
-    this.#settled.clear()
+    for (const lane of this.#lanes) lane.clear()
     this.#again.clear()
   }
 
@@ -127,8 +143,7 @@ export class Queue {
 
   #schedule(): void {
     if (this.#pump !== undefined || this.depth === 0) return
-    const { clock, timers, workersMax } = this.#options
-    if (this.#busy.size >= workersMax) return
+    const { clock, timers } = this.#options
     const waitMs = Math.max(0, this.#nextSlotMs - clock.monotonicMs())
     this.#pump = timers.after(waitMs, () => {
       this.#pump = undefined
@@ -138,24 +153,29 @@ export class Queue {
   }
 
   #begin(): void {
-    const [due] = this.#due
-    const [settled] = this.#settled
-    const name = this.#isTurnOfSettled ? (settled ?? due) : (due ?? settled)
-    if (name === undefined) return
-    this.#isTurnOfSettled = name === due
-    const { clock, ratePerSecond, work } = this.#options
+    const { clock, ratePerSecond, workersMax, isApiBusy, work } = this.#options
+    const lane = this.#lanes.find(each => each.size > 0)
+    const [name] = lane ?? []
+    if (lane === undefined || name === undefined) return
     this.#nextSlotMs = clock.monotonicMs() + 1000 / ratePerSecond
-    this.#due.delete(name)
-    this.#settled.delete(name)
-    const done = work(name).then(
-      result => this.#end(name, result),
-      () => this.#end(name, { againMs: undefined, failed: true }),
+    if (this.#busy.size >= workersMax && isApiBusy()) return
+    this.#lanes = [...this.#lanes.filter(each => each !== lane), lane]
+    for (const each of this.#lanes) each.delete(name)
+    const isUrgent = this.#urgent.delete(name)
+    const last = this.#last.get(name)
+    const done = work(name, isUrgent || last?.hasMore === true || last?.failed === true).then(
+      result => this.#end(name, result, isUrgent),
+      () => this.#end(name, { againMs: undefined, failed: true }, isUrgent),
     )
     this.#busy.set(name, done)
   }
 
-  #end(name: string, { againMs, failed, isSettled }: Result): void {
+  #end(name: string, result: Result, wasUrgent: boolean): void {
+    const { againMs, failed, isSettled, hasMore } = result
     this.#busy.delete(name)
+    if (againMs === undefined && !failed) this.#last.delete(name)
+    else this.#last.set(name, result)
+    if (wasUrgent && hasMore === true && !failed) this.#urgent.add(name)
     const isWanted = this.#again.delete(name)
     if (failed) {
       this.addAfter(name, this.#backOff(name))

@@ -312,13 +312,23 @@ const failing = (reason: KubeError['reason']) => () => Promise.reject(new KubeEr
 test('the outcome of a pass decides when the next one runs', async t => {
   const world = await settled()
   const { kube, ensemble } = world
-  deepEqual(await world.reconcile(), { againMs: 20_000, failed: false, isSettled: true })
+  deepEqual(await world.reconcile(), {
+    againMs: 20_000,
+    failed: false,
+    isSettled: true,
+    hasMore: false,
+  })
 
   await t.test('clients move only in a round that the status has recorded', async ({ mock }) => {
     const shed = mock.method(ensemble, 'shed', async () => 1)
     for (const member of ensemble.processes.values()) member.connections = member.id === 1 ? 300 : 0
     world.edit({ rebalanceClients: true })
-    deepEqual(await world.reconcile(), { againMs: 2000, failed: false, isSettled: false })
+    deepEqual(await world.reconcile(), {
+      againMs: 2000,
+      failed: false,
+      isSettled: false,
+      hasMore: false,
+    })
     kube.nowMs += 5000
     const writing = mock.method(kube, 'applyStatus').mock
     writing.mockImplementationOnce(failing('Conflict'))
@@ -345,7 +355,12 @@ test('the outcome of a pass decides when the next one runs', async t => {
   await t.test('only a failure that blocks the plan causes a back-off', async ({ mock }) => {
     const applying = mock.method(kube, 'apply', failing('Conflict')).mock
     world.edit({ image: 'node:next' })
-    deepEqual(await world.reconcile(), { againMs: 100, failed: false, isSettled: false })
+    deepEqual(await world.reconcile(), {
+      againMs: 100,
+      failed: false,
+      isSettled: false,
+      hasMore: true,
+    })
     applying.mockImplementation(failing('Invalid'))
     equal((await world.reconcile())?.failed, false)
     equal(world.condition('Ready')['reason'], 'KubernetesInvalid')

@@ -1,12 +1,13 @@
-/** One reconciliation: observe, plan, act, write the status. No state is kept in between. */
+/** One reconciliation: observe, plan, act, write the status. */
 
 import type { Log } from '../../lib/base/ports.ts'
 import { BudgetError, hasReason, KubeError, REFUSALS } from '../../lib/kubernetes/errors.ts'
 import { type ActPorts, act, StepError } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
 import { shedClients } from '../act/shed.ts'
-import { keyOf } from '../api/manifest.ts'
+import { hasFields, keyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
+import type { Cache } from '../cache/cache.ts'
 import type { Desired } from '../desired/desired.ts'
 import { givenLabels } from '../desired/labels.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
@@ -25,12 +26,25 @@ import type { Observed } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { takeTurn, withUpgrade } from '../upgrades/take-turn.ts'
 import { refuseRequests, serveRequests } from './backup-requests.ts'
+import {
+  checkingEnsemble,
+  checkingKube,
+  checkingUpgrades,
+  foundWork,
+  refuseChange,
+  unlessWorkFound,
+} from './check.ts'
 import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
 import type { Result } from './queue.ts'
 import { POD_RETRY_MS, retryRefusedPods } from './retry-pods.ts'
-import { reportUnobservable, type StatusWriter, writeStatuses } from './write-status.ts'
+import {
+  isDifferentBesideFigures,
+  reportUnobservable,
+  type StatusWriter,
+  writeStatuses,
+} from './write-status.ts'
 
 export interface Controller extends StatusWriter {
   readonly ports: ActPorts
@@ -38,6 +52,8 @@ export interface Controller extends StatusWriter {
   readonly log: Log
   /** Absent if any number of ensembles may take the operator's image at once. */
   readonly upgrades?: UpgradeQueue | undefined
+  /** Without a cache, every pass reads live. */
+  readonly cache?: Cache | undefined
   /**
    * For each cluster, the time at which `refresh` last applied all of the cluster's objects again.
    * The first call of `refresh` for a cluster applies nothing, and only records the time. So the
@@ -59,6 +75,11 @@ export interface Controller extends StatusWriter {
   ) => void
 }
 
+interface Pass extends Controller {
+  /** True if the ports read from the cache, and refuse changes (check.ts). */
+  readonly isCheck: boolean
+}
+
 /** How often all objects are applied again. A manual edit of them lasts at most this long. */
 const REFRESH_MS = 600_000
 
@@ -69,11 +90,33 @@ const REFRESH_MS = 600_000
  */
 const AGAIN_MS = { change: 100, wait: 2000, rest: 20_000 } as const
 
+/**
+ * Checks a cluster, and reconciles it if necessary. With `expectsWork`, the check is skipped, so
+ * that members that don't answer aren't waited for twice.
+ */
 export async function reconcile(
   controller: Controller,
   namespace: string,
   name: string,
+  expectsWork: boolean = false,
 ): Promise<Result> {
+  const { cache, ports } = controller
+  if (cache !== undefined && !expectsWork) {
+    const checking: ActPorts = {
+      ...ports,
+      kube: checkingKube(ports.kube, cache),
+      ensemble: checkingEnsemble(ports.ensemble),
+      old: { questions: as => ports.old.questions(as), reconfig: refuseChange },
+    }
+    const upgrades = controller.upgrades && checkingUpgrades(controller.upgrades)
+    const check = { ...controller, ports: checking, upgrades, isCheck: true }
+    const result = await unlessWorkFound(runPass(check, namespace, name))
+    if (result !== undefined) return result
+  }
+  return await runPass({ ...controller, isCheck: false }, namespace, name)
+}
+
+async function runPass(controller: Pass, namespace: string, name: string): Promise<Result> {
   const { ports, settings, clock, loginFailures } = controller
   const beganMs = clock.monotonicMs()
   const observing = { ...ports, clock, loginFailures }
@@ -81,6 +124,7 @@ export async function reconcile(
     // Report this in the status, because missing permissions don't fix themselves and users don't
     // read the operator's log.
     if (hasReason(error, ...REFUSALS)) {
+      if (controller.isCheck) foundWork()
       const what = `the operator cannot observe the cluster: ${error.message}`
       await reportUnobservable(ports.kube, namespace, name, error, what, clock.wallMs()).catch(
         () => undefined,
@@ -107,6 +151,8 @@ export async function reconcile(
     if (isIdle) failure = await refresh(controller, observed, decided)
   })
   const status = withUpgrade(clusterStatus(observed, decided, failure), upgrade)
+  // Stop before the metrics show a condition that may come from a stale object.
+  if (controller.isCheck && isDifferentBesideFigures(status, observed.cluster.status)) foundWork()
   controller.onPlan?.(`${namespace}/${name}`, decided, status.conditions ?? [], failure)
   controller.onStatus?.(namespace, name, status)
   const pools = desired.pools.map(({ pool }) => pool.resource)
@@ -143,7 +189,8 @@ export async function reconcile(
     isBusy ? AGAIN_MS.wait : pauseMs,
     ...pools.map(pool => nextLookMs(observed, pool)),
   )
-  return { againMs: afterMs, failed, isSettled: isDone && isAtRest(decided) && !isBusy }
+  const isSettled = isDone && isAtRest(decided) && !isBusy
+  return { againMs: afterMs, failed, isSettled, hasMore: pauseMs === AGAIN_MS.change }
 }
 
 /**
@@ -185,7 +232,7 @@ interface Outcome {
  * invalid Service port must not hold up the repair of a voter that has lost its disk.
  */
 async function decideAndAct(
-  controller: Controller,
+  controller: Pass,
   observed: Observed,
   desired: Desired,
   beganMs: number,
@@ -194,6 +241,7 @@ async function decideAndAct(
   let refusal: StepFailure | undefined
   for (;;) {
     const decided = plan(observed, desired, refused)
+    if (controller.isCheck && isChange(decided.step)) foundWork()
     const failure = await tryToAct(controller, decided, observed, beganMs)
     const canBeSkipped = isRefusal(failure) && decided.isSkippable
     if (!canBeSkipped) {
@@ -281,14 +329,15 @@ async function tryToAct(
 /**
  * Periodically applies all objects again. This undoes other people's edits of the fields that the
  * operator owns. The planner notices such edits by itself only for the kinds in COUNTED_KINDS.
- * Applying an unchanged object is harmless, because the API server then writes nothing.
+ * Applying an unchanged object is harmless, because the API server then writes nothing. But it
+ * costs a request, so a check skips the refresh if the cache shows that no object has been edited.
  *
  * The refresh also runs while the operator is waiting for a member, because an edited pod template
  * may be why the member doesn't start. Kubernetes may refuse an object that it once accepted. The
  * status then reports the refusal, and every reconciliation tries again.
  */
 async function refresh(
-  controller: Controller,
+  controller: Pass,
   observed: Observed,
   { desired }: Plan,
 ): Promise<StepFailure | undefined> {
@@ -303,8 +352,10 @@ async function refresh(
   // the planner's rules.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
     return undefined
+  const { isCheck, cache, ports } = controller
+  const areIntact = isCheck && objects.every(each => hasFields(cache?.peek(keyOf(each)), each))
   try {
-    await applyAll(controller.ports.kube, { objects, generations: setGenerations(observed) })
+    if (!areIntact) await applyAll(ports.kube, { objects, generations: setGenerations(observed) })
   } catch (error) {
     if (!hasReason(error, ...REFUSALS)) throw error
     const message = `existing objects cannot be applied again: ${error.message}`

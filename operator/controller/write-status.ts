@@ -220,6 +220,6 @@ const FIGURES: ReadonlySet<string> = new Set([
   'lastTransactionTime',
 ])
 
-function isDifferentBesideFigures(now: object, before: object): boolean {
+export function isDifferentBesideFigures(now: object, before: object): boolean {
   return canonical(now, FIGURES) !== canonical(before, FIGURES)
 }

@@ -7,6 +7,8 @@ export interface Environment {
   readonly settings: OperatorSettings
   /** Namespaces to watch; `['']` means all. */
   readonly namespaces: readonly string[]
+  /** Whether the operator may list and watch its own Secrets, instead of reading each by name. */
+  readonly watchesSecrets: boolean
   readonly podName: string
   /**
    * The name of the Lease. If several operators in a namespace use the same Lease, only one of them
@@ -52,6 +54,7 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
     namespaces: text('ZKCLUSTER_NAMESPACES', '')
       .split(',')
       .map(name => name.trim()),
+    watchesSecrets: text('ZKCLUSTER_WATCHES_SECRETS', 'false') === 'true',
     podName: text('POD_NAME', hostname()),
     leaseName: text('ZKCLUSTER_LEASE', 'zkcluster-operator'),
     leaseLabels: labels('ZKCLUSTER_LEASE_LABELS', text('ZKCLUSTER_LEASE_LABELS', '')),

@@ -43,7 +43,7 @@ test('watches of many namespaces do not block calls', { timeout: 20_000 }, async
   })
   const ending = new AbortController()
   const streams = Array.from({ length: watches }, (_, i) =>
-    client.watch(PODS, `space-${i}`, '', () => {}, ending.signal).catch(() => {}),
+    client.watch(PODS, `space-${i}`, '', () => {}, ending.signal, { since: '1' }).catch(() => {}),
   )
   await all.promise
   deepEqual(await client.list(PODS, 'space-1', ''), [])
@@ -62,7 +62,7 @@ test('a watch requests bookmarks, and does not report them', async t => {
   const heard: string[] = []
   const hear = (type: string, { metadata }: LiveObject): number =>
     heard.push(`${type} ${metadata.name}`)
-  await client.watch(PODS, 'apps', '', hear, new AbortController().signal)
+  await client.watch(PODS, 'apps', '', hear, new AbortController().signal, { since: '1' })
   deepEqual(heard, ['DELETED zk-1'])
 })
 
@@ -120,4 +120,18 @@ test('a patch with an outdated uid is a conflict, a patch with a bad value is no
   equal(await reason(), 'Conflict')
   field = 'spec.serviceName'
   equal(await reason(), 'Invalid')
+})
+
+test('a snapshot has the objects of all pages', async t => {
+  const client = await clientOf(t, ({ url = '' }, response) => {
+    const isLast = url.includes('continue=more')
+    const items = [{ metadata: { name: isLast ? 'zk-1' : 'zk-0', managedFields: [] } }]
+    const metadata = { resourceVersion: '7', continue: isLast ? undefined : 'more' }
+    response.end(JSON.stringify({ items, metadata }))
+  })
+  const { items, version } = await client.snapshot(PODS, 'apps', '')
+  deepEqual(
+    [version, ...items.map(each => each.metadata)],
+    ['7', { name: 'zk-0' }, { name: 'zk-1' }],
+  )
 })

@@ -18,6 +18,7 @@ import {
   type ObjectRef,
 } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
+import { slim } from '../cache/sources.ts'
 import { FIELD_MANAGER, KEEPING_MANAGER } from '../desired/names.ts'
 import { badQuantities } from '../ports/bad-quantities.ts'
 import type {
@@ -67,22 +68,37 @@ const WATCH_SECONDS = 300
 /** A watch that is still silent this long after it should have ended counts as dead. */
 const WATCH_GRACE_SECONDS = 30
 
-interface ClientTimeouts extends Timeouts {
-  /** How long a watch lasts. Defaults to `WATCH_SECONDS`. */
-  readonly watchSeconds?: number
+/** The list before a watch comes in pages, so that thousands of nodes don't fill the memory. */
+const PAGE_SIZE = 250
+
+interface Page {
+  readonly items: readonly LiveObject[]
+  /** The resource version from which a watch continues. */
+  readonly version: string
+  /** The token for the next page, or empty after the last. */
+  readonly next: string
+}
+
+interface WatchRange {
+  /** The resource version of a snapshot, or the one that the previous watch has returned. */
+  readonly since: string
+  /** How long the watch lasts. Defaults to `WATCH_SECONDS`. */
+  readonly seconds?: number | undefined
 }
 
 export class KubeClient implements KubeApi {
   readonly #server: ApiServer
-  readonly #watchSeconds: number
 
-  constructor(account: KubeAccount, timeouts: ClientTimeouts = TIMEOUTS) {
+  constructor(account: KubeAccount, timeouts: Timeouts = TIMEOUTS) {
     this.#server = new ApiServer(account, timeouts)
-    this.#watchSeconds = timeouts.watchSeconds ?? WATCH_SECONDS
   }
 
   get hasAnswered(): boolean {
     return this.#server.hasAnswered
+  }
+
+  get openCalls(): number {
+    return this.#server.openCalls
   }
 
   async get(key: ObjectKey): Promise<LiveObject | undefined> {
@@ -100,25 +116,37 @@ export class KubeClient implements KubeApi {
   }
 
   async list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]> {
-    return (await this.#list(kind, namespace, selector)).items
+    return (await this.#page(kind, namespace, { labelSelector: selector })).items
   }
 
-  /** The objects, and the resource version from which a watch continues. */
-  async #list(
-    kind: Kind,
-    namespace: string,
-    selector: string,
-  ): Promise<{ readonly items: readonly LiveObject[]; readonly version: string }> {
-    const query = selector === '' ? '' : `?labelSelector=${encodeURIComponent(selector)}`
+  /**
+   * Lists the objects with which a watch begins, in the form that the cache keeps. This is a
+   * separate request, because a watch that includes the existing objects needs etcd 3.5.
+   */
+  async snapshot(kind: Kind, namespace: string, selector: string): Promise<Omit<Page, 'next'>> {
+    const items: LiveObject[] = []
+    const query = { labelSelector: selector, limit: String(PAGE_SIZE), continue: '' }
+    for (;;) {
+      const page = await this.#page(kind, namespace, query)
+      items.push(...page.items.map(slim))
+      if (page.next === '') return { items, version: page.version }
+      query.continue = page.next
+    }
+  }
+
+  async #page(kind: Kind, namespace: string, fields: Record<string, string>): Promise<Page> {
+    const given = Object.entries(fields).filter(([, value]) => value !== '')
+    const query = given.length === 0 ? '' : `?${new URLSearchParams(given).toString()}`
     const path = collectionOf({ ...kind, namespace })
     const { items = [], metadata } = (await this.#server.get(path + query)) as {
       items?: LiveObject[]
-      metadata?: { resourceVersion?: string }
+      metadata?: { resourceVersion?: string; continue?: string }
     }
     return {
       // The API server omits `apiVersion` and `kind` from the items of a list, so add them.
       items: items.map(item => ({ ...item, apiVersion: kind.apiVersion, kind: kind.kind })),
       version: metadata?.resourceVersion ?? '',
+      next: metadata?.continue ?? '',
     }
   }
 
@@ -229,13 +257,8 @@ export class KubeClient implements KubeApi {
   }
 
   /**
-   * Calls back for every existing object and for every change. Resolves when the stream ends, and
-   * rejects with KubeError if the API server gives a reason. An empty `namespace` means all. The
-   * existing objects come from a separate list request, because a watch that includes them needs
-   * etcd 3.5.
-   *
-   * Returns the last resource version. Pass it as `since` to continue the stream without listing
-   * again.
+   * Calls back for every change. Resolves with the last resource version when the stream ends, and
+   * rejects with KubeError if the API server gives a reason. An empty `namespace` means all.
    */
   async watch(
     kind: Kind,
@@ -243,19 +266,15 @@ export class KubeClient implements KubeApi {
     selector: string,
     onEvent: (type: string, object: LiveObject) => void,
     signal: AbortSignal,
-    since?: string,
+    { since, seconds = WATCH_SECONDS }: WatchRange,
   ): Promise<string> {
-    const start = since
-      ? { items: [], version: since }
-      : await this.#list(kind, namespace, selector)
-    for (const item of start.items) onEvent('ADDED', item)
-    let { version } = start
+    let version = since
     const from = `resourceVersion=${version}&labelSelector=${encodeURIComponent(selector)}`
     // Ask for bookmarks. They keep our resource version up to date while no object changes, so that
     // the next watch can continue from it.
-    const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${this.#watchSeconds}&${from}`
+    const query = `?watch=true&allowWatchBookmarks=true&timeoutSeconds=${seconds}&${from}`
     const path = collectionOf({ ...kind, namespace }) + query
-    const timeoutMs = (this.#watchSeconds + WATCH_GRACE_SECONDS) * 1000
+    const timeoutMs = (seconds + WATCH_GRACE_SECONDS) * 1000
     const response = await this.#server.stream(path, timeoutMs, signal)
     let rest = ''
     response.setEncoding('utf8')

@@ -53,8 +53,10 @@ test('calls and watches are retried when the API server asks for it', async t =>
   await client.remove(POD, { uid: 'x' })
   const seen: string[] = []
   const see = (_type: string, { metadata }: LiveObject): number => seen.push(metadata.name)
+  const { items, version: since } = await client.snapshot(PODS, 'apps', '')
+  for (const item of items) see('ADDED', item)
   // The response to this watch holds no event.
-  await client.watch(PODS, 'apps', '', see, new AbortController().signal).catch(() => {})
+  await client.watch(PODS, 'apps', '', see, new AbortController().signal, { since }).catch(() => {})
   deepEqual(seen.slice(0, 1), ['zk-0'])
   deepEqual(asked.join(', '), 'GET, GET, PATCH, PATCH, DELETE, DELETE, GET, GET watch, GET watch')
 })

@@ -48,16 +48,16 @@ export class TreeClient implements TreeApi {
     this.#port = port
   }
 
-  open(host: string, credentials: Credentials): TreeSession {
+  open(host: string, credentials: Credentials, beforeWrite: () => void = () => {}): TreeSession {
     const options = { ...asSuperUser(credentials), sessionTimeoutMs: SESSION_MS }
     let client: Promise<ZkClient> | undefined
     /** Set after the first timeout, so that further calls fail at once. */
     let lost: TreeError | undefined
-    const run = async <T>(work: (zk: ZkClient) => Promise<T>): Promise<T> => {
+    const run = async <T>(work: (zk: Znodes) => Promise<T>): Promise<T> => {
       if (lost !== undefined) throw lost
       try {
         client ??= connect(printHostPort({ host, port: this.#port }), options)
-        return await work(await client)
+        return await work(announcingWrites(await client, beforeWrite))
       } catch (error) {
         if (!(error instanceof ZkError)) throw error
         const isUnanswered = error.code !== 'notReadOnly' && TRANSIENT_ERRORS.includes(error.code)
@@ -81,6 +81,22 @@ export class TreeClient implements TreeApi {
   }
 }
 
+const READS = ['exists', 'getAcl', 'getChildren', 'getData', 'getQuota'] as const
+const WRITES = ['create', 'delete', 'deleteQuota', 'multi', 'setAcl', 'setData'] as const
+
+type Znodes = Pick<ZkClient, (typeof READS | typeof WRITES)[number]>
+
+function announcingWrites(zk: ZkClient, beforeWrite: () => void): Znodes {
+  const methods = [...READS, ...WRITES].map(name => [
+    name,
+    (...args: readonly unknown[]): unknown => {
+      if (WRITES.some(each => each === name)) beforeWrite()
+      return Reflect.apply(zk[name], zk, args)
+    },
+  ])
+  return Object.fromEntries(methods) as Znodes
+}
+
 /**
  * The operator writes this text to a quota's znode below /zookeeper/quota if the quota is for a
  * tenant. That distinguishes it from a quota that was set for a ZkNode and remained after the
@@ -89,7 +105,7 @@ export class TreeClient implements TreeApi {
 const OF_TENANT = 'tenant'
 
 async function setTenantQuota(
-  zk: ZkClient,
+  zk: Znodes,
   path: string,
   limits: Limits | undefined,
 ): Promise<Usage | undefined> {
@@ -108,7 +124,7 @@ async function setTenantQuota(
 }
 
 async function setQuota(
-  zk: ZkClient,
+  zk: Znodes,
   path: string,
   limits: Limits | undefined,
 ): Promise<Usage | undefined> {
@@ -128,7 +144,7 @@ async function setQuota(
  * recorded usage. They also can't get around it by adding another quota lower in the subtree.
  */
 async function reconcileQuota(
-  zk: ZkClient,
+  zk: Znodes,
   folder: string,
   { znodes, bytes }: Limits,
 ): Promise<void> {
@@ -147,7 +163,7 @@ async function reconcileQuota(
   else if ((await zk.getData(limits)).text !== text) await zk.setData(limits, text)
 }
 
-async function ensure(zk: ZkClient, path: string, acl: readonly Grant[]): Promise<void> {
+async function ensure(zk: Znodes, path: string, acl: readonly Grant[]): Promise<void> {
   const found = await unless('noNode', zk.getAcl(path))
   if (found === undefined) await create(zk, path, acl)
   else if (found.stat.ephemeralOwner !== 0n) {
@@ -155,13 +171,13 @@ async function ensure(zk: ZkClient, path: string, acl: readonly Grant[]): Promis
   } else if (!isSame(found.acl, acl)) await zk.setAcl(path, acl)
 }
 
-async function create(zk: ZkClient, path: string, acl: readonly Grant[]): Promise<void> {
+async function create(zk: Znodes, path: string, acl: readonly Grant[]): Promise<void> {
   const parent = parentOf(path) || '/'
   if ((await zk.exists(parent)) === undefined) await create(zk, parent, READ_ONLY)
   await zk.create(path, null, { acl })
 }
 
-async function hasAcl(zk: ZkClient, path: string, acl: readonly Grant[]): Promise<boolean> {
+async function hasAcl(zk: Znodes, path: string, acl: readonly Grant[]): Promise<boolean> {
   return isSame((await unless('noNode', zk.getAcl(path)))?.acl ?? [], acl)
 }
 
@@ -172,11 +188,7 @@ function isSame(a: readonly Grant[], b: readonly Grant[]): boolean {
   return textOf(a) === textOf(b)
 }
 
-async function remove(
-  zk: ZkClient,
-  path: string,
-  tenantPaths: readonly string[],
-): Promise<boolean> {
+async function remove(zk: Znodes, path: string, tenantPaths: readonly string[]): Promise<boolean> {
   const signal = AbortSignal.timeout(DELETE_MS)
   try {
     for (const top of [path, QUOTA_PATH + path]) {
@@ -196,7 +208,7 @@ async function remove(
  * Removes the empty ancestors of `path` that lie below the root of a tenant's subtree (one of
  * `tops`). They count against the tenant's quota, and their ACL doesn't let the tenant delete them.
  */
-async function removeParents(zk: ZkClient, path: string, tops: readonly string[]): Promise<void> {
+async function removeParents(zk: Znodes, path: string, tops: readonly string[]): Promise<void> {
   const isBelowTop = (at: string): boolean =>
     !tops.includes(at) && tops.some(top => isWithin(at, top))
   for (let parent = parentOf(path); isBelowTop(parent); parent = parentOf(parent)) {

@@ -5,6 +5,9 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { http } from '../../lib/base/io/builtin-http.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { NODES, SOURCES } from '../cache/sources.ts'
+import { Store } from '../cache/store.ts'
 import { Label } from '../desired/labels.ts'
 import { KubeClient } from './kube-client.ts'
 import { watchAll } from './watches.ts'
@@ -51,16 +54,17 @@ test('a watch resumes from its last version, and backs off and lists after failu
       error: ignore,
       warn: (_, facts) => pausesMs.push(Number(facts?.['retryMs'])),
     },
-    namespaces: ['apps'],
-    onCluster: (_, name) => heard.push(name),
-    onApplications: ignore,
+    stores: SOURCES.map(source => new Store(source, 'apps')),
+    onWake: ({ loop, cluster }) => loop === 'cluster' && heard.push(cluster),
     signal: ending.signal,
   })
   deepEqual(asked, ['list', 'from 1', 'from 2', 'from 5', 'list', 'from 8', 'list', 'from 9'])
-  deepEqual(heard, ['zk'])
+  deepEqual(heard, ['apps/zk', 'apps/zk'], 'it was added, and the next list lacked it')
   const [first = 0, second = 0] = pausesMs
   ok(500 <= first && first <= 1000 && 1000 <= second && second <= 2000, pausesMs.join())
 })
+
+const snapshot: KubeClient['snapshot'] = async () => ({ items: [], version: '1' })
 
 test('a change of each kind reaches the queue of its cluster', async () => {
   const ending = new AbortController()
@@ -79,11 +83,10 @@ test('a change of each kind reaches the queue of its cluster', async () => {
   }
   const ignore = () => {}
   const watching = watchAll({
-    client: { watch } as KubeClient,
+    client: { watch, snapshot } as KubeClient,
     log: { trace: ignore, debug: ignore, info: ignore, error: ignore, warn: ignore },
-    namespaces: ['a'],
-    onCluster: (namespace, name) => note(`${namespace}/${name}`),
-    onApplications: (namespace, name) => note(`applications of ${namespace}/${name}`),
+    stores: SOURCES.map(source => new Store(source, 'a')),
+    onWake: ({ loop, cluster }) => note(loop === 'cluster' ? cluster : `${loop} of ${cluster}`),
     signal: ending.signal,
   })
   ending.abort()
@@ -104,4 +107,24 @@ test('a change of each kind reaches the queue of its cluster', async () => {
     'applications of a/self': ['ZkCluster'],
     'applications of b/named': ['ZkUser', 'ZkNode'],
   })
+})
+
+test('a forbidden watch is not trusted, and warns only if the operator needs it', async () => {
+  const ending = new AbortController()
+  const watch: KubeClient['watch'] = () => Promise.reject(new KubeError('Forbidden', 'no'))
+  const stores = [new Store(NODES, ''), new Store(SOURCES[0]!, '')]
+  const levels: string[] = []
+  const note = (level: string) => () => {
+    if (levels.push(level) === stores.length) ending.abort()
+  }
+  const ignore = () => {}
+  await watchAll({
+    client: { watch, snapshot } as KubeClient,
+    log: { trace: ignore, debug: ignore, error: ignore, info: note('info'), warn: note('warn') },
+    stores,
+    onWake: ignore,
+    signal: ending.signal,
+  })
+  deepEqual(levels, ['info', 'warn'])
+  ok(stores.every(store => !store.isWatching))
 })

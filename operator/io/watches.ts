@@ -1,63 +1,27 @@
-/**
- * Watches Kubernetes objects, and queues the name of each cluster that a change affects. The
- * reconciliation then reads the current state itself.
- */
+/** Keeps the cache up to date, and reports each cluster that a change affects. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { Backoff } from '../../lib/base/backoff.ts'
 import type { Log } from '../../lib/base/ports.ts'
-import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
-import { KINDS, type Kind } from '../api/kinds.ts'
-import { textAt } from '../api/read.ts'
-import { Label } from '../desired/labels.ts'
-import type { LiveObject } from '../ports/kube-api.ts'
-import { UserEdits } from '../ports/user-edits.ts'
+import { hasReason } from '../../lib/kubernetes/errors.ts'
+import type { Change, Store } from '../cache/store.ts'
+import { type Wake, wakesOf } from '../cache/wakes.ts'
 import type { KubeClient } from './kube-client.ts'
 
-interface Source extends Kind {
-  readonly selector: string
-  readonly clusterOf?: (object: LiveObject) => string | undefined
-  /** Returns the cluster whose ZkUsers and ZkNodes must be reconciled when the object changes. */
-  readonly applicationsOf?: (object: LiveObject) => readonly [namespace: string, name: string]
-}
-
-const byLabel = (object: LiveObject): string | undefined => object.metadata.labels?.[Label.cluster]
-
-const namedCluster = (object: LiveObject): readonly [string, string] => [
-  textAt(object, 'spec', 'clusterNamespace') ?? object.metadata.namespace,
-  textAt(object, 'spec', 'cluster') ?? '',
-]
-
-const SOURCES: readonly Source[] = [
-  {
-    ...KINDS.cluster,
-    selector: '',
-    clusterOf: object => object.metadata.name,
-    applicationsOf: ({ metadata }) => [metadata.namespace, metadata.name],
-  },
-  { ...KINDS.user, selector: '', applicationsOf: namedCluster },
-  { ...KINDS.znode, selector: '', applicationsOf: namedCluster },
-  { ...KINDS.pool, selector: '', clusterOf: object => textAt(object, 'spec', 'cluster') },
-  { ...KINDS.backup, selector: '', clusterOf: object => textAt(object, 'spec', 'cluster') },
-  {
-    ...KINDS.pod,
-    selector: Label.backupOf,
-    clusterOf: object => object.metadata.labels?.[Label.backupOf],
-  },
-  ...(
-    ['statefulSet', 'pod', 'claim', 'service', 'configMap', 'budget', 'networkPolicy'] as const
-  ).map(name => ({ ...KINDS[name], selector: Label.cluster, clusterOf: byLabel })),
-]
-
-const PAUSE_MS = { first: 500, max: 15_000 } as const
+/** `forbidden` is for watches that only save requests, and that the operator can do without. */
+const PAUSE_MS = { first: 500, max: 15_000, forbidden: 600_000 } as const
 /** A stream that lasted this long was healthy, even if a proxy has cut it off. */
 const HEALTHY_MS = 30_000
+/**
+ * A connection that dies silently is only noticed when its watch should have ended. So a watch is
+ * short if it can revoke access, or says where the operator sends its password.
+ */
+const SHORT_WATCH_SECONDS = 30
 
 interface WatchOptions {
   readonly client: KubeClient
   readonly log: Log
-  readonly namespaces: readonly string[]
-  readonly onCluster: (namespace: string, name: string) => void
-  readonly onApplications: (namespace: string, cluster: string) => void
+  readonly stores: readonly Store[]
+  readonly onWake: (wake: Wake) => void
   readonly signal: AbortSignal
 }
 
@@ -67,46 +31,53 @@ interface WatchOptions {
  * objects.
  */
 export async function watchAll(options: WatchOptions): Promise<void> {
-  await Promise.all(
-    options.namespaces.flatMap(namespace =>
-      SOURCES.map(source => watchOne(options, namespace, source)),
-    ),
-  )
+  await Promise.all(options.stores.map(store => watchOne(options, store)))
 }
 
-async function watchOne(options: WatchOptions, namespace: string, source: Source): Promise<void> {
-  const { client, log, signal, onCluster } = options
-  const { selector, kind } = source
-  const edits = source.apiVersion === API_VERSION ? new UserEdits() : undefined
+async function watchOne(options: WatchOptions, store: Store): Promise<void> {
+  const { client, log, signal, onWake } = options
+  const { source, namespace } = store
+  const { selector, kind, wakes } = source
+  const seconds = wakes.includes('applications') || kind === 'Pod' ? SHORT_WATCH_SECONDS : undefined
+  const report = (change: Change): void => {
+    for (const wake of wakesOf(source, change)) onWake(wake)
+  }
+  const list = async (): Promise<string> => {
+    const { items, version } = await client.snapshot(source, namespace, selector)
+    for (const change of store.replace(items)) report(change)
+    return version
+  }
   const backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)
-  let version: string | undefined
+  let since: string | undefined
   while (!signal.aborted) {
     const beganMs = performance.now()
     let retryMs: number = PAUSE_MS.first
     try {
-      version = await client.watch(
+      if (since === undefined) {
+        const listing = list()
+        store.listing = listing.catch(() => undefined)
+        since = await listing
+      }
+      since = await client.watch(
         source,
         namespace,
         selector,
-        (type, object) => {
-          if (edits?.isEdit(type, object) === false) return
-          if (source.applicationsOf) options.onApplications(...source.applicationsOf(object))
-          const cluster = source.clusterOf?.(object)
-          // Queue a cluster even if it was deleted. A reconciliation that is in progress may have
-          // missed the deletion, so another one must follow and find the cluster gone.
-          if (cluster !== undefined) onCluster(object.metadata.namespace, cluster)
-        },
+        (type, object) => report(store.update(type, object)),
         signal,
-        version,
+        { since, seconds },
       )
       backoff.reset()
     } catch (error) {
-      version = undefined
+      since = undefined
+      store.isWatching = false
       if (performance.now() - beganMs > HEALTHY_MS) backoff.reset()
+      const isSpared = wakes.length === 0 && hasReason(error, 'Forbidden')
       // Add jitter, so that the watches don't all list their objects at once when the API server is
       // available again.
-      retryMs = Math.round(backoff.nextMs() * (1 + Math.random()))
-      if (!signal.aborted) log.warn('watch', { kind, namespace, error: String(error), retryMs })
+      retryMs = isSpared ? PAUSE_MS.forbidden : Math.round(backoff.nextMs() * (1 + Math.random()))
+      const facts = { kind, namespace, error: String(error), retryMs }
+      if (isSpared) log.info('reading without a watch', facts)
+      else if (!signal.aborted) log.warn('watch', facts)
     }
     await pause(retryMs, undefined, { signal }).catch(() => undefined)
   }

@@ -27,7 +27,6 @@ import {
 import { observedIn } from '../plan/testing/observed.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import { type Observed } from '../ports/observed.ts'
-import { UserEdits } from '../ports/user-edits.ts'
 import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isClosing } from './closing.ts'
@@ -177,21 +176,6 @@ test('a member that looks for a leader differs from an unreachable member', () =
   equal(looking?.zxid, 0x500000003n)
   equal(looking?.space, undefined)
   equal(answerOf({}, { error }, { error }, ''), undefined)
-})
-
-test('a changed status triggers no reconciliation, a changed spec does', () => {
-  const edits = new UserEdits()
-  const event = (type: string, more: object = {}): boolean => {
-    const metadata = { name: 'zk', namespace: 'apps', uid: 'a', resourceVersion: '1', ...more }
-    return edits.isEdit(type, { apiVersion: '', kind: 'ZkCluster', metadata })
-  }
-  ok(event('ADDED', { generation: 1 }))
-  ok(!event('MODIFIED', { generation: 1, resourceVersion: '2' }))
-  ok(event('MODIFIED', { generation: 2 }))
-  ok(event('MODIFIED', { generation: 2, annotations: { a: 'restart' } }))
-  ok(event('MODIFIED', { generation: 3, deletionTimestamp: 'now' }))
-  ok(event('DELETED', { generation: 3, deletionTimestamp: 'now' }))
-  ok(event('ADDED', { generation: 3 }), 'a restarted watch reports all objects again')
 })
 
 test('a node that an autoscaler will drain is closed, like a cordoned node', () => {

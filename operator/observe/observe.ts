@@ -1,4 +1,4 @@
-/** Reads the current state of a cluster. Nothing is cached between reconciliations. */
+/** Reads the current state of a cluster. */
 
 import type { Clock } from '../../lib/base/ports.ts'
 import { unless } from '../../lib/kubernetes/errors.ts'

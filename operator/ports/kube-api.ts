@@ -37,8 +37,8 @@ export interface EventRecord {
 }
 
 /**
- * The Kubernetes API. All reads are live, because the operator never uses a cache, and all failures
- * are reported as KubeError.
+ * The Kubernetes API. Reads are live, except in a check (controller/check.ts) and for the objects
+ * of cache/application-index.ts. All failures are reported as KubeError.
  */
 export interface KubeApi {
   /**
@@ -83,6 +83,25 @@ export interface KubeApi {
   record(event: EventRecord): Promise<void>
   /** Lists the events about exactly this object. Kubernetes keeps events for an hour. */
   eventsAbout(about: ObjectRef): Promise<readonly LiveObject[]>
+}
+
+/** Returns a client like `kube`, in which some methods are replaced. */
+export function overriding(kube: KubeApi, methods: Partial<KubeApi>): KubeApi {
+  return {
+    guardsPods: kube.guardsPods === true,
+    get: (...args) => kube.get(...args),
+    list: (...args) => kube.list(...args),
+    apply: (...args) => kube.apply(...args),
+    keep: (...args) => kube.keep(...args),
+    applyStatus: (...args) => kube.applyStatus(...args),
+    patch: (...args) => kube.patch(...args),
+    replaceTemplate: (...args) => kube.replaceTemplate(...args),
+    remove: (...args) => kube.remove(...args),
+    evict: (...args) => kube.evict(...args),
+    record: (...args) => kube.record(...args),
+    eventsAbout: (...args) => kube.eventsAbout(...args),
+    ...methods,
+  }
 }
 
 /** Sets annotations of an object; null removes one. */

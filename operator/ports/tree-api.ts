@@ -60,6 +60,9 @@ export interface TreeSession {
 }
 
 export interface TreeApi {
-  /** Opens a session, which connects at its first call. */
-  open(host: string, as: Credentials): TreeSession
+  /**
+   * Opens a session, which connects at its first call. `beforeWrite` is called before every change
+   * of a znode, and can prevent the change by throwing.
+   */
+  open(host: string, as: Credentials, beforeWrite?: () => void): TreeSession
 }

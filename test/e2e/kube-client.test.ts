@@ -118,9 +118,13 @@ test('writes that an overloaded API server refuses are retried', async () => {
 })
 
 test('the API server ends a quiet watch, without an error', { timeout: 25_000 }, async () => {
-  const client = new KubeClient(account, { ...TIMEOUTS, watchSeconds: 2 })
+  const client = new KubeClient(account, TIMEOUTS)
+  const { version: since } = await client.snapshot(KINDS.pod, NAMESPACE, '')
   const heard: string[] = []
   const { signal } = new AbortController()
-  await client.watch(KINDS.pod, NAMESPACE, '', type => heard.push(type), signal)
+  await client.watch(KINDS.pod, NAMESPACE, '', type => heard.push(type), signal, {
+    since,
+    seconds: 2,
+  })
   deepEqual(heard, [])
 })

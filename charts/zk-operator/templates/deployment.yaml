@@ -59,6 +59,10 @@ spec:
             - name: ZKCLUSTER_NAMESPACES
               value: {{ join "," . | quote }}
             {{- end }}
+            {{- if .Values.watchSecrets }}
+            - name: ZKCLUSTER_WATCHES_SECRETS
+              value: "true"
+            {{- end }}
             - name: ZKCLUSTER_CLUSTER_DOMAIN
               value: {{ .Values.clusterDomain | quote }}
             # OpenShift assigns the users of pods.

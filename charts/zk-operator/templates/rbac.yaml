@@ -26,16 +26,16 @@
 # The archiver of spec.backup.
 - apiGroups: [apps]
   resources: [deployments]
-  verbs: [get, list, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 # The restore of spec.restore.
 - apiGroups: [batch]
   resources: [jobs]
-  verbs: [get, list, create, patch, delete]
+  verbs: [get, list, watch, create, patch, delete]
 # Shows which configurations a rollback of a StatefulSet needs. They are kept.
 # The patch adds the labels of spec.labels.
 - apiGroups: [apps]
   resources: [controllerrevisions]
-  verbs: [list, patch]
+  verbs: [list, watch, patch]
 # The operator replaces broken members by deleting their pods. An annotation speeds up new passwords.
 - apiGroups: [""]
   resources: [pods]
@@ -56,10 +56,10 @@
 - apiGroups: [""]
   resources: [serviceaccounts]
   verbs: [get, list, watch, create, patch]
-# Passwords, and keys for TLS. The operator reads Secrets by name and never lists them.
+# Passwords, and keys for TLS. The operator reads Secrets by name, and lists none without watchSecrets.
 - apiGroups: [""]
   resources: [secrets]
-  verbs: [get, create, patch]
+  verbs: [get, create, patch{{ if .Values.watchSecrets }}, list, watch{{ end }}]
 # Limits drains to one voter at a time. `delete` is for clusters whose spec disables the budget.
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
@@ -162,7 +162,7 @@ rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
     resources: [nodes]
-    verbs: [get, list]
+    verbs: [get, list, watch]
   # Shows which nodes can mount a volume, and before an adoption whether it ignores fsGroup.
   - apiGroups: [""]
     resources: [persistentvolumes]

@@ -44,6 +44,8 @@ export class ApiServer {
   #identity = ''
   /** True once the API server has answered at least once. */
   hasAnswered: boolean = false
+  /** The number of calls that are waiting for their answer. Watches don't count. */
+  openCalls: number = 0
 
   constructor(account: KubeAccount, timeouts: Timeouts) {
     this.#account = account
@@ -65,11 +67,14 @@ export class ApiServer {
   /** Rejects with KubeError unless the status is 2xx. */
   async call(call: Omit<Call, 'timeoutMs'>): Promise<KubeAnswer> {
     let answer: KubeAnswer
+    this.openCalls++
     try {
       const response = await this.#send({ ...call, timeoutMs: this.#timeouts.callMs })
       answer = { status: response.statusCode ?? 0, body: await textOf(response) }
     } catch (error) {
       throw new KubeError('Unavailable', `${call.method} ${call.path}: ${String(error)}`)
+    } finally {
+      this.openCalls--
     }
     this.hasAnswered ||= answer.status < 500
     if (answer.status >= 200 && answer.status < 300) return answer

@@ -138,6 +138,7 @@ export class TestKube implements KubeApi {
     const refusal = this.refuseObject(`${manifest.kind}/${manifest.metadata.name}`)
     if (refusal !== undefined) throw new KubeError('Invalid', refusal)
     const found = this.objects.get(idOf(keyFrom(manifest)))
+    if (found !== undefined) this.#check(found, { ...manifest.metadata, uid: found.metadata.uid })
     this.#admit(found ?? {}, manifest)
     if (found === undefined) this.#holdReplicas(this.create(manifest), manifest)
     else this.#merge(found, manifest)
@@ -690,7 +691,7 @@ function idOf({ kind, namespace, name }: ObjectKey): string {
 }
 
 /** A deep copy. */
-function structured<T>(value: T): T {
+export function structured<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(structured) as T
   const copy: Record<string, unknown> = {}

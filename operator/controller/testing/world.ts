@@ -28,6 +28,7 @@ import { type Mutable, TestKube } from './kube.ts'
 import { linksOf, refusalOf } from './links.ts'
 import { TestNodes } from './nodes.ts'
 import { TestPki } from './pki.ts'
+import { TestWatches } from './watches.ts'
 
 export const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',
@@ -61,6 +62,7 @@ export class TestWorld {
   readonly #controller: Controller
   /** Replaces parts of the operator, as its upgrade does. */
   operator: Partial<Pick<Controller, 'settings' | 'upgrades'>> = {}
+  #watches: TestWatches | undefined
   /** How far the operator's clock is ahead of all others. */
   clockErrorMs = 0
   /**
@@ -142,10 +144,19 @@ export class TestWorld {
     return found
   }
 
+  /** Gives the operator a cache. Until then, every pass reads live. */
+  watch(watchesSecrets: boolean = true): TestWatches {
+    this.#watches = new TestWatches(this.kube, this.random.int(2 ** 30), watchesSecrets)
+    this.#watches.run()
+    return this.#watches
+  }
+
   /** Runs one reconciliation. Undefined if the operator crashed, which the tests expect. */
   async reconcile(): Promise<Result | undefined> {
     try {
-      return await reconcile({ ...this.#controller, ...this.operator }, 'apps', 'zk')
+      this.#watches?.run()
+      const cache = this.#watches?.cache
+      return await reconcile({ ...this.#controller, ...this.operator, cache }, 'apps', 'zk')
     } catch (error) {
       if (!(error instanceof Crash)) throw error
       this.log.push(`crash at ${error.message}`)

@@ -182,6 +182,14 @@ test('no role has wildcard permissions', async () => {
   }
 })
 
+test('watchSecrets both allows the watch and turns it on', async () => {
+  const objects = await render('op', 'zk-operator', ['watchSecrets=true,watchNamespaces={apps}'])
+  const rules = objects.flatMap(object => object.rules ?? [])
+  const rule = rules.find(({ resources }) => resources.includes('secrets'))
+  deepEqual(rule?.verbs, ['get', 'create', 'patch', 'list', 'watch'])
+  ok(JSON.stringify(only(objects, 'Deployment')).includes('ZKCLUSTER_WATCHES_SECRETS'))
+})
+
 test('install.yaml and rbac.yaml match the chart; run node tools/gen-install.ts', async () => {
   for (const [path, text] of installFiles(await installHelm())) {
     deepEqual(text.split('\n'), readFileSync(path, 'utf8').split('\n'), path)

@@ -9,6 +9,7 @@ import { KINDS } from '../../../operator/api/kinds.ts'
 import { contentHash } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
 import { DELETION_MS } from '../../../operator/applications/deletion.ts'
+import { TreeClient } from '../../../operator/io/tree-client.ts'
 import { observeLogins } from '../../../operator/observe/logins.ts'
 import { readCluster } from '../../../operator/observe/resources.ts'
 import { secretText } from '../../../operator/observe/stored-logins.ts'
@@ -16,7 +17,7 @@ import { until } from '../harness/wait.ts'
 import { apachePeer } from '../peers/apache.ts'
 import { run } from '../peers/command.ts'
 import { kazooPython } from '../peers/kazoo.ts'
-import { reasonOf, Scene } from './scene.ts'
+import { reasonOf, Scene, SUPER } from './scene.ts'
 
 type Login = ReturnType<Scene['loginOf']>
 
@@ -91,6 +92,30 @@ void describe('applications', () => {
     equal(await aclOf('/tenants/a/shop/java'), 'sasl:a/shop:31')
     const python = ['-c', KAZOO, address, login.user, login.password]
     equal(await run(await kazooPython(), python, { timeoutMs: 60_000 }), 'hello\n')
+  })
+
+  void test('the session of a check reads, but stops before every write', async t => {
+    const open = (beforeWrite?: () => void) => {
+      const tree = new TreeClient(scene.server.port).open(
+        '127.0.0.1',
+        { digest: SUPER },
+        beforeWrite,
+      )
+      t.after(() => tree.close())
+      return tree
+    }
+    const checking = open(() => {
+      throw new Error('a write')
+    })
+    const [live, acl] = [open(), [{ scheme: 'world', id: 'anyone', perms: 1 }]]
+    await rejects(checking.ensure('/checked', acl), /a write/)
+    await live.ensure('/checked', acl)
+    await checking.ensure('/checked', acl)
+    await rejects(checking.ensure('/checked', [{ ...acl[0]!, perms: 31 }]), /a write/)
+    await rejects(checking.setQuota('/checked', { znodes: 1, bytes: 1 }), /a write/)
+    await rejects(checking.remove('/checked', []), /a write/)
+    equal(await aclOf('/checked'), 'world:anyone:1')
+    await live.remove('/checked', [])
   })
 
   void test('the quota is enforced, and neither it nor the root can be changed', async () => {

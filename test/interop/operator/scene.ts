@@ -26,7 +26,7 @@ import { secretText } from '../../../operator/observe/stored-logins.ts'
 import type { MemberAnswer } from '../../../operator/ports/ensemble-api.ts'
 import { type Server, type ServerOptions, startServer } from '../harness/server.ts'
 
-const SUPER = 'super:made-up'
+export const SUPER = 'super:made-up'
 const HOME = 'apps'
 
 /** A standalone member has no page `/pod`. The tests on Kubernetes cover that. */
