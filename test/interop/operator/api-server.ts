@@ -21,7 +21,8 @@ export class ApiServer {
   #port = 0
   #log = ''
 
-  async start(): Promise<void> {
+  /** `flags` are further arguments of kube-apiserver. */
+  async start(flags: readonly string[] = []): Promise<void> {
     this.#programs = await oldestKubernetes()
     const [port = 0, ...etcdPorts] = await freePorts(3)
     const [clients, peers] = etcdPorts.map(each => `http://127.0.0.1:${each}`)
@@ -51,6 +52,7 @@ export class ApiServer {
       '--service-account-issuer=test',
       `--service-account-key-file=${key}`,
       `--service-account-signing-key-file=${key}`,
+      ...flags,
     ])
     await this.retry('get --raw /readyz')
   }
