@@ -45,6 +45,14 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
   ],
   'its disk is full': [{ disk: FULL, isReturned: true, mindsSlowness: false }, 'fullDisk! 1,2'],
   'too few disks have space': [{ disk: FULL, ...followersWith(true, false) }, 'stays'],
+  'its disk is full, and a voter can only reach the other follower': [
+    { disk: FULL, ...followersWith(true) },
+    'fullDisk! 1',
+  ],
+  'its disk is full, and a voter is down': [
+    { disk: FULL, ...followersWith(true), reports: reportsOf({}, { 1: { links: [] } }) },
+    'stays',
+  ],
   'the followers have not reported their space': [
     { disk: FULL, ...followersWith(undefined, undefined) },
     'stays',
@@ -57,6 +65,10 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
   ],
   'its disk hangs and a learner waits': [{ disk: HUNG, hasWaitingLearner: true }, 'hungDisk 1,2'],
   'it pauses': [{ reports: reportsOf({}, PAUSING) }, 'slow 1,2'],
+  'it pauses, and one successor is nearer to its clients': [
+    { reports: reportsOf({ 12: [10, 10], 13: [10, 10] }, PAUSING) },
+    'slow 2,1',
+  ],
   'it pauses, but must stay': [{ reports: reportsOf({}, PAUSING), mindsSlowness: false }, 'stays'],
   'it pauses after getting its role back': [
     { reports: reportsOf({}, PAUSING), isReturned: true },

@@ -86,7 +86,10 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
     ids.length === 0 ? undefined : { reason, isUrgent, successors: bestOf(situation, ids) }
   if (disk.isNearlyFull) {
     // Without a quorum that has space, the successor would refuse writes too.
-    return isQuorum(hasSpace) ? to('fullDisk', true, able) : undefined
+    const useful = able.filter(successor =>
+      isQuorum(id => hasSpace(id) || couldJoin(situation, id, successor)),
+    )
+    return to('fullDisk', true, useful)
   }
   // The other voters commit without the leader's disk, whereas a hand-over would disconnect the
   // leader's clients until that disk works again. So a hung disk alone is no reason.
@@ -102,6 +105,13 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   // The former leader needs its disk to join the successor, and serves no client until then.
   if (diskDelayMs(situation.reports, situation.me) >= JOIN_DISK_MOST_MS) return undefined
   return to('slow', false, fasterOf(situation, able))
+}
+
+/** Whether a voter that doesn't follow this leader is running, and in touch with `successor`. */
+function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId): boolean {
+  const { followers, me, reports } = situation
+  const isAbsent = voter !== me && !followers.some(({ id }) => id === voter)
+  return isAbsent && hears(reports, successor, voter)
 }
 
 function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
@@ -132,13 +142,19 @@ function strandsFollower({ followers, me, reports }: LeaderSituation, successor:
  * Keeps the voters that aren't clearly slower than the best one, now and also once the present
  * faults are over. A voter that was slow as leader and has recovered comes first: going back to it
  * ends a series of hand-overs, and a job that stalls one machine after another is done with it.
+ * A leader that acts by itself keeps its clients, so it also counts their way to the successor.
  */
-function bestOf({ isQuorum, reports }: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
+function bestOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
+  const { isAsked, isQuorum, me, reports } = situation
+  const detourMs = (id: PeerId): number =>
+    isAsked ? 0 : (linkBetween(reports, me, id)?.distanceMs ?? 0)
   const fastest = (among: readonly PeerId[], measured: Reports): readonly PeerId[] => {
     const rated = among.map(id => ({ id, ms: successorMs(id, measured, isQuorum) }))
     const bestMs = Math.min(...rated.map(({ ms }) => ms))
     const kept = rated.filter(({ ms }) => !isClearlySlower(ms, bestMs))
-    return kept.sort((a, b) => a.ms - b.ms || 0).map(({ id }) => id)
+    return kept
+      .sort((a, b) => a.ms + detourMs(a.id) - b.ms - detourMs(b.id) || 0)
+      .map(({ id }) => id)
   }
   const near = fastest(fastest(ids, reports), withoutFaults(reports))
   const rank = (id: PeerId): number => (reports.get(id)?.hasYielded === true ? 0 : 1)
