@@ -107,6 +107,12 @@ export class Candidates {
     return true
   }
 
+  /** How long after the start of the election the failed leaders become eligible again. */
+  get readmitAtMs(): number {
+    const isSkipping = !this.#isPatienceOver && this.#passedOver.length > 0
+    return isSkipping ? this.#core.failedLeaders.patienceMs : Number.POSITIVE_INFINITY
+  }
+
   /**
    * Makes the failed leaders eligible for election again if the election has taken too long.
    * Returns true if it has done so.

@@ -464,6 +464,18 @@ test('a member tells the others when it drops a candidate that it cannot hear', 
   equal(vote().stance?.passesOver, 8)
 })
 
+test('a failed leader is passed over for the timeout, and not until the next vote after it', () => {
+  const leaderTimeoutMs = 3500
+  const { alarm, hear, vote, waitMs } = afterFailureOf(1, { leaderTimeoutMs })
+  for (const id of [2, 3]) hear(id, voteFor(id, 'looking', { zxid: makeZxid(1, 1) }))
+  let elapsedMs = 0
+  while (vote().leader === NO_VOTE && elapsedMs < 2 * leaderTimeoutMs) {
+    elapsedMs += waitMs() ?? 0
+    alarm('notify')
+  }
+  equal(elapsedMs, leaderTimeoutMs)
+})
+
 test('members stand again soon if a quorum of them votes for nobody', () => {
   const voteAfter = (other: Notification) => {
     const { alarm, hear, vote } = afterFailureOf(1)

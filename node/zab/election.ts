@@ -135,7 +135,9 @@ export class Election {
     this.#core.contacts.onVoteRepeated()
     if (++this.#turns >= QUESTION_TURN) this.#explain()
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
-    this.#intervalMs = Math.min(this.#intervalMs * 2, this.#core.options.maxNotificationMs)
+    const { maxNotificationMs, minNotificationMs } = this.#core.options
+    const leftMs = Math.max(this.#candidates.readmitAtMs - this.#elapsedMs, 2 * minNotificationMs)
+    this.#intervalMs = Math.min(this.#intervalMs * 2, maxNotificationMs, leftMs)
     this.#core.emit({ do: 'setAlarm', name: AlarmName.notify, afterMs: this.#intervalMs })
     // Evaluate the votes again, because the reachable voters have had time to answer by now.
     this.#evaluate()
