@@ -262,6 +262,11 @@ test('a successor whose predecessor exits waits for voters that may still be con
     asked.during(() => asked.role.onNotification(3, voteFor(3))),
     'leave',
   )
+
+  const rejoined = successor(2)
+  equal(rejoined.alarm('quorum'), '')
+  const afterVote = rejoined.during(() => rejoined.role.onNotification(2, voteFor(2)))
+  equal(afterVote, 'leave', 'the predecessor is back, so an election will succeed')
 })
 
 test('a leader keeps its role if the requested successor does not answer', () => {

@@ -182,6 +182,9 @@ export class Leadership {
     const { contacts, members, options } = this.#core
     if (!this.#isAppointed || options.hasOracle) return false
     if (this.#halfTicks > options.syncLimitTicks * 2) return false
+    // If enough voters are back for an election, they may otherwise hold one without this member.
+    const isPresent = (id: PeerId): boolean => this.#leader.isSynced(id) || this.#searching.has(id)
+    if (isQuorumOfAll(members.rules, isPresent)) return false
     const isExpected = (id: PeerId): boolean =>
       !this.#lost.has(id) && !this.#searching.has(id) && !contacts.unreachable.has(id)
     return isQuorumOfAll(members.rules, id => this.#leader.isSynced(id) || isExpected(id))
