@@ -3,8 +3,6 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import { objectAt } from '../api/read.ts'
-import { checkingUpgrades, unlessWorkFound } from './check.ts'
-import { queueIn } from './testing/fleet.ts'
 import { mergePatch } from './testing/kube.ts'
 import { assertHealthy, settled } from './testing/story.ts'
 import type { TestWorld } from './testing/world.ts'
@@ -95,16 +93,4 @@ test("the cache holds none of other people's Secrets and pods", async () => {
     ok(await cache.get({ ...kind, ...metadata }), kind.kind)
     deepEqual(await cache.list(kind, 'apps', ''), await world.kube.list(kind, 'apps', ''))
   }
-})
-
-test("a check can wait for an upgrade, but can't end its turn", async () => {
-  const { kube, cluster } = await settled()
-  const next = kube.create({ ...KINDS.cluster, metadata: { namespace: 'apps', name: 'next' } })
-  const queue = queueIn(kube, 1)
-  const wants = { wanted: { image: 'new', hadBackups: false }, renew: () => undefined }
-  ok((await queue.request(cluster.metadata, wants)).hasTurn)
-  const checking = checkingUpgrades(queue)
-  const ending = checking.request(cluster.metadata, { ...wants, wanted: undefined })
-  equal(await unlessWorkFound(ending), undefined)
-  equal((await checking.request(next.metadata, wants)).hasTurn, false)
 })

@@ -8,7 +8,6 @@ import { keyOf } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { isDifferentBesideFigures } from './write-status.ts'
 
 class WorkFound extends Error {}
@@ -73,12 +72,4 @@ export function checkingEnsemble(live: EnsembleApi): EnsembleApi {
     handOver: refuseChange,
     shed: refuseChange,
   }
-}
-
-/**
- * The queue of upgrades in a check. An ensemble can wait in line, which may take hours. But only a
- * live pass decides that its turn is over, because the image then goes to the next ensemble.
- */
-export function checkingUpgrades(live: UpgradeQueue): UpgradeQueue {
-  return { request: (cluster, request) => live.request(cluster, { ...request, renew: foundWork }) }
 }

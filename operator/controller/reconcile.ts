@@ -29,7 +29,6 @@ import { refuseRequests, serveRequests } from './backup-requests.ts'
 import {
   checkingEnsemble,
   checkingKube,
-  checkingUpgrades,
   foundWork,
   refuseChange,
   unlessWorkFound,
@@ -108,8 +107,7 @@ export async function reconcile(
       ensemble: checkingEnsemble(ports.ensemble),
       old: { questions: as => ports.old.questions(as), reconfig: refuseChange },
     }
-    const upgrades = controller.upgrades && checkingUpgrades(controller.upgrades)
-    const check = { ...controller, ports: checking, upgrades, isCheck: true }
+    const check = { ...controller, ports: checking, isCheck: true }
     const result = await unlessWorkFound(runPass(check, namespace, name))
     if (result !== undefined) return result
   }
@@ -140,7 +138,7 @@ async function runPass(controller: Pass, namespace: string, name: string): Promi
     const isOver = await stopOrphans(ports.kube, namespace, name, clock.wallMs())
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
-  const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings)
+  const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings, ports.kube)
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
   const observed = await observeSameNamed(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)

@@ -1,5 +1,5 @@
 /** The stored queue of upgrades, without ensembles. upgrades.test.ts has those. */
-import { deepEqual, equal, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -44,6 +44,16 @@ test('an outdated read gives no second turn', async () => {
   deepEqual(await turns(outdated, b), [])
   kube.nowMs += 60_000
   deepEqual(await turns(outdated, b, a), ['a'])
+})
+
+test('a pass that may not write can neither begin nor end a turn', async () => {
+  const { kube, a, b } = setUp()
+  const queue = queueIn(kube, 1)
+  const writer = { patch: () => Promise.reject(new Error('read only')) }
+  await rejects(queue.request(a.metadata, { ...WANTS, writer }), /read only/)
+  deepEqual(await turns(queue, b, a), ['b'])
+  await rejects(queue.request(b.metadata, { ...IS_DONE, writer }), /read only/)
+  ok((await queue.request(b.metadata, { ...WANTS, writer })).hasTurn)
 })
 
 test('a pass over a hundred waiting ensembles costs two reads', async t => {

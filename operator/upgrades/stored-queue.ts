@@ -44,9 +44,19 @@ export interface Place {
   readonly problem: string | undefined
 }
 
+export type Writer = Pick<KubeApi, 'patch'>
+
+export interface PassRequest extends Request {
+  readonly writer?: Writer
+}
+
 export interface UpgradeQueue {
-  /** Doesn't reject if Kubernetes fails, because the ensemble may need a repair in this pass. */
-  request(cluster: ClusterRef, request: Request): Promise<Place>
+  /**
+   * Doesn't reject if Kubernetes fails, because the ensemble may need a repair in this pass.
+   * `writer` is the client of that pass. A pass that may not write, because its view can be
+   * outdated, then can't begin or end a turn either.
+   */
+  request(cluster: ClusterRef, request: PassRequest): Promise<Place>
 }
 
 export class StoredQueue implements UpgradeQueue {
@@ -62,18 +72,18 @@ export class StoredQueue implements UpgradeQueue {
     this.#options = options
   }
 
-  request(cluster: ClusterRef, request: Request): Promise<Place> {
+  request(cluster: ClusterRef, request: PassRequest): Promise<Place> {
     const place = this.#last.then(() => this.#serve(cluster, request))
     this.#last = place.catch(() => undefined)
     return place
   }
 
-  async #serve(cluster: ClusterRef, request: Request): Promise<Place> {
+  async #serve(cluster: ClusterRef, request: PassRequest): Promise<Place> {
     const { clock, limit, lease } = this.#options
     try {
       if (clock.monotonicMs() - this.#readMs >= REREAD_MS) await this.#refresh()
       if (this.#problem === undefined) {
-        await this.#write(nextQueue(this.#entries, limit, cluster, request))
+        await this.#write(nextQueue(this.#entries, limit, cluster, request), request.writer)
       }
     } catch (error) {
       if (!(error instanceof KubeError)) throw error
@@ -121,14 +131,14 @@ export class StoredQueue implements UpgradeQueue {
     this.#entries = parseQueue(this.#lease?.metadata.annotations?.[QUEUE_ANNOTATION] ?? '[]')
   }
 
-  async #write(entries: readonly Entry[]): Promise<void> {
+  async #write(entries: readonly Entry[], writer: Writer = this.#options.kube): Promise<void> {
     const text = canonical(entries)
     if (text === canonical(this.#entries)) return
     if (this.#lease === undefined) throw new KubeError('NotFound', 'it has been deleted')
     const { namespace, name, uid, resourceVersion } = this.#lease.metadata
-    const { kube, lease } = this.#options
+    const { lease } = this.#options
     const metadata = { labels: lease.labels, annotations: { [QUEUE_ANNOTATION]: text } }
-    await kube.patch({ ...KINDS.lease, namespace, name }, { metadata }, { uid, resourceVersion })
+    await writer.patch({ ...KINDS.lease, namespace, name }, { metadata }, { uid, resourceVersion })
     await this.#read()
   }
 }

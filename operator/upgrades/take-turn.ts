@@ -16,8 +16,8 @@ import { isOlder } from '../plan/versions.ts'
 import { isInitialized, listed, voterPods, voterSetOf } from '../plan/world.ts'
 import type { Observed } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
-import type { Turn } from './queue.ts'
-import type { Place, UpgradeQueue } from './stored-queue.ts'
+import type { Request, Turn } from './queue.ts'
+import type { Place, UpgradeQueue, Writer } from './stored-queue.ts'
 
 /**
  * How long an upgraded ensemble must stay Ready before the next one begins. This catches members
@@ -30,16 +30,18 @@ export async function takeTurn(
   queue: UpgradeQueue | undefined,
   observed: Observed,
   settings: OperatorSettings,
+  writer: Writer,
 ): Promise<{ readonly desired: Desired; readonly upgrade?: UpgradeStatus }> {
   const desired = desire(desiredInput(observed, settings))
   if (queue === undefined) return { desired }
   const { image } = settings
   const waiting = isPinned(desired) ? undefined : whileWaiting(observed, settings)
   const isDue = waiting !== undefined && waiting.obstacle === undefined
-  const place = await queue.request(observed.cluster.meta, {
+  const request: Request = {
     wanted: isDue ? { image, hadBackups: backupHealth(observed)?.status === 'True' } : undefined,
     renew: turn => renewed(observed, desired, turn),
-  })
+  }
+  const place = await queue.request(observed.cluster.meta, { ...request, writer })
   if (place.hasTurn) {
     const message =
       'other upgrades wait until this ensemble and its backups stay healthy with the new image'

@@ -6,7 +6,7 @@ import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import type { OperatorSettings } from '../../desired/settings.ts'
-import { StoredQueue } from '../../upgrades/stored-queue.ts'
+import { StoredQueue, type Writer } from '../../upgrades/stored-queue.ts'
 import { TestKube } from './kube.ts'
 import { TestWorld, WORLD_SETTINGS } from './world.ts'
 
@@ -30,6 +30,7 @@ export class TestFleet {
     const world = new TestWorld(this.#seed + this.worlds.size, spec)
     world.operator = { settings: { ...WORLD_SETTINGS, image: OLD_IMAGE } }
     if (!(await world.settle())) throw new Error(`seed ${this.#seed}: ${name} does not settle`)
+    Object.assign(world.watch(), { lagMs: 10_000, failureOdds: 50 })
     this.shared.create({ ...KINDS.cluster, metadata: { namespace: 'apps', name } })
     this.worlds.set(name, world)
     return world
@@ -43,8 +44,25 @@ export class TestFleet {
       const { metadata } = shared.find('ZkCluster', name)!
       world.operator = {
         settings: { ...WORLD_SETTINGS, image, ...more },
-        upgrades: { request: (_cluster, request) => queue.request(metadata, request) },
+        upgrades: {
+          request: (_cluster, request) =>
+            queue.request(metadata, {
+              ...request,
+              writer: this.#sharedWriter(world, request.writer),
+            }),
+        },
       }
+    }
+  }
+
+  /** Writes to the shared API server, if the world's own client lets an empty patch through. */
+  #sharedWriter(world: TestWorld, own: Writer | undefined): Writer {
+    return {
+      patch: async (key, patch, only) => {
+        const { namespace, name, uid } = world.kube.find('ServiceAccount', 'zk')!.metadata
+        await own?.patch({ ...KINDS.account, namespace, name }, {}, { uid })
+        await this.shared.patch(key, patch, only)
+      },
     }
   }
 
