@@ -356,7 +356,7 @@ test('a paused cluster is observed but not changed', async () => {
   equal(world.condition('Paused')['status'], 'True')
   assertHealthy(world)
   equal(world.condition('Ready')['reason'], 'Paused')
-  const rest = { againMs: 20_000, failed: false, isSettled: true }
+  const rest = { againMs: 20_000, failed: false, isSettled: true, hasMore: false }
   deepEqual(await world.reconcile(), rest, 'other clusters go first, however many are paused')
   world.deletePod('zk-1')
   world.kube.refusePod = () => 'not now'
