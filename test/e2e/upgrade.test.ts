@@ -51,8 +51,11 @@ const { awaitStatus } = clustersIn('default')
 
 /** Runs a code block of a section of the manual, with the names of this test. */
 function follow(heading: string, block = 0, name: string = NAME): Promise<string> {
-  const text = commandBlocks('kubernetes/upgrade.md', heading)[block]
-  assert.ok(text !== undefined, heading)
+  return runBlock(commandBlocks('kubernetes/upgrade.md', heading)[block], name)
+}
+
+function runBlock(text: string | undefined, name: string): Promise<string> {
+  assert.ok(text !== undefined, 'the page has the commands')
   const own = text
     .replace('oci://registry.example/team/', '')
     .replace('zk-system', OPERATOR_NAMESPACE)
@@ -153,7 +156,7 @@ void describe('the previous release', () => {
       SECURED,
     )
     await awaitSettled(SECURED, 3, 2 * STEP_MS)
-    await follow('Before a rollback to 0.3.0', 0, SECURED)
+    await runBlock(commandBlocks('../CHANGELOG.md', 'Before a rollback to 0.3.0')[0], SECURED)
   })
 
   void test('returns with a rollback, and reads the data and backups of this release', async () => {
