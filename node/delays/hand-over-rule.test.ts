@@ -113,3 +113,17 @@ test('a leader hands over only if that helps', () => {
     deepEqual(decision(situation), expected, name)
   }
 })
+
+test('a leader that needs a full follower hands over only to a voter that hears more voters', () => {
+  const decisionIfVoter4IsHeardBy = (...ids: number[]) => {
+    const links = [{ to: 4, leastMs: 1, meanMs: 1, isSilent: false, isPortClosed: false }]
+    return decision({
+      ...followersWith(true, false),
+      isQuorum: has => [1, 2, 3, 4, 5].filter(has).length > 2,
+      reports: reportsOf({}, Object.fromEntries(ids.map(id => [id, { links }]))),
+    })
+  }
+  deepEqual(decisionIfVoter4IsHeardBy(1), 'fullDisk! 1')
+  deepEqual(decisionIfVoter4IsHeardBy(1, 3), 'stays')
+  deepEqual(decisionIfVoter4IsHeardBy(), 'stays')
+})

@@ -84,12 +84,12 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
     followers.some(each => each.id === id && each.hasSpace === true)
   const to = (reason: HandOverChoice['reason'], isUrgent: boolean, ids: readonly PeerId[]) =>
     ids.length === 0 ? undefined : { reason, isUrgent, successors: bestOf(situation, ids) }
-  if (disk.isNearlyFull) {
+  if (disk.isNearlyFull || needsFullFollower(situation)) {
     // Without a quorum that has space, the successor would refuse writes too.
     const useful = able.filter(successor =>
       isQuorum(id => hasSpace(id) || couldJoin(situation, id, successor)),
     )
-    return to('fullDisk', true, useful)
+    if (disk.isNearlyFull || useful.length > 0) return to('fullDisk', true, useful)
   }
   // The other voters commit without the leader's disk, whereas a hand-over would disconnect the
   // leader's clients until that disk works again. So a hung disk alone is no reason.
@@ -107,11 +107,18 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   return to('slow', false, fasterOf(situation, able))
 }
 
-/** Whether a voter that doesn't follow this leader is running, and in touch with `successor`. */
+function needsFullFollower({ followers, isQuorum, me }: LeaderSituation): boolean {
+  const others = followers.filter(({ hasSpace }) => hasSpace !== false).map(({ id }) => id)
+  return others.length < followers.length && !isQuorum(id => id === me || others.includes(id))
+}
+
+/** Whether a voter that doesn't follow this leader would probably log the writes of `successor`. */
 function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId): boolean {
-  const { followers, me, reports } = situation
-  const isAbsent = voter !== me && !followers.some(({ id }) => id === voter)
-  return isAbsent && hears(reports, successor, voter)
+  const { disk, followers, me, reports } = situation
+  if (voter === me) return !disk.isNearlyFull
+  if (followers.some(({ id }) => id === voter) || !hears(reports, successor, voter)) return false
+  // Two leaders with space must not keep handing over for a voter that joins neither of them.
+  return disk.isNearlyFull || !hears(reports, me, voter)
 }
 
 function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
