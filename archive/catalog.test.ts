@@ -1,40 +1,48 @@
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../lib/wire/ids.ts'
-import { type Catalog, catalogOf, chainsTo, timelineIn } from './catalog.ts'
-import { windowOf } from './choice.ts'
-import { keyOf, type Named, parseKey, timelineName } from './names.ts'
-import { entryOf, mustLeave, placeAfter, refusalText } from './ownership.ts'
-import type { Cause, HeaderFields } from './records.ts'
-import { expiryOf, promisedMs } from './retention.ts'
-import { NEWEST, parseTarget, type Target } from './target.ts'
+import { type ArchiveCatalog, buildCatalog, chainsToTarget, findTimeline } from './catalog.ts'
+import { windowForTarget } from './choice.ts'
+import { type ArchiveObject, objectKeyOf, parseObjectKey, timelineName } from './names.ts'
+import {
+  mustLeaveTimeline,
+  placementAfterParent,
+  refusalText,
+  timelineEntryOf,
+} from './ownership.ts'
+import type { HeaderFields, TimelineStartCause } from './records.ts'
+import { findExpiredObjects, promisedRetentionMs } from './retention.ts'
+import { NEWEST_TARGET, parseRestoreTarget, type RestoreTarget } from './target.ts'
 
 const [A, B] = [timelineName(0, 10), timelineName(5000, 11)]
 const z = (value: number) => zxid(BigInt(value))
 
-function copy(at: number, timeMs: number, timeline: string = A): Named[] {
+function copy(at: number, timeMs: number, timeline: string = A): ArchiveObject[] {
   return (['copy', 'data'] as const).map(kind => ({ kind, timeline, zxid: z(at), timeMs }))
 }
 
-function segment(after: number, last: number, timeMs: number, timeline: string = A): Named {
+function segment(after: number, last: number, timeMs: number, timeline: string = A): ArchiveObject {
   return { kind: 'segment', timeline, after: z(after), last: z(last), timeMs }
 }
 
-function described(headers: Record<string, HeaderFields>, ...objects: (Named | Named[])[]) {
+function described(
+  headers: Record<string, HeaderFields>,
+  ...objects: (ArchiveObject | ArchiveObject[])[]
+) {
   const listed = objects.flat().map(each => {
     const writtenMs = 'timeMs' in each ? each.timeMs : 0
-    return { key: keyOf(each), bytes: 1, writtenMs, isCold: false }
+    return { key: objectKeyOf(each), bytes: 1, writtenMs, isCold: false }
   })
-  return catalogOf('s3://b', listed, new Map(Object.entries(headers)))
+  return buildCatalog('s3://b', listed, new Map(Object.entries(headers)))
 }
 
-const catalog = (...objects: (Named | Named[])[]) => described({}, ...objects)
+const catalog = (...objects: (ArchiveObject | ArchiveObject[])[]) => described({}, ...objects)
 
 /** The sorted keys that the archiver of `own` deletes. `damaged` is the zxid of a bad copy. */
-function expiredKeys(all: Catalog, own: string, sinceMs: number, damaged = 0n): string[] {
-  const { rounds } = expiryOf(
+function expiredKeys(all: ArchiveCatalog, own: string, sinceMs: number, damaged = 0n): string[] {
+  const { rounds } = findExpiredObjects(
     all,
-    timelineIn(all, own)!,
+    findTimeline(all, own)!,
     () => sinceMs,
     each => each.zxid !== damaged,
   )
@@ -43,7 +51,7 @@ function expiredKeys(all: Catalog, own: string, sinceMs: number, damaged = 0n): 
 
 test('names are those of the documented format, and no other name is read', () => {
   const folder = 'timelines/19700101T000000Z-0000000a'
-  const named: readonly [Named, string][] = [
+  const named: readonly [ArchiveObject, string][] = [
     [{ kind: 'header', timeline: A }, 'timeline.json'],
     [copy(255, 7)[0]!, 'copies/00000000000000ff-0000000000007.json'],
     [copy(255, 7)[1]!, 'copies/00000000000000ff-0000000000007.snapshot.gz'],
@@ -54,9 +62,9 @@ test('names are those of the documented format, and no other name is read', () =
     ],
   ]
   for (const [object, key] of named) {
-    equal(keyOf(object), `${folder}/${key}`)
-    deepEqual(parseKey(`${folder}/${key}`), object)
-    equal(parseKey(`${folder}/${key}.bak`), undefined)
+    equal(objectKeyOf(object), `${folder}/${key}`)
+    deepEqual(parseObjectKey(`${folder}/${key}`), object)
+    equal(parseObjectKey(`${folder}/${key}.bak`), undefined)
   }
 })
 
@@ -68,11 +76,11 @@ test('a chain begins at the last copy before the target, and skips what overlaps
     segment(4, 9, 400),
     copy(6, 300),
   )
-  const chains = (target: Target): string[] =>
-    chainsTo(windowOf(all, target), target).map(({ copy, segments }) =>
+  const chains = (target: RestoreTarget): string[] =>
+    chainsToTarget(windowForTarget(all, target), target).map(({ copy, segments }) =>
       [copy.zxid, ...segments.map(({ last }) => last)].join(),
     )
-  deepEqual(chains(NEWEST), ['6,9', '1,5,9'])
+  deepEqual(chains(NEWEST_TARGET), ['6,9', '1,5,9'])
   deepEqual(chains({ kind: 'before', zxid: z(6) }), ['1,5,9'])
   deepEqual(chains({ kind: 'time', timeMs: 299 }), ['1,5,9'])
   for (const timeMs of [99, 401]) throws(() => chains({ kind: 'time', timeMs }), /0x1 to 0x9/)
@@ -80,7 +88,7 @@ test('a chain begins at the last copy before the target, and skips what overlaps
 })
 
 /** As archivers before owner records wrote it for B, when A ended at 5. */
-function afterA(cause: Cause): Record<string, HeaderFields> {
+function afterA(cause: TimelineStartCause): Record<string, HeaderFields> {
   return { [B]: { cause, began: '', parent: { timeline: A, zxid: '0x5', time: '' } } }
 }
 
@@ -88,16 +96,22 @@ const OLD = [...copy(1, 100), segment(1, 5, 200)]
 const RESTORED: number = 20_000 * 2 ** 32
 
 test('the newest state is never that of an older timeline, or from before a hole', () => {
-  throws(() => windowOf(described(afterA('gap'), OLD, segment(7, 8, 6000, B)), NEWEST), /manifest/)
-  throws(() => windowOf(catalog(OLD, segment(7, 8, 300)), NEWEST), /after 0x5 up to 0x7/)
-  equal(windowOf(catalog(OLD, copy(9, 6000, B)[1]!), NEWEST).timeline, A)
-  equal(windowOf(catalog(OLD, copy(9, 6000, B)), NEWEST, { timeline: A }).timeline, A)
-  equal(windowOf(catalog(OLD, copy(9, 600)), NEWEST).last, 9n)
+  throws(
+    () => windowForTarget(described(afterA('gap'), OLD, segment(7, 8, 6000, B)), NEWEST_TARGET),
+    /manifest/,
+  )
+  throws(
+    () => windowForTarget(catalog(OLD, segment(7, 8, 300)), NEWEST_TARGET),
+    /after 0x5 up to 0x7/,
+  )
+  equal(windowForTarget(catalog(OLD, copy(9, 6000, B)[1]!), NEWEST_TARGET).timeline, A)
+  equal(windowForTarget(catalog(OLD, copy(9, 6000, B)), NEWEST_TARGET, { timeline: A }).timeline, A)
+  equal(windowForTarget(catalog(OLD, copy(9, 600)), NEWEST_TARGET).last, 9n)
 })
 
 test('without owner records, only a gap or a restore continues a timeline, at any time', () => {
-  const newest = (cause: Cause, ...objects: Named[]): string =>
-    windowOf(described(afterA(cause), OLD, objects), NEWEST).timeline
+  const newest = (cause: TimelineStartCause, ...objects: ArchiveObject[]): string =>
+    windowForTarget(described(afterA(cause), OLD, objects), NEWEST_TARGET).timeline
   equal(newest('gap', ...copy(9, 1, B)), B)
   equal(newest('other-history', ...copy(RESTORED, 1, B)), B)
   const asks = new RegExp(`several lines .*${A} .*3 bytes, last write 0x5 .*, or ${B}`)
@@ -113,11 +127,14 @@ test('two timelines of one history are no fork, and an owner chooses its side of
     copy(1, 100, B),
     segment(1, 4, 900, B),
   )
-  equal(windowOf(parallel, NEWEST).timeline, A)
-  equal(windowOf(parallel, { kind: 'zxid', zxid: z(3) }).timeline, A)
+  equal(windowForTarget(parallel, NEWEST_TARGET).timeline, A)
+  equal(windowForTarget(parallel, { kind: 'zxid', zxid: z(3) }).timeline, A)
   const fork = described({ [A]: { ...header, owner: 'apps/zk' } }, OLD, copy(9, 6000, B))
-  equal(windowOf(fork, NEWEST, { owner: 'apps/zk' }).timeline, A)
-  throws(() => windowOf(fork, NEWEST, { owner: 'drill/zk' }), /several lines .* of apps.zk/)
+  equal(windowForTarget(fork, NEWEST_TARGET, { owner: 'apps/zk' }).timeline, A)
+  throws(
+    () => windowForTarget(fork, NEWEST_TARGET, { owner: 'drill/zk' }),
+    /several lines .* of apps.zk/,
+  )
 })
 
 test('retention keeps the window, a predecessor for one window, and other lines for ever', () => {
@@ -127,20 +144,20 @@ test('retention keeps the window, a predecessor for one window, and other lines 
   } as const
   const expired = (headers: Record<string, HeaderFields>, sinceMs: number, damaged = 0n) =>
     expiredKeys(described(headers, OLD, kept, copy(9, 6000, B)), B, sinceMs, damaged)
-  const lastCopy = keyOf(kept.at(-1)!)
+  const lastCopy = objectKeyOf(kept.at(-1)!)
   deepEqual(expired(follows, 299), [])
-  deepEqual(expired(follows, 499), OLD.map(keyOf).sort())
+  deepEqual(expired(follows, 499), OLD.map(objectKeyOf).sort())
   deepEqual(expired(follows, 499, 6n), [])
   equal(expired(follows, 5999).includes(lastCopy), false)
   equal(expired(follows, 6000, 9n).includes(lastCopy), false)
-  deepEqual(expired(follows, 6000), [...OLD, ...kept].map(keyOf).sort())
+  deepEqual(expired(follows, 6000), [...OLD, ...kept].map(objectKeyOf).sort())
   deepEqual(expired({}, 99_000), [])
 })
 
 test('a moment is a zxid, an age, or a time with its zone', () => {
-  deepEqual(parseTarget('0x100000A2f', 0), { kind: 'zxid', zxid: 0x100000a2fn })
-  deepEqual(parseTarget('15m', 1e6), { kind: 'time', timeMs: 1e5 })
-  deepEqual(parseTarget('1970-01-01 01:01+01:00', 0), { kind: 'time', timeMs: 60_000 })
+  deepEqual(parseRestoreTarget('0x100000A2f', 0), { kind: 'zxid', zxid: 0x100000a2fn })
+  deepEqual(parseRestoreTarget('15m', 1e6), { kind: 'time', timeMs: 1e5 })
+  deepEqual(parseRestoreTarget('1970-01-01 01:01+01:00', 0), { kind: 'time', timeMs: 60_000 })
   for (const text of [
     '2026-11-25T14:05:00',
     '2026-02-30T00:00:00Z',
@@ -148,15 +165,15 @@ test('a moment is a zxid, an age, or a time with its zone', () => {
     'yesterday',
     '',
   ]) {
-    throws(() => parseTarget(text, 0), /names no moment/, text)
+    throws(() => parseRestoreTarget(text, 0), /names no moment/, text)
   }
 })
 
 test('a refusal names a timeline that can be taken over, also if it is about an earlier one', () => {
   const all = described(afterA('gap'), OLD, copy(9, 300, B))
-  const [, takeOver] = /--take-over (\S+)/.exec(refusalText(all, timelineIn(all, A)!, '')) ?? []
+  const [, takeOver] = /--take-over (\S+)/.exec(refusalText(all, findTimeline(all, A)!, '')) ?? []
   const identity = { members: '', ensemble: undefined, epoch: 1 }
-  equal(entryOf(all, { takeOver }, identity).kind, 'take-over')
+  equal(timelineEntryOf(all, { takeOver }, identity).kind, 'take-over')
 })
 
 test('a copy from a clock that was behind neither expires nor replaces the chain before it', () => {
@@ -165,16 +182,16 @@ test('a copy from a clock that was behind neither expires nor replaces the chain
     [50, 150, 250].map(ms => expiredKeys(all, A, ms).length),
     [0, 0, 4],
   )
-  const target: Target = { kind: 'time', timeMs: 150 }
-  equal(chainsTo(windowOf(all, target), target)[0]?.copy.zxid, 1n)
+  const target: RestoreTarget = { kind: 'time', timeMs: 150 }
+  equal(chainsToTarget(windowForTarget(all, target), target)[0]?.copy.zxid, 1n)
 })
 
 test('a clock that was behind hides neither an idle chain nor the timeline before a gap', () => {
-  const target: Target = { kind: 'time', timeMs: 150 }
+  const target: RestoreTarget = { kind: 'time', timeMs: 150 }
   const idle = catalog(copy(1, 100), copy(1, 200), segment(1, 2, 10), copy(2, 11))
-  equal(chainsTo(windowOf(idle, target), target)[0]?.copy.zxid, 1n)
+  equal(chainsToTarget(windowForTarget(idle, target), target)[0]?.copy.zxid, 1n)
   deepEqual(
-    expiryOf(
+    findExpiredObjects(
       idle,
       idle.timelines[0]!,
       () => 50,
@@ -184,17 +201,17 @@ test('a clock that was behind hides neither an idle chain nor the timeline befor
   )
   const header = { cause: 'first', began: '', ensemble: '0x10' } as const
   const gap = described({ [A]: header, [B]: header }, OLD, copy(9, 10, B), segment(9, 10, 300, B))
-  throws(() => windowOf(gap, target), /several timelines hold/)
+  throws(() => windowForTarget(gap, target), /several timelines hold/)
 })
 
 test('nothing expires that the store has taken within the window', () => {
   const listed = [...OLD, ...copy(5, 300)].map(each => ({
-    key: keyOf(each),
+    key: objectKeyOf(each),
     bytes: 1,
     writtenMs: 9000,
     isCold: false,
   }))
-  const all = catalogOf('s3://b', listed, new Map())
+  const all = buildCatalog('s3://b', listed, new Map())
   deepEqual(
     [8000, 9000].map(ms => expiredKeys(all, A, ms).length),
     [0, 3],
@@ -208,11 +225,11 @@ test('a retention that was raised after a gap or a restore also counts before it
     [B]: { ...header, generation: 1, retentionMs: 30 },
   }
   const all = described(headers, OLD, copy(9, 300, B))
-  equal(promisedMs(all, timelineIn(all, A)!, 'later'), 30)
+  equal(promisedRetentionMs(all, findTimeline(all, A)!, 'later'), 30)
   const successor = { ...headers[B]!, history: 'next', follows: { [A]: '0x5' } }
   const line = described({ ...headers, [B]: successor }, OLD, copy(9, 300, B))
   deepEqual(
-    ['later', 'next'].map(own => promisedMs(line, timelineIn(line, A)!, own)),
+    ['later', 'next'].map(own => promisedRetentionMs(line, findTimeline(line, A)!, own)),
     [30, 7],
   )
 })
@@ -221,7 +238,7 @@ test('the gap after a timeline that was deleted by hand begins where that timeli
   const began = '2026-03-01T12:00:00.000Z'
   const header = { cause: 'first', began, firstZxid: '0x5', generation: 0 } as const
   const all = described({ [A]: header }, { kind: 'owner', timeline: A })
-  const { parent } = placeAfter(all, timelineIn(all, A)!, true)
+  const { parent } = placementAfterParent(all, findTimeline(all, A)!, true)
   deepEqual(parent, { timeline: A, zxid: '0x5', time: began })
 })
 
@@ -229,7 +246,7 @@ test('an archiver leaves its timeline after a take-over, but not because another
   const own = { cause: 'first', began: '', ensemble: '0x10', owner: 'old' } as const
   const leaves = (replaces: readonly string[]): boolean => {
     const other = { ...own, ensemble: '0x20', owner: 'new', replaces }
-    return mustLeave(described({ [A]: own, [B]: other }, OLD, copy(9, 6000, B)), A, own)
+    return mustLeaveTimeline(described({ [A]: own, [B]: other }, OLD, copy(9, 6000, B)), A, own)
   }
   deepEqual([leaves([]), leaves([A])], [false, true])
 })
@@ -240,7 +257,7 @@ test('a window reaches the latest time of any of its objects', () => {
   const lasts = { segment: segment(5, 6, latestMs - 50), copy: copy(5, latestMs - 50) }
   for (const [kind, last] of Object.entries(lasts)) {
     equal(
-      windowOf(catalog(earlier, last), NEWEST).untilMs,
+      windowForTarget(catalog(earlier, last), NEWEST_TARGET).untilMs,
       latestMs,
       `a last ${kind} with an older time`,
     )

@@ -3,41 +3,47 @@
  * "Restoring").
  */
 import { hex, type Zxid, zxid } from '../lib/wire/ids.ts'
-import { byDescent, type Descent, type Described } from './descent.ts'
-import { type Copy, type Named, parseKey, ROOT, type Segment } from './names.ts'
+import { resolveDescent, type TimelineDescent, type TimelineDescription } from './descent.ts'
+import {
+  type ArchiveObject,
+  type FullCopy,
+  type LogSegment,
+  parseObjectKey,
+  TIMELINES_PREFIX,
+} from './names.ts'
 import type { HeaderFields } from './records.ts'
-import type { Listed } from './store.ts'
-import { isBeyond, type Target, timeText } from './target.ts'
+import type { ListedObject } from './store.ts'
+import { isAfterTarget, type RestoreTarget, timeText } from './target.ts'
 
 /**
  * A period in which the state at any moment can be restored. The period is covered by one or more
  * full copies, and by an unbroken run of segments that starts at the first copy.
  */
-export interface Window {
+export interface RestorableWindow {
   readonly timeline: string
   /** The full copies, oldest first. */
-  readonly copies: readonly [Copy, ...Copy[]]
+  readonly copies: readonly [FullCopy, ...FullCopy[]]
   /**
    * Returns the time at which the tree was in the state that a full copy holds. See `momentsOf`.
    */
-  readonly momentMs: (copy: Copy) => number
+  readonly momentMs: (copy: FullCopy) => number
   /**
    * The segments, sorted by `after`. They may overlap, because two archivers may write at the same
    * time.
    */
-  readonly segments: readonly Segment[]
+  readonly segments: readonly LogSegment[]
   readonly last: Zxid
   readonly fromMs: number
   readonly untilMs: number
 }
 
-interface Contents extends Described {
-  readonly objects: readonly Named[]
+interface Contents extends TimelineDescription {
+  readonly objects: readonly ArchiveObject[]
   readonly bytes: number
   /**
    * The restorable windows, oldest first. A timeline has more than one only if objects were lost.
    */
-  readonly windows: readonly Window[]
+  readonly windows: readonly RestorableWindow[]
   /** The newest time in the name of any object. */
   readonly untilMs: number
   /** When an object of the timeline was last written, by the store's clock. */
@@ -51,7 +57,7 @@ interface Contents extends Described {
   readonly isEndLost: boolean
 }
 
-export interface Timeline extends Contents, Descent {
+export interface Timeline extends Contents, TimelineDescent {
   /**
    * The number of znodes in the timeline's last full copy. It helps the user tell timelines apart,
    * and is fetched only if the user may have to choose between them.
@@ -59,9 +65,9 @@ export interface Timeline extends Contents, Descent {
   readonly znodes?: number | undefined
 }
 
-export interface Catalog {
+export interface ArchiveCatalog {
   readonly location: string
-  readonly listed: ReadonlyMap<string, Listed>
+  readonly listed: ReadonlyMap<string, ListedObject>
   /** The timelines that hold data, or once did. Successors come after their predecessors. */
   readonly timelines: readonly Timeline[]
   /** The timelines whose first full copy has not been stored completely. */
@@ -77,33 +83,36 @@ export interface Catalog {
 export const CLOCK_SKEW_MS = 300_000
 
 /** A full copy and the segments that follow it, which is what a restore needs. */
-export interface Chain {
-  readonly copy: Copy
-  readonly segments: readonly Segment[]
+export interface RestoreChain {
+  readonly copy: FullCopy
+  readonly segments: readonly LogSegment[]
 }
 
 /**
  * Builds the catalog from a listing of the store. `headers` maps the name of each timeline to its
  * header, if that could be read.
  */
-export function catalogOf(
+export function buildCatalog(
   location: string,
-  objects: readonly Listed[],
+  objects: readonly ListedObject[],
   headers: ReadonlyMap<string, HeaderFields | undefined>,
-): Catalog {
+): ArchiveCatalog {
   const listed = new Map(objects.map(each => [each.key, each]))
-  const byTimeline = new Map<string, Map<Named, Listed>>()
+  const byTimeline = new Map<string, Map<ArchiveObject, ListedObject>>()
   const strays: string[] = []
   for (const object of objects.toSorted((a, b) => (a.key < b.key ? -1 : 1))) {
-    const named = parseKey(object.key)
+    const named = parseObjectKey(object.key)
     if (named === undefined) strays.push(object.key)
     else
       byTimeline.set(
         named.timeline,
-        (byTimeline.get(named.timeline) ?? new Map<Named, Listed>()).set(named, object),
+        (byTimeline.get(named.timeline) ?? new Map<ArchiveObject, ListedObject>()).set(
+          named,
+          object,
+        ),
       )
   }
-  const all = byDescent(
+  const all = resolveDescent(
     [...byTimeline].map(([name, found]) => contentsOf(location, name, found, headers.get(name))),
   )
   const hasBegun = ({ windows, isEndLost }: Timeline): boolean => windows.length > 0 || isEndLost
@@ -112,19 +121,22 @@ export function catalogOf(
 }
 
 /** Returns the catalog as it would be after these keys were deleted. */
-export function catalogWithout(catalog: Catalog, gone: ReadonlySet<string>): Catalog {
+export function catalogWithoutKeys(
+  catalog: ArchiveCatalog,
+  gone: ReadonlySet<string>,
+): ArchiveCatalog {
   const rest = [...catalog.listed.values()].filter(({ key }) => !gone.has(key))
   const headers = new Map(catalog.timelines.map(({ name, header }) => [name, header]))
-  return catalogOf(catalog.location, rest, headers)
+  return buildCatalog(catalog.location, rest, headers)
 }
 
-export function timelineIn({ timelines }: Catalog, name: string): Timeline | undefined {
+export function findTimeline({ timelines }: ArchiveCatalog, name: string): Timeline | undefined {
   return timelines.find(each => each.name === name)
 }
 
-interface Growing extends Window {
-  readonly copies: [Copy, ...Copy[]]
-  readonly segments: Segment[]
+interface Growing extends RestorableWindow {
+  readonly copies: [FullCopy, ...FullCopy[]]
+  readonly segments: LogSegment[]
   last: Zxid
   fromMs: number
   untilMs: number
@@ -133,7 +145,7 @@ interface Growing extends Window {
 /**
  * The objects of one timeline, sorted by key. Objects of the same kind are therefore in zxid order.
  */
-type Found = ReadonlyMap<Named, Listed>
+type Found = ReadonlyMap<ArchiveObject, ListedObject>
 
 /**
  * Returns the latest point in time that an archive object covers. That is normally the time in the
@@ -141,7 +153,7 @@ type Found = ReadonlyMap<Named, Listed>
  * after its upload. If the time in its name is more than CLOCK_SKEW_MS after the upload, a clock
  * was wrong, so the upload time is returned instead.
  */
-function reachMs(named: Named, found: Found): number {
+function reachMs(named: ArchiveObject, found: Found): number {
   if (named.kind === 'header' || named.kind === 'owner') return 0
   const writtenMs = found.get(named)?.writtenMs || named.timeMs
   const isAhead = named.kind !== 'segment' && named.timeMs > writtenMs + CLOCK_SKEW_MS
@@ -155,14 +167,14 @@ function reachMs(named: Named, found: Found): number {
  * with the time in its name, or with its upload time if that is earlier.
  */
 function momentsOf(
-  copies: readonly Copy[],
-  segments: readonly Segment[],
+  copies: readonly FullCopy[],
+  segments: readonly LogSegment[],
   found: Found,
-): Window['momentMs'] {
+): RestorableWindow['momentMs'] {
   const earliest = new Map<Zxid, number>()
   let next = 0
   let latestMs = 0
-  const pass = (each: Copy | Segment): void => {
+  const pass = (each: FullCopy | LogSegment): void => {
     latestMs = Math.max(latestMs, Math.min(each.timeMs, found.get(each)?.writtenMs || each.timeMs))
   }
   for (const copy of copies) {
@@ -175,7 +187,7 @@ function momentsOf(
   return copy => Math.max(copy.timeMs, earliest.get(copy.zxid) ?? 0)
 }
 
-function windowsOf(timeline: string, found: Found): readonly Window[] {
+function windowsOf(timeline: string, found: Found): readonly RestorableWindow[] {
   const objects = [...found.keys()]
   const segments = objects.filter(each => each.kind === 'segment')
   const copies = objects
@@ -219,7 +231,7 @@ function contentsOf(
   const windows = windowsOf(name, found)
   const segments = objects.filter(each => each.kind === 'segment')
   const marks = objects.filter(each => each.kind === 'mark')
-  const folder = `${location}/${ROOT}${name}`
+  const folder = `${location}/${TIMELINES_PREFIX}${name}`
   const lost = (after: Zxid, upTo: Zxid): string =>
     `${folder}/segments: the transactions after ${hex(after)} up to ${hex(upTo)} are missing`
   // Look for lost transactions. A window is an unbroken run of transactions. If a segment, a mark
@@ -255,18 +267,28 @@ function contentsOf(
   }
 }
 
-export function windowText({ copies: [first], last, fromMs, untilMs }: Window): string {
+export function describeRestorableWindow({
+  copies: [first],
+  last,
+  fromMs,
+  untilMs,
+}: RestorableWindow): string {
   return `${timeText(fromMs)} to ${timeText(untilMs)} (${hex(first.zxid)} to ${hex(last)})`
 }
 
 /** Returns the chains from which the target can be restored, shortest first. */
-export function chainsTo(window: Window, target: Target): readonly Chain[] {
-  const copies = window.copies.filter(copy => !isBeyond(target, copy.zxid, window.momentMs(copy)))
-  return copies.toReversed().map(copy => chainFrom(window, copy))
+export function chainsToTarget(
+  window: RestorableWindow,
+  target: RestoreTarget,
+): readonly RestoreChain[] {
+  const copies = window.copies.filter(
+    copy => !isAfterTarget(target, copy.zxid, window.momentMs(copy)),
+  )
+  return copies.toReversed().map(copy => chainFromCopy(window, copy))
 }
 
 /** Returns the chain that starts at a copy. Segments that add no new transactions are left out. */
-export function chainFrom({ segments }: Window, copy: Copy): Chain {
+export function chainFromCopy({ segments }: RestorableWindow, copy: FullCopy): RestoreChain {
   let reached = copy.zxid
   const needed = segments.filter(({ last }) => {
     if (last <= reached) return false

@@ -3,10 +3,15 @@
  * asks the user to choose.
  */
 import { hex } from '../lib/wire/ids.ts'
-import { type Catalog, type Timeline, type Window, windowText } from './catalog.ts'
-import { headsOf, timelinesInLine } from './descent.ts'
+import {
+  type ArchiveCatalog,
+  describeRestorableWindow,
+  type RestorableWindow,
+  type Timeline,
+} from './catalog.ts'
+import { headTimelines, timelinesOfSameHistory } from './descent.ts'
 import { ArchiveError } from './errors.ts'
-import { isBeyond, type Target, targetText, timeText } from './target.ts'
+import { describeRestoreTarget, isAfterTarget, type RestoreTarget, timeText } from './target.ts'
 
 /** The user's options for choosing a timeline. */
 export interface TimelineChoice {
@@ -26,14 +31,14 @@ export interface TimelineChoice {
  */
 const LISTED_MAX = 5
 
-export function ownerText({ header }: Timeline): string {
+export function timelineOwnerText({ header }: Timeline): string {
   const { owner, ensemble, members } = header ?? {}
   if (owner !== undefined) return owner
   if (ensemble === undefined && !members) return 'an unnamed ensemble'
   return ['the ensemble', ensemble, members && `at ${members}`].filter(Boolean).join(' ')
 }
 
-function lastWriteTime(window: Window | undefined): string {
+function lastWriteTime(window: RestorableWindow | undefined): string {
   if (window === undefined) return 'at an unknown time'
   const lastMs = window.segments.at(-1)?.timeMs
   return lastMs === undefined ? `before ${timeText(window.fromMs)}` : `at ${timeText(lastMs)}`
@@ -47,7 +52,7 @@ export function timelineText(timeline: Timeline): string {
     `${bytes} bytes`,
     `last write ${hex(end)} ${lastWriteTime(windows.at(-1))}`,
   ]
-  return `${name} of ${ownerText(timeline)} (${facts.join(', ')})`
+  return `${name} of ${timelineOwnerText(timeline)} (${facts.join(', ')})`
 }
 
 function question(what: string, timelines: readonly Timeline[]): ArchiveError {
@@ -56,14 +61,14 @@ function question(what: string, timelines: readonly Timeline[]): ArchiveError {
 }
 
 /** Returns the timelines to search. Throws ArchiveError if none matches the choice. */
-export function timelinesOf(
-  { location, timelines }: Catalog,
+export function matchingTimelines(
+  { location, timelines }: ArchiveCatalog,
   { timeline, owner }: TimelineChoice,
 ): readonly Timeline[] {
   if (timelines.length === 0) throw new ArchiveError('target', `${location} holds no backup`)
   if (timeline === undefined) {
     const owned = timelines.filter(({ header }) => owner !== undefined && header?.owner === owner)
-    const lines = new Set(owned.flatMap(each => timelinesInLine(timelines, each)))
+    const lines = new Set(owned.flatMap(each => timelinesOfSameHistory(timelines, each)))
     return lines.size === 0 ? timelines : timelines.filter(each => lines.has(each))
   }
   const found = timelines.filter(({ name }) => name === timeline)
@@ -72,19 +77,22 @@ export function timelinesOf(
 }
 
 /** Returns the timeline with the newest state. Throws ArchiveError if there isn't exactly one. */
-export function newestTimeline(catalog: Catalog, choice: TimelineChoice): Timeline {
-  const heads = headsOf(timelinesOf(catalog, choice))
+export function newestTimeline(catalog: ArchiveCatalog, choice: TimelineChoice): Timeline {
+  const heads = headTimelines(matchingTimelines(catalog, choice))
   const [head] = heads
   if (head === undefined || heads.length > 1) {
     throw question('the archive holds several lines of ensembles', heads)
   }
-  const ofAll = headsOf(catalog.timelines)
+  const ofAll = headTimelines(catalog.timelines)
   if (choice.timeline !== undefined || ofAll.includes(head)) return head
-  throw question(`the archive was taken over from ${ownerText(head)}`, [head, ...ofAll])
+  throw question(`the archive was taken over from ${timelineOwnerText(head)}`, [head, ...ofAll])
 }
 
-function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boolean {
-  if (copies.every(copy => isBeyond(target, copy.zxid, momentMs(copy)))) return false
+function holds(
+  { copies, last, momentMs, untilMs }: RestorableWindow,
+  target: RestoreTarget,
+): boolean {
+  if (copies.every(copy => isAfterTarget(target, copy.zxid, momentMs(copy)))) return false
   if (target.kind === 'newest') return true
   return target.kind === 'time' ? target.timeMs <= untilMs : target.zxid <= last
 }
@@ -93,15 +101,19 @@ function holds({ copies, last, momentMs, untilMs }: Window, target: Target): boo
  * Returns the window (a period that can be restored) that contains the target. If there is none,
  * throws an ArchiveError that lists the windows.
  */
-export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoice = {}): Window {
-  const all = timelinesOf(catalog, choice)
+export function windowForTarget(
+  catalog: ArchiveCatalog,
+  target: RestoreTarget,
+  choice: TimelineChoice = {},
+): RestorableWindow {
+  const all = matchingTimelines(catalog, choice)
   const timelines = target.kind === 'newest' ? [newestTimeline(catalog, choice)] : all
-  const isHolding = (window: Window): boolean => holds(window, target)
+  const isHolding = (window: RestorableWindow): boolean => holds(window, target)
   const named = 'history' in target ? target.history : undefined
   const holders = timelines.filter(
     ({ history, windows }) => history === (named ?? history) && windows.some(isHolding),
   )
-  const what = targetText(target)
+  const what = describeRestoreTarget(target)
   // Two timelines with separate zxid ranges can both contain the requested time only if a clock was
   // wrong. The user then has to choose between them.
   const isAcrossGap =
@@ -116,7 +128,7 @@ export function windowOf(catalog: Catalog, target: Target, choice: TimelineChoic
   const restorable = all
     .flatMap(({ windows }) => windows)
     .slice(-LISTED_MAX)
-    .map(window => `${windowText(window)} in timeline ${window.timeline}`)
+    .map(window => `${describeRestorableWindow(window)} in timeline ${window.timeline}`)
     .join(', and ')
   const fault = isLost ? 'cannot be restored, because objects are lost' : 'is outside the window'
   const message = `${what} ${fault}: the archive holds ${restorable || 'nothing'}`

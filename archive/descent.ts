@@ -6,7 +6,7 @@ import { epochOf, type Zxid, zxid } from '../lib/wire/ids.ts'
 import type { HeaderFields } from './records.ts'
 
 /** The data about a timeline that is needed to work out which timelines it continues. */
-export interface Described {
+export interface TimelineDescription {
   readonly name: string
   /** The timeline's header, or undefined if it is lost or unreadable. */
   readonly header: HeaderFields | undefined
@@ -17,7 +17,7 @@ export interface Described {
   readonly markedMs: number
 }
 
-export interface Descent extends Described {
+export interface TimelineDescent extends TimelineDescription {
   /**
    * A number that orders timelines by when they began. A new timeline gets a higher generation than
    * every timeline that is already in the archive.
@@ -50,18 +50,20 @@ const LATE_MARK_MS = 15_000
  * archivers stored only the name of a parent timeline, and that parent may belong to another
  * ensemble.
  */
-export function hasOwnerRecord({ header }: Described): boolean {
+export function hasOwnerRecord({ header }: TimelineDescription): boolean {
   return header?.generation !== undefined
 }
 
 /**
- * Returns the timelines with the fields of `Descent` added, which say how each timeline relates to
- * the others. In the result, a timeline comes after the timelines that it continues.
+ * Returns the timelines with the fields of `TimelineDescent` added, which say how each timeline
+ * relates to the others. In the result, a timeline comes after the timelines that it continues.
  */
-export function byDescent<T extends Described>(timelines: readonly T[]): readonly (T & Descent)[] {
+export function resolveDescent<T extends TimelineDescription>(
+  timelines: readonly T[],
+): readonly (T & TimelineDescent)[] {
   const waiting = new Map(timelines.map(each => [each.name, each]))
-  const placed = new Map<string, T & Descent>()
-  const place = (name: string): Descent | undefined => {
+  const placed = new Map<string, T & TimelineDescent>()
+  const place = (name: string): TimelineDescent | undefined => {
     const timeline = waiting.get(name)
     if (waiting.delete(name) && timeline !== undefined) {
       const parent = place(timeline.header?.parent?.timeline ?? '')
@@ -78,7 +80,7 @@ export function byDescent<T extends Described>(timelines: readonly T[]): readonl
  * the last. So the order must be the same for both archivers, even while their timelines keep
  * growing.
  */
-function compare(a: Descent, b: Descent): number {
+function compare(a: TimelineDescent, b: TimelineDescent): number {
   return (
     a.generation - b.generation ||
     Number(hasOwnerRecord(a)) - Number(hasOwnerRecord(b)) ||
@@ -88,9 +90,9 @@ function compare(a: Descent, b: Descent): number {
 }
 
 function descentOf(
-  timeline: Described,
-  parent: Descent | undefined,
-): Omit<Descent, keyof Described> {
+  timeline: TimelineDescription,
+  parent: TimelineDescent | undefined,
+): Omit<TimelineDescent, keyof TimelineDescription> {
   const { name, header } = timeline
   const history = header?.history ?? `${header?.ensemble ?? name}/${header?.parent?.timeline ?? ''}`
   if (header?.generation !== undefined) {
@@ -118,7 +120,7 @@ function descentOf(
  * `later.follows` must list `earlier`, and `earlier` must not have grown beyond the zxid that is
  * listed there.
  */
-export function succeeds(later: Descent, earlier: Descent): boolean {
+export function continuesTimeline(later: TimelineDescent, earlier: TimelineDescent): boolean {
   const owner = earlier.header?.owner
   if (later === earlier || (owner !== undefined && owner !== (later.header?.owner ?? owner)))
     return false
@@ -134,7 +136,7 @@ export function succeeds(later: Descent, earlier: Descent): boolean {
  * called marks. So the time of the parent's last mark shows that its ensemble was still serving
  * then.
  */
-function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
+function overlaps({ header }: TimelineDescent, { name, markedMs }: TimelineDescent): boolean {
   if (header?.parent?.timeline !== name) return false
   return (
     markedMs > Math.max(Date.parse(header.parent.time), Date.parse(header.began)) + LATE_MARK_MS
@@ -145,7 +147,10 @@ function overlaps({ header }: Descent, { name, markedMs }: Descent): boolean {
  * Returns the timeline that replaced the timeline `name`. Timelines are replaced when a user lets
  * an ensemble take over the archive.
  */
-export function replacementOf<T extends Descent>(all: readonly T[], name: string): T | undefined {
+export function findReplacingTimeline<T extends TimelineDescent>(
+  all: readonly T[],
+  name: string,
+): T | undefined {
   return all.findLast(({ header }) => header?.replaces?.includes(name))
 }
 
@@ -153,13 +158,16 @@ export function replacementOf<T extends Descent>(all: readonly T[], name: string
  * Returns the timelines that no other timeline continues or replaces. If there are several, the
  * archive holds backups that are independent of each other.
  */
-export function headsOf<T extends Descent>(all: readonly T[]): readonly T[] {
+export function headTimelines<T extends TimelineDescent>(all: readonly T[]): readonly T[] {
   const replaced = new Set(all.flatMap(({ header }) => header?.replaces ?? []))
   const open = all.filter(({ name }) => !replaced.has(name))
-  return open.filter(each => !open.some(other => succeeds(other, each)))
+  return open.filter(each => !open.some(other => continuesTimeline(other, each)))
 }
 
 /** Returns `last`, its predecessors, and all other timelines with the same `history` id. */
-export function timelinesInLine<T extends Descent>(all: readonly T[], last: T): readonly T[] {
-  return all.filter(each => each.history === last.history || succeeds(last, each))
+export function timelinesOfSameHistory<T extends TimelineDescent>(
+  all: readonly T[],
+  last: T,
+): readonly T[] {
+  return all.filter(each => each.history === last.history || continuesTimeline(last, each))
 }

@@ -15,10 +15,10 @@ import type { Database } from '../node/tree/database.ts'
 import { DirectoryHistory } from './directory-history.ts'
 import { ArchiveError } from './errors.ts'
 import { newDatabase } from './replay.ts'
-import { Scope, WHOLE_TREE } from './scope.ts'
+import { TreeScope, WHOLE_TREE } from './scope.ts'
 import { SegmentLog } from './segment-log.ts'
 import { snapshotBytes } from './snapshot-bytes.ts'
-import { NEWEST, type Target } from './target.ts'
+import { NEWEST_TARGET, type RestoreTarget } from './target.ts'
 
 function create(path: string): TxnBody {
   const fields = { data: null, acl: OPEN_ACL, ephemeral: false, parentCVersion: -1, ttlMs: 0 }
@@ -83,13 +83,13 @@ function statsOf({ tree }: Database) {
   return ids.map(id => (id < 0 ? undefined : tree.stat(id)))
 }
 
-const APP = new Scope(['/app'], 'subtree')
+const APP = new TreeScope(['/app'], 'subtree')
 const ALL_LOGS = 0b11111
 
 test('whichever log file or epoch is lost, no moment gives another state', {
   tags: ['slow'],
 }, async () => {
-  const moments = TXNS.flatMap(({ zxid, timeMs }, i): [Target, number][] => [
+  const moments = TXNS.flatMap(({ zxid, timeMs }, i): [RestoreTarget, number][] => [
     [{ kind: 'before', zxid }, i],
     [{ kind: 'zxid', zxid }, i + 1],
     [{ kind: 'time', timeMs: timeMs + 5 }, i + 1],
@@ -119,19 +119,22 @@ test('the moments beside a hole can be read', async () => {
 })
 
 test('the newest state needs the end of the log', async () => {
-  await rejects((await directory(0, [6])).history.stateAt(NEWEST), /no transaction log; --logs/)
-  await rejects((await directory(1, [6])).history.stateAt(NEWEST), /before snapshot.*--logs/)
+  await rejects(
+    (await directory(0, [6])).history.stateAt(NEWEST_TARGET),
+    /no transaction log; --logs/,
+  )
+  await rejects((await directory(1, [6])).history.stateAt(NEWEST_TARGET), /before snapshot.*--logs/)
   const { disk, history } = await directory(0b01111, [6])
   const records = await DiskRecords.load(disk, '/d', new RecordingLog())
   records.remember(TXNS[9]!.zxid)
   await records.sync()
-  await rejects(history.stateAt(NEWEST), /has committed 0x300000002.* --at 0x200000004$/)
+  await rejects(history.stateAt(NEWEST_TARGET), /has committed 0x300000002.* --at 0x200000004$/)
 })
 
 test('a scope holds no other znodes, from the snapshot or from the log', async () => {
   for (const count of [0, 6]) {
     const { history } = await directory(ALL_LOGS, [count])
-    const { tree } = (await history.stateAt(NEWEST, APP)).database
+    const { tree } = (await history.stateAt(NEWEST_TARGET, APP)).database
     ok(tree.find('/app/d') >= 0)
     for (const path of ['/other', '/apple']) ok(tree.find(path) < 0, path)
   }
@@ -143,7 +146,7 @@ test('a snapshot that contradicts the log is not passed over for the empty one',
   const bytes = Uint8Array.from([...snapshotBytes(other)].flatMap(chunk => [...chunk]))
   await disk.writeFile(`/d/${snapshotName(other.lastZxid, 'plain')}`, bytes, { sync: true })
   for (const scope of [WHOLE_TREE, APP])
-    await rejects(history.stateAt(NEWEST, scope), /move that snapshot away/)
+    await rejects(history.stateAt(NEWEST_TARGET, scope), /move that snapshot away/)
 })
 
 test('a time gives the last transaction until then, and warns if it is after the log', async () => {
@@ -175,7 +178,10 @@ test('a reader is told where the log begins again after a hole', async () => {
 
 test('the lost end of an epoch is noticed, also by a reader of other znodes', async () => {
   const { history } = await directory(0b11101, [0])
-  await rejects(history.stateAt(NEWEST, new Scope(['/other'], 'znode')), /missing between/)
+  await rejects(
+    history.stateAt(NEWEST_TARGET, new TreeScope(['/other'], 'znode')),
+    /missing between/,
+  )
   await rejects(history.stateAt({ kind: 'time', timeMs: 45 }), /missing between/)
 })
 
@@ -188,7 +194,7 @@ test('signs of a bad copy cause a warning', async () => {
   ] as const) {
     const { history, write, warnings } = await directory(ALL_LOGS, [snapshot])
     await write(name, Buffer.from(text))
-    equal((await history.stateAt(NEWEST)).database.lastZxid, makeZxid(3, 2))
+    equal((await history.stateAt(NEWEST_TARGET)).database.lastZxid, makeZxid(3, 2))
     match(warnings.join(), warning)
   }
 })

@@ -10,18 +10,24 @@ import type { Compression, Disk } from '../node/storage/disk.ts'
 import { DiskRecords } from '../node/storage/disk-records.ts'
 import { EPOCH_FILES, readEpoch } from '../node/storage/epoch-files.ts'
 import { listLogs, listSnapshots, type SnapshotFile } from '../node/storage/file-names.ts'
-import { newestTrace } from '../node/storage/recovery.ts'
-import { borrowedSnapshotSource, damage } from '../node/storage/snapshot.ts'
+import { newestZxidInSnapshot } from '../node/storage/recovery.ts'
+import { borrowedSnapshotSource, snapshotReadError } from '../node/storage/snapshot.ts'
 import { StorageError } from '../node/storage/storage-error.ts'
 import { scanLogs } from '../node/storage/txn-log.ts'
 import type { Database } from '../node/tree/database.ts'
 import { newestStatChange } from '../node/tree/last-write.ts'
-import { ArchiveError, damaged, isDamage, unlessDamage } from './errors.ts'
-import type { End, History, HistoryReader, PastState } from './history.ts'
-import { digestOf, isHole, type Seam, SeamFinder } from './log-seams.ts'
-import { loadSnapshot, newDatabase, Replay, txnAt } from './replay.ts'
-import { Scope, WHOLE_TREE } from './scope.ts'
-import { isBeyond, NEWEST, type Target, targetText, timeText } from './target.ts'
+import { ArchiveError, damagedObjectError, isDamageError, rethrowUnlessDamage } from './errors.ts'
+import type { HistoryEnd, HistoryReader, PastState, PastStateSource } from './history.ts'
+import { digestOfTxn, type EpochBoundary, EpochBoundaryFinder, isHole } from './log-seams.ts'
+import { decodeTxnAt, loadSnapshot, newDatabase, TxnReplay } from './replay.ts'
+import { TreeScope, WHOLE_TREE } from './scope.ts'
+import {
+  describeRestoreTarget,
+  isAfterTarget,
+  NEWEST_TARGET,
+  type RestoreTarget,
+  timeText,
+} from './target.ts'
 
 interface Directories {
   readonly disk: Disk
@@ -48,7 +54,7 @@ const NO_LOG: Log = { trace: ignore, debug: ignore, info: ignore, warn: ignore, 
 const NAME_THE_LOGS =
   "--logs names the member's dataLogDir. `zk restore` and `zk snapshot` also take one snapshot file, without the writes after it"
 
-export class DirectoryHistory implements History {
+export class DirectoryHistory implements PastStateSource {
   readonly #of: Directories
 
   constructor(directories: Directories) {
@@ -67,8 +73,8 @@ export class DirectoryHistory implements History {
     })
   }
 
-  async end(): Promise<End> {
-    let end: End | undefined
+  async end(): Promise<HistoryEnd> {
+    let end: HistoryEnd | undefined
     // Try older log files too, because the newest one may have no record yet.
     for (const start of (await this.#logStarts()).toReversed()) {
       await this.#scan(start, txn => {
@@ -80,7 +86,7 @@ export class DirectoryHistory implements History {
     throw this.#noLog()
   }
 
-  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<PastState> {
+  async stateAt(target: RestoreTarget, scope: TreeScope = WHOLE_TREE): Promise<PastState> {
     await this.#logStarts()
     if (target.kind === 'newest') return await this.#newest(scope)
     if (target.kind === 'time') return await this.#atTime(target, scope)
@@ -91,7 +97,7 @@ export class DirectoryHistory implements History {
    * Returns the newest state. Fails if the snapshots or the member's other files show that the
    * transaction log lacks its last transactions.
    */
-  async #newest(scope: Scope): Promise<PastState> {
+  async #newest(scope: TreeScope): Promise<PastState> {
     const { disk, snapshots, logs } = this.#of
     // Read the transaction log last. A running member updates its log before its other files. If we
     // read the log first, the other files could be newer by the time we read them, and the log
@@ -101,7 +107,10 @@ export class DirectoryHistory implements History {
     const end = await this.end()
     const logged = end.zxid
     if (file !== undefined && logged < file.zxid) {
-      throw damaged(logs, `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`)
+      throw damagedObjectError(
+        logs,
+        `the log ends at ${hex(logged)}, before ${file.name}; ${NAME_THE_LOGS}`,
+      )
     }
     // After each snapshot, a member starts a new log file at its next write. So if no log file
     // starts after the newest snapshot, either the member wrote nothing more, or a log file is
@@ -111,12 +120,15 @@ export class DirectoryHistory implements History {
       this.#of.warn(`no log follows ${file.path}: its member wrote no more, or a file is missing`)
     }
     await this.#warnOfBadCopy(end, committed !== NO_ZXID)
-    const state = await this.#restore(NEWEST, scope)
+    const state = await this.#restore(NEWEST_TARGET, scope)
     const { lastZxid } = state.database
     if (!isIncomplete && (committed <= lastZxid || counterOf(committed) === 0)) return state
     const known = isIncomplete ? 'has lost transactions' : `has committed ${hex(committed)}`
     const remedy = `use the files of another member, or accept the loss with --at ${hex(lastZxid)}`
-    throw damaged(logs, `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`)
+    throw damagedObjectError(
+      logs,
+      `the log ends at ${hex(lastZxid)}, but the member ${known}; ${remedy}`,
+    )
   }
 
   /**
@@ -124,7 +136,7 @@ export class DirectoryHistory implements History {
    * These are warnings rather than errors, because intact files can look the same after a crash,
    * after a run in standalone mode, or if a clock was wrong.
    */
-  async #warnOfBadCopy({ zxid: logged, untilMs }: End, hasCommit: boolean): Promise<void> {
+  async #warnOfBadCopy({ zxid: logged, untilMs }: HistoryEnd, hasCommit: boolean): Promise<void> {
     const { disk, snapshots, logs, warn } = this.#of
     const accepted = await readEpoch(disk, snapshots, EPOCH_FILES.accepted).catch(() => undefined)
     if (accepted !== undefined && accepted < epochOf(logged)) {
@@ -136,7 +148,7 @@ export class DirectoryHistory implements History {
       if (timeMs > untilMs)
         warn(`${place} is newer than the end of the log: the files may be of two ensembles`)
       return false
-    }).catch(unlessDamage)
+    }).catch(rethrowUnlessDamage)
     if (hasCommit) return
     const scan = scanLogs({ disk, dir: logs, from: logged, visit: () => true })
     const torn = (await scan.catch(() => undefined))?.torn
@@ -150,12 +162,12 @@ export class DirectoryHistory implements History {
    * Returns the state at a time. Snapshots carry no time, so the last zxid before that time is
    * looked up in the transaction log.
    */
-  async #atTime(target: Target, scope: Scope): Promise<PastState> {
+  async #atTime(target: RestoreTarget, scope: TreeScope): Promise<PastState> {
     const { logs, warn } = this.#of
     let last: Pick<Txn, 'zxid' | 'timeMs'> | undefined
     let next: Pick<Txn, 'zxid' | 'timeMs'> | undefined
     await this.#scan(NO_ZXID, ({ zxid, timeMs }) => {
-      if (isBeyond(target, zxid, timeMs)) next = { zxid, timeMs }
+      if (isAfterTarget(target, zxid, timeMs)) next = { zxid, timeMs }
       else last = { zxid, timeMs }
       return next === undefined
     })
@@ -173,7 +185,7 @@ export class DirectoryHistory implements History {
     const end = `the log in ${logs} ends at ${hex(last.zxid)} (${timeText(last.timeMs)})`
     // A running member may have logged more transactions since the log was scanned above. If
     // `state` includes any that are later than the target time, start again.
-    if (state.database.lastZxid > last.zxid && isBeyond(target, NO_ZXID, state.timeMs)) {
+    if (state.database.lastZxid > last.zxid && isAfterTarget(target, NO_ZXID, state.timeMs)) {
       return await this.#atTime(target, scope)
     }
     if (state.timeMs === 0 && newestStatChange(state.database.tree)[0] > last.zxid) {
@@ -187,12 +199,17 @@ export class DirectoryHistory implements History {
    * Restores the state at `target`. Snapshots that are newer than `upTo` are skipped. `named` is
    * the target that the user asked for, and appears in error messages.
    */
-  async #restore(target: Target, scope: Scope, upTo?: Zxid, named = target): Promise<PastState> {
+  async #restore(
+    target: RestoreTarget,
+    scope: TreeScope,
+    upTo?: Zxid,
+    named = target,
+  ): Promise<PastState> {
     const files = await this.#snapshots()
     const zxids = files.map(file => file.zxid)
     let firstDamage: ArchiveError | undefined
     for (const file of files) {
-      if (isBeyond(target, file.zxid, 0) || file.zxid > (upTo ?? file.zxid)) continue
+      if (isAfterTarget(target, file.zxid, 0) || file.zxid > (upTo ?? file.zxid)) continue
       try {
         const state = await this.#replay(file, target, scope, zxids)
         if (state === undefined) continue
@@ -200,7 +217,7 @@ export class DirectoryHistory implements History {
           this.#of.warn(`${firstDamage.message}; ${file.name} was used`)
         return state
       } catch (error) {
-        if (!isDamage(error)) throw error
+        if (!isDamageError(error)) throw error
         firstDamage ??= error
       }
     }
@@ -215,18 +232,18 @@ export class DirectoryHistory implements History {
    */
   async #replay(
     file: SnapshotFile,
-    target: Target,
-    scope: Scope,
+    target: RestoreTarget,
+    scope: TreeScope,
     snapshots: readonly Zxid[],
   ): Promise<PastState | undefined> {
     const { database, exactAt, digest } = await this.#load(file, scope)
-    if (isBeyond(target, exactAt, 0)) return undefined
-    const replay = new Replay(database, target, scope)
-    const finder = new SeamFinder(exactAt, digest)
+    if (isAfterTarget(target, exactAt, 0)) return undefined
+    const replay = new TxnReplay(database, target, scope)
+    const finder = new EpochBoundaryFinder(exactAt, digest)
     const known = [...snapshots, exactAt]
     const take = (txn: Txn, place: string): boolean => {
       const { lastZxid } = database
-      if (!scope.isWhole && txn.zxid === exactAt && differ(digestOf(txn), digest)) {
+      if (!scope.isWhole && txn.zxid === exactAt && differ(digestOfTxn(txn), digest)) {
         throw this.#mixed(`${place}: belongs to another history than ${file.path}`)
       }
       if (txn.zxid <= lastZxid) return true
@@ -239,12 +256,15 @@ export class DirectoryHistory implements History {
     }
     if (!replay.isDone) await this.#scan(scope.isWhole ? zxid(file.zxid + 1n) : file.zxid, take)
     if (database.lastZxid < exactAt) {
-      throw damaged(this.#of.logs, `the log ends before ${hex(exactAt)}, which ${file.name} needs`)
+      throw damagedObjectError(
+        this.#of.logs,
+        `the log ends before ${hex(exactAt)}, which ${file.name} needs`,
+      )
     }
     try {
       replay.compareDigest(file.path)
     } catch (error) {
-      throw isDamage(error) ? this.#mixed(error.message) : error
+      throw isDamageError(error) ? this.#mixed(error.message) : error
     }
     // Transactions may be missing from the log where the epoch changes. If the whole tree is
     // loaded, the digest comparison above has already ruled that out up to the last applied
@@ -261,12 +281,16 @@ export class DirectoryHistory implements History {
    * verifies that digest. To do so, it loads the snapshot and replays the log a second time, but
    * only for the znodes that the verified transactions change.
    */
-  async #checkSeams(file: SnapshotFile, all: readonly Seam[], outer: Scope): Promise<void> {
+  async #checkSeams(
+    file: SnapshotFile,
+    all: readonly EpochBoundary[],
+    outer: TreeScope,
+  ): Promise<void> {
     const seams = all.filter(({ paths, difference }) => paths.length > 0 || difference !== 0n)
     const last = seams.at(-1)
     if (last === undefined) return
     const paths = seams.flatMap(seam => seam.paths)
-    const scope = new Scope(paths, 'znode', outer.checkMemory)
+    const scope = new TreeScope(paths, 'znode', outer.checkMemory)
     const { database } = await this.#load(file, scope)
     await this.#scan(zxid(file.zxid + 1n), txn => {
       if (txn.zxid <= database.lastZxid) return true
@@ -278,14 +302,14 @@ export class DirectoryHistory implements History {
     })
   }
 
-  async #load(file: SnapshotFile, scope: Scope): Promise<Loaded> {
+  async #load(file: SnapshotFile, scope: TreeScope): Promise<Loaded> {
     const source = borrowedSnapshotSource(this.#of.disk, this.#of.compression, file)
     const { database, trailer } = await loadSnapshot(source, scope).catch((cause: unknown) => {
       const isOurs = cause instanceof InvariantError || cause instanceof ArchiveError
-      throw isOurs ? cause : converted(damage(file, cause))
+      throw isOurs ? cause : converted(snapshotReadError(file, cause))
     })
     database.lastZxid = file.zxid
-    const stated = newestTrace(file, trailer)
+    const stated = newestZxidInSnapshot(file, trailer)
     const point = trailer.digest
     if (stated > NO_ZXID && point?.zxid === stated && point.version === DIGEST_VERSION) {
       return { database, exactAt: stated, digest: point.treeDigest ?? undefined }
@@ -329,7 +353,7 @@ export class DirectoryHistory implements History {
   #hole(after: Zxid, next: Zxid): ArchiveError {
     const what = `transactions are missing between ${hex(after)} and ${hex(next)}`
     const remedy = `use the files of another member, or the state before the hole: --at ${hex(after)}`
-    return damaged(this.#of.logs, `${what}; ${remedy}`)
+    return damagedObjectError(this.#of.logs, `${what}; ${remedy}`)
   }
 
   async #scan(from: Zxid, visit: (txn: Txn, place: string) => boolean): Promise<void> {
@@ -343,7 +367,7 @@ export class DirectoryHistory implements History {
           from,
           visit: ({ zxid: at, bytes, start, end, file }) => {
             next = zxid(at + 1n)
-            return visit(txnAt(bytes, start, end, file.path), file.path)
+            return visit(decodeTxnAt(bytes, start, end, file.path), file.path)
           },
         })
         return
@@ -362,8 +386,11 @@ function converted({ kind, message }: StorageError): ArchiveError {
   return new ArchiveError(kind === 'io' ? 'store' : 'damaged', message)
 }
 
-function outside(target: Target, held: string): ArchiveError {
-  return new ArchiveError('target', `${targetText(target)} is outside the window: ${held}`)
+function outside(target: RestoreTarget, held: string): ArchiveError {
+  return new ArchiveError(
+    'target',
+    `${describeRestoreTarget(target)} is outside the window: ${held}`,
+  )
 }
 
 function differ(a: bigint | undefined, b: bigint | undefined): boolean {

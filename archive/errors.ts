@@ -20,12 +20,12 @@ export class ArchiveError extends Error {
   }
 }
 
-export function damaged(object: string, what: string): ArchiveError {
+export function damagedObjectError(object: string, what: string): ArchiveError {
   return new ArchiveError('damaged', `${object}: ${what}`, object)
 }
 
-export function inColdStorage(object: string): ArchiveError {
-  return damaged(object, 'is in a cold storage class; restore it in the store first')
+export function coldStorageError(object: string): ArchiveError {
+  return damagedObjectError(object, 'is in a cold storage class; restore it in the store first')
 }
 
 /**
@@ -45,11 +45,11 @@ export function storeFailure(
   return new ArchiveError('store', `${object}: ${text}`)
 }
 
-export function isDamage(error: unknown): error is ArchiveError {
+export function isDamageError(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.kind === 'damaged'
 }
 
-export function unlessDamage(error: unknown): undefined {
-  if (isDamage(error)) return undefined
+export function rethrowUnlessDamage(error: unknown): undefined {
+  if (isDamageError(error)) return undefined
   throw error
 }

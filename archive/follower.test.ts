@@ -6,13 +6,13 @@ import { OpCode } from '../lib/wire/opcodes.ts'
 import {
   encodeAncestry,
   encodeLeaderInfo,
-  Feature,
   PacketType,
+  ProtocolFeature,
 } from '../lib/wire/records/quorum.ts'
 import { DIGEST_VERSION, type SingleTxn, writeTxn } from '../lib/wire/records/txn.ts'
-import { checksumOf, headerOf } from '../lib/wire/records/txn-identity.ts'
+import { txnChecksumOf, txnHeaderOf } from '../lib/wire/records/txn-identity.ts'
 import { Writer } from '../lib/wire/writer.ts'
-import { ArchiveFollower, type Tip } from './follower.ts'
+import { ArchiveFollower, type TimelineTip } from './follower.ts'
 import { newDatabase } from './replay.ts'
 
 const z = (counter: number): Zxid => makeZxid(1, counter)
@@ -29,10 +29,10 @@ function entry(
   return writer.copy()
 }
 
-const TIP: Tip = { zxid: z(5), last: { entry: entry(5), after: z(4) }, ensemble: '0x10' }
+const TIP: TimelineTip = { zxid: z(5), last: { entry: entry(5), after: z(4) }, ensemble: '0x10' }
 
 /** A link on which the leader has sent LEADERINFO. */
-function link(tip: Tip | undefined, features: number) {
+function link(tip: TimelineTip | undefined, features: number) {
   const seen: unknown[] = []
   const follower = new ArchiveFollower(tip, {
     send: ({ type, zxid }) => type === PacketType.ackEpoch && seen.push('asks after', zxid),
@@ -61,12 +61,12 @@ test("Apache's leader must send the last archived transaction again", () => {
 
 test('our leader must have the same identity, and the same last transaction', () => {
   const ancestry = (ensembleId: bigint, checksum: number) => (): void =>
-    link(TIP, Feature.ancestry).send(
+    link(TIP, ProtocolFeature.ancestry).send(
       PacketType.ancestry,
       z(5),
       encodeAncestry({ ensembleId, checksum }),
     )
-  deepEqual(link(TIP, Feature.ancestry).seen, ['asks after', z(5)])
+  deepEqual(link(TIP, ProtocolFeature.ancestry).seen, ['asks after', z(5)])
   ancestry(0x11n, 0)()
   throws(ancestry(0x21n, 0), OTHER)
   throws(ancestry(0x11n, 1234), OTHER)
@@ -113,12 +113,12 @@ test('a failed multi is the same after Apache has replaced its parts by errors',
 test('a zkcluster leader may hold the last transaction in another form', () => {
   const withoutDigest = entry(5).subarray(0, -12)
   const meet = (features: number, summed: Uint8Array) => (): void => {
-    const data = encodeAncestry({ ensembleId: 0x11n, checksum: checksumOf(summed) })
-    link(TIP, Feature.ancestry | features).send(PacketType.ancestry, z(5), data)
+    const data = encodeAncestry({ ensembleId: 0x11n, checksum: txnChecksumOf(summed) })
+    link(TIP, ProtocolFeature.ancestry | features).send(PacketType.ancestry, z(5), data)
   }
   meet(0, withoutDigest)()
-  meet(Feature.headerChecksum, headerOf(withoutDigest))()
-  throws(meet(Feature.headerChecksum, headerOf(entry(5, 2))), OTHER)
+  meet(ProtocolFeature.headerChecksum, txnHeaderOf(withoutDigest))()
+  throws(meet(ProtocolFeature.headerChecksum, txnHeaderOf(entry(5, 2))), OTHER)
 })
 
 test('a proposal is archived only with its commit', () => {
@@ -139,7 +139,7 @@ test('a reconfiguration is archived without the id of the next leader, and pings
   })
   const send = (type: number, n = 0, data: Uint8Array | null = null) =>
     follower.onPacket({ type, zxid: z(n), data, authinfo: null })
-  send(PacketType.leaderInfo, 0, encodeLeaderInfo(Feature.ancestry))
+  send(PacketType.leaderInfo, 0, encodeLeaderInfo(ProtocolFeature.ancestry))
   send(PacketType.proposal, 6, entry(6))
   send(PacketType.commitAndActivate, 6)
   for (const type of [PacketType.ping, PacketType.newLeader, PacketType.upToDate, PacketType.ping])

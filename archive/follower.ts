@@ -10,9 +10,9 @@ import { JuteError } from '../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
   encodeLearnerInfo,
-  Feature,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  ProtocolFeature,
   packetName,
   type QuorumPacket,
   readAncestry,
@@ -21,16 +21,16 @@ import {
 } from '../lib/wire/records/quorum.ts'
 import { isSameTxn, matchesAncestry } from '../lib/wire/records/txn-identity.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
-import { follows } from '../node/storage/recovery.ts'
+import { canFollowZxid } from '../node/storage/recovery.ts'
 import type { Database } from '../node/tree/database.ts'
-import { NO_ID, proposedId } from '../node/zab/disks/ensemble-id.ts'
-import type { Cause } from './records.ts'
-import { Replay, txnAt } from './replay.ts'
-import { typeOf } from './segment-log.ts'
-import { NEWEST } from './target.ts'
+import { NO_ENSEMBLE_ID, proposedEnsembleId } from '../node/zab/disks/ensemble-id.ts'
+import type { TimelineStartCause } from './records.ts'
+import { decodeTxnAt, TxnReplay } from './replay.ts'
+import { entryTxnType } from './segment-log.ts'
+import { NEWEST_TARGET } from './target.ts'
 
 /** The current end of a timeline, from which the archiver continues. */
-export interface Tip {
+export interface TimelineTip {
   readonly zxid: Zxid
   /**
    * `entry` is the last archived transaction, and `after` is the zxid before it. The field is
@@ -45,9 +45,9 @@ export interface Tip {
  * needed.
  */
 export class HistoryBreak extends Error {
-  override readonly cause: Cause
+  override readonly cause: TimelineStartCause
 
-  constructor(cause: Cause, message: string) {
+  constructor(cause: TimelineStartCause, message: string) {
     super(message)
     this.cause = cause
   }
@@ -80,7 +80,7 @@ export interface FollowerEvents {
  * that its history matches the leader's. A zkcluster leader sends the whole tree to any unknown
  * learner that doesn't offer `ancestry`, and would do the same to the archiver.
  */
-const FEATURES = Feature.ancestry | Feature.headerChecksum
+const FEATURES = ProtocolFeature.ancestry | ProtocolFeature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
 /** INFORMANDACTIVATE begins with the id of the next leader. */
 const LEADER_ID_BYTES = 8
@@ -97,7 +97,7 @@ export class ArchiveFollower {
   /** The `server.N` lines of the leader's configuration. */
   members = ''
   isUpToDate = false
-  readonly #tip: Tip | undefined
+  readonly #tip: TimelineTip | undefined
   readonly #events: FollowerEvents
   #reached: Zxid
   /**
@@ -111,13 +111,13 @@ export class ArchiveFollower {
   #isByIdentity = false
   /** The features that both the archiver and the leader have. */
   #features = 0
-  #replay: Replay | undefined = undefined
+  #replay: TxnReplay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
   /**
    * The follower asks for the transactions after `tip`. Without a tip, it asks for the whole tree.
    */
-  constructor(tip: Tip | undefined, events: FollowerEvents) {
+  constructor(tip: TimelineTip | undefined, events: FollowerEvents) {
     this.#tip = tip
     this.#events = events
     this.#reached = tip?.zxid ?? UNUSED_ZXID
@@ -126,7 +126,7 @@ export class ArchiveFollower {
   /** Sends the first packet. `serverId` must be negative, and different for each open link. */
   open(serverId: bigint): void {
     const info = { serverId, protocolVersion: LEARNER_PROTOCOL_VERSION, features: FEATURES }
-    const data = encodeLearnerInfo({ ...info, configVersion: 0n, ensembleId: NO_ID })
+    const data = encodeLearnerInfo({ ...info, configVersion: 0n, ensembleId: NO_ENSEMBLE_ID })
     this.#send(PacketType.observerInfo, NO_ZXID, data)
   }
 
@@ -136,7 +136,7 @@ export class ArchiveFollower {
    */
   onSnapshot(zxid: Zxid, database: Database): void {
     database.lastZxid = zxid
-    this.#replay = new Replay(database, NEWEST)
+    this.#replay = new TxnReplay(database, NEWEST_TARGET)
     this.#reached = zxid
     this.#overlap = undefined
   }
@@ -187,7 +187,7 @@ export class ArchiveFollower {
     this.epoch = epochOf(zxid)
     const tip = this.#tip
     this.#features = readLeaderInfo(data).features & FEATURES
-    const hasAncestry = (this.#features & Feature.ancestry) !== 0
+    const hasAncestry = (this.#features & ProtocolFeature.ancestry) !== 0
     this.#isByIdentity = hasAncestry && tip?.ensemble !== undefined
     if (!this.#isByIdentity) {
       this.#overlap = tip?.last?.entry
@@ -198,7 +198,7 @@ export class ArchiveFollower {
 
   #onAncestry(common: Zxid, data: Uint8Array): void {
     const { ensembleId, checksum } = readAncestry(data)
-    this.ensemble = ensembleId === NO_ID ? undefined : hex(proposedId(ensembleId))
+    this.ensemble = ensembleId === NO_ENSEMBLE_ID ? undefined : hex(proposedEnsembleId(ensembleId))
     const tip = this.#tip
     if (tip === undefined || !this.#isByIdentity) return
     if (this.ensemble !== undefined && this.ensemble !== tip.ensemble) {
@@ -229,7 +229,7 @@ export class ArchiveFollower {
     if (overlap !== undefined && !isSameTxn(entry, overlap)) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(zxid)}`)
     }
-    if (!follows(this.#reached, zxid)) {
+    if (!canFollowZxid(this.#reached, zxid)) {
       throw new HistoryBreak('gap', `the leader sends ${hex(zxid)} after ${hex(this.#reached)}`)
     }
     if (this.#previous !== undefined && showsOtherTree(this.#previous, entry)) {
@@ -238,7 +238,8 @@ export class ArchiveFollower {
     this.#previous = entry
     this.#reached = zxid
     this.#overlap = undefined
-    if (this.#replay !== undefined) this.#replay.take(txnAt(entry, 0, entry.length, LEADER), LEADER)
+    if (this.#replay !== undefined)
+      this.#replay.take(decodeTxnAt(entry, 0, entry.length, LEADER), LEADER)
     else if (overlap === undefined) this.#events.transaction(zxid, entry)
   }
 
@@ -267,11 +268,11 @@ export class ArchiveFollower {
  * replaced.
  */
 function showsOtherTree(previous: Uint8Array, entry: Uint8Array): boolean {
-  const type = typeOf(entry)
+  const type = entryTxnType(entry)
   if (type !== OpCode.createSession && type !== OpCode.closeSession) return false
-  const { body, digest } = txnAt(entry, 0, entry.length, LEADER)
+  const { body, digest } = decodeTxnAt(entry, 0, entry.length, LEADER)
   if (digest === null || (body.type === OpCode.closeSession && body.paths?.length !== 0))
     return false
-  const before = txnAt(previous, 0, previous.length, LEADER).digest
+  const before = decodeTxnAt(previous, 0, previous.length, LEADER).digest
   return before?.version === digest.version && before.treeDigest !== digest.treeDigest
 }

@@ -2,8 +2,8 @@
 import type { Zxid } from '../lib/wire/ids.ts'
 import type { Txn } from '../lib/wire/records/txn.ts'
 import type { Database } from '../node/tree/database.ts'
-import type { Scope } from './scope.ts'
-import type { Target } from './target.ts'
+import type { TreeScope } from './scope.ts'
+import type { RestoreTarget } from './target.ts'
 
 /** The ensemble at one moment. */
 export interface PastState {
@@ -18,11 +18,11 @@ export interface PastState {
    * The ensemble that the state came from. This is known only if the state was read from an
    * archive.
    */
-  readonly origin?: Origin | undefined
+  readonly origin?: OriginEnsemble | undefined
 }
 
 /** The ensemble that a state came from. */
-export interface Origin {
+export interface OriginEnsemble {
   /**
    * A text for the user. It names the timeline in the archive that the state comes from, and the
    * ensemble that owns that timeline.
@@ -37,7 +37,7 @@ export interface Origin {
 }
 
 /** The current end of a history. */
-export interface End {
+export interface HistoryEnd {
   readonly zxid: Zxid
   readonly untilMs: number
 }
@@ -55,10 +55,10 @@ export interface HistoryReader {
 /**
  * A source of past states. Its methods reject with ArchiveError, and never return partial results.
  */
-export interface History {
+export interface PastStateSource {
   /** Returns the state at the target. Without a scope, it has the whole tree. */
-  stateAt(target: Target, scope?: Scope): Promise<PastState>
-  end(): Promise<End>
+  stateAt(target: RestoreTarget, scope?: TreeScope): Promise<PastState>
+  end(): Promise<HistoryEnd>
   /**
    * Passes the transactions to `reader`, oldest first. Transactions before `sinceMs` may be left
    * out.

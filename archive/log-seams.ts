@@ -11,14 +11,14 @@
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
-import { follows } from '../node/storage/recovery.ts'
+import { canFollowZxid } from '../node/storage/recovery.ts'
 
 /**
  * A place in the log where the epoch changes. `after` is the last zxid before that place, and
  * `next` is the first zxid of the new epoch. `witness` is the zxid of the first successful
  * transaction from `next` on. That transaction carries a tree digest.
  */
-export interface Seam {
+export interface EpochBoundary {
   readonly after: Zxid
   readonly next: Zxid
   readonly witness: Zxid
@@ -40,11 +40,11 @@ export interface Seam {
  */
 export function isHole(after: Zxid, next: Zxid, snapshots: readonly Zxid[]): boolean {
   if (next === after + 1n) return false
-  if (!follows(after, next)) return true
+  if (!canFollowZxid(after, next)) return true
   return snapshots.some(each => after < each && each < next && counterOf(each) !== 0)
 }
 
-export function digestOf({ digest }: Txn): bigint | undefined {
+export function digestOfTxn({ digest }: Txn): bigint | undefined {
   return digest?.version === DIGEST_VERSION ? BigInt.asUintN(64, digest.treeDigest) : undefined
 }
 
@@ -52,11 +52,11 @@ export function digestOf({ digest }: Txn): bigint | undefined {
  * Collects the places in a transaction log where the epoch changes. It keeps only the places that
  * have a tree digest on both sides, because the check for missing transactions needs both digests.
  */
-export class SeamFinder {
-  readonly seams: Seam[] = []
+export class EpochBoundaryFinder {
+  readonly seams: EpochBoundary[] = []
   #last: Zxid
   #digest: bigint | undefined
-  #open: Pick<Seam, 'after' | 'next'> | undefined = undefined
+  #open: Pick<EpochBoundary, 'after' | 'next'> | undefined = undefined
 
   /** `digest` is the digest of the whole tree at `start`, if it is known. */
   constructor(start: Zxid, digest: bigint | undefined) {
@@ -76,7 +76,7 @@ export class SeamFinder {
     if (parts.some(({ type }) => type === OpCode.error)) return
     const open = this.#open
     const before = this.#digest
-    const digest = digestOf(txn)
+    const digest = digestOfTxn(txn)
     this.#open = undefined
     this.#digest = digest
     if (open === undefined || before === undefined || digest === undefined) return

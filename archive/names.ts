@@ -4,16 +4,16 @@
  */
 import { hexDigits, type Zxid, zxid } from '../lib/wire/ids.ts'
 
-export const ROOT = 'timelines/'
+export const TIMELINES_PREFIX = 'timelines/'
 /**
  * The folder of the `OwnerRecord`s, which say who owns each timeline. They are stored outside the
  * timelines' folders, so that one list request tells an archiver whether the archive has a new
  * owner.
  */
-export const OWNERS = 'owners/'
+export const OWNERS_PREFIX = 'owners/'
 
 /** A full copy of the tree after the transaction `zxid`. */
-export interface Copy {
+export interface FullCopy {
   readonly kind: 'copy'
   readonly timeline: string
   readonly zxid: Zxid
@@ -22,7 +22,7 @@ export interface Copy {
 }
 
 /** The transactions that follow `after`, up to and including `last`. */
-export interface Segment {
+export interface LogSegment {
   readonly kind: 'segment'
   readonly timeline: string
   readonly after: Zxid
@@ -32,7 +32,7 @@ export interface Segment {
 }
 
 /** A mark records an idle period: up to the time `timeMs`, no transaction followed `zxid`. */
-export interface Mark {
+export interface IdleMark {
   readonly kind: 'mark'
   readonly timeline: string
   readonly zxid: Zxid
@@ -40,26 +40,32 @@ export interface Mark {
 }
 
 /**
- * The object that holds the snapshot of a `Copy`. It is valid only together with that copy's
+ * The object that holds the snapshot of a `FullCopy`. It is valid only together with that copy's
  * manifest.
  */
-export type CopyData = Omit<Copy, 'kind'> & { readonly kind: 'data' }
+export type CopyData = Omit<FullCopy, 'kind'> & { readonly kind: 'data' }
 
-export interface Header {
+export interface TimelineHeader {
   readonly kind: 'header'
   readonly timeline: string
 }
 
 /**
- * A duplicate of a timeline's header, which is stored in `OWNERS`. It can be added for an existing
- * timeline, and survives the loss of the timeline's folder.
+ * A duplicate of a timeline's header, which is stored in `OWNERS_PREFIX`. It can be added for an
+ * existing timeline, and survives the loss of the timeline's folder.
  */
 export interface OwnerRecord {
   readonly kind: 'owner'
   readonly timeline: string
 }
 
-export type Named = OwnerRecord | Header | Copy | CopyData | Segment | Mark
+export type ArchiveObject =
+  | OwnerRecord
+  | TimelineHeader
+  | FullCopy
+  | CopyData
+  | LogSegment
+  | IdleMark
 
 /**
  * Creates a timeline's name. The time in the name is only for human readers. `random` must fit into
@@ -70,13 +76,13 @@ export function timelineName(wallMs: number, random: number): string {
   return `${time}-${random.toString(16).padStart(8, '0')}`
 }
 
-export function snapshotOfCopy(copy: Copy): CopyData {
+export function snapshotOfCopy(copy: FullCopy): CopyData {
   return { ...copy, kind: 'data' }
 }
 
-export function keyOf(named: Named): string {
-  if (named.kind === 'owner') return `${OWNERS}${named.timeline}.json`
-  const folder = `${ROOT}${named.timeline}`
+export function objectKeyOf(named: ArchiveObject): string {
+  if (named.kind === 'owner') return `${OWNERS_PREFIX}${named.timeline}.json`
+  const folder = `${TIMELINES_PREFIX}${named.timeline}`
   if (named.kind === 'header') return `${folder}/timeline.json`
   const time = String(named.timeMs).padStart(13, '0')
   switch (named.kind) {
@@ -99,14 +105,14 @@ const KEY = /^(?:timelines|owners)\/(\d{8}T\d{6}Z-[0-9a-f]{8})[/.](.+)$/
 const NAME = /^(copies|segments|marks)\/([0-9a-f]{16})(?:-([0-9a-f]{16}))?-(\d{13})\./
 
 /** Parses the key of an object. Returns undefined if no archiver would write that key. */
-export function parseKey(key: string): Named | undefined {
+export function parseObjectKey(key: string): ArchiveObject | undefined {
   const [, timeline, rest = ''] = KEY.exec(key) ?? []
   if (timeline === undefined) return undefined
   const [, , first = '0', second = '0', time] = NAME.exec(rest) ?? []
   const at = zxid(BigInt(`0x${first}`))
   const last = zxid(BigInt(`0x${second}`))
   const timeMs = Number(time)
-  const readings: readonly Named[] = [
+  const readings: readonly ArchiveObject[] = [
     { kind: 'segment', timeline, after: at, last, timeMs },
     { kind: 'copy', timeline, zxid: at, timeMs },
     { kind: 'data', timeline, zxid: at, timeMs },
@@ -114,5 +120,5 @@ export function parseKey(key: string): Named | undefined {
     { kind: 'header', timeline },
     { kind: 'owner', timeline },
   ]
-  return readings.find(named => keyOf(named) === key)
+  return readings.find(named => objectKeyOf(named) === key)
 }

@@ -2,24 +2,24 @@
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { hex } from '../lib/wire/ids.ts'
-import { catalogOf } from './catalog.ts'
-import { newestTimeline, windowOf } from './choice.ts'
-import { headsOf } from './descent.ts'
-import { keyOf, type Named, timelineName } from './names.ts'
+import { buildCatalog } from './catalog.ts'
+import { newestTimeline, windowForTarget } from './choice.ts'
+import { headTimelines } from './descent.ts'
+import { type ArchiveObject, objectKeyOf, timelineName } from './names.ts'
 import {
-  adopted,
-  type Claimant,
+  adoptedOwnerRecord,
   type EnsembleIdentity,
-  entryOf,
-  forkOf,
-  mustLeave,
+  findTimelineFork,
+  mustLeaveTimeline,
+  type OwnershipOptions,
   ownTimeline,
-  placeAfter,
-  placeInstead,
+  placementAfterParent,
+  placementForTakeOver,
   refusalReason,
+  timelineEntryOf,
 } from './ownership.ts'
 import type { HeaderFields } from './records.ts'
-import { expiryOf } from './retention.ts'
+import { findExpiredObjects } from './retention.ts'
 import { timeText } from './target.ts'
 import { minute, z } from './testing/ledger.ts'
 
@@ -28,47 +28,54 @@ const [A, B, C] = [timelineName(0, 0), timelineName(0, 1), timelineName(0, 2)]
 interface Given extends Partial<HeaderFields> {
   /** The transactions at which it has full copies. */
   readonly copies?: readonly number[]
-  readonly more?: readonly Named[]
+  readonly more?: readonly ArchiveObject[]
 }
 
 /** The timelines A, B and C. By default they are unrelated, and have a copy at transaction 5. */
 function archive(...timelines: readonly Given[]) {
   const headers = new Map<string, HeaderFields>()
-  const objects = timelines.flatMap(({ copies = [5], more = [], ...fields }, i): Named[] => {
-    const timeline = timelineName(0, i)
-    headers.set(timeline, {
-      cause: 'first',
-      began: timeText(minute(5)),
-      generation: i,
-      history: timeline,
-      ensemble: `0x${i}`,
-      members: `zk${i}:1`,
-      ...fields,
-    })
-    return [
-      { kind: 'owner', timeline },
-      { kind: 'header', timeline },
-      ...more,
-      ...copies.flatMap(n =>
-        (['copy', 'data'] as const).map(kind => ({
-          kind,
-          timeline,
-          zxid: z(n),
-          timeMs: minute(n),
-        })),
-      ),
-    ]
-  })
+  const objects = timelines.flatMap(
+    ({ copies = [5], more = [], ...fields }, i): ArchiveObject[] => {
+      const timeline = timelineName(0, i)
+      headers.set(timeline, {
+        cause: 'first',
+        began: timeText(minute(5)),
+        generation: i,
+        history: timeline,
+        ensemble: `0x${i}`,
+        members: `zk${i}:1`,
+        ...fields,
+      })
+      return [
+        { kind: 'owner', timeline },
+        { kind: 'header', timeline },
+        ...more,
+        ...copies.flatMap(n =>
+          (['copy', 'data'] as const).map(kind => ({
+            kind,
+            timeline,
+            zxid: z(n),
+            timeMs: minute(n),
+          })),
+        ),
+      ]
+    },
+  )
   const listed = objects.map(each => ({
-    key: keyOf(each),
+    key: objectKeyOf(each),
     bytes: 1,
     writtenMs: minute(5),
     isCold: false,
   }))
-  return catalogOf('s3://b', listed, headers)
+  return buildCatalog('s3://b', listed, headers)
 }
 
-const mark = (timeMs: number, n = 5): Named => ({ kind: 'mark', timeline: A, zxid: z(n), timeMs })
+const mark = (timeMs: number, n = 5): ArchiveObject => ({
+  kind: 'mark',
+  timeline: A,
+  zxid: z(n),
+  timeMs,
+})
 const END_OF_A = { timeline: A, zxid: hex(z(5)), time: timeText(minute(5)) }
 const AFTER_A = { follows: { [A]: hex(z(5)) }, parent: END_OF_A }
 const UNRECORDED = { generation: undefined }
@@ -101,14 +108,14 @@ test('a successor ends a line unless that line went on or has another owner', ()
   ]
   for (const [what, a, b, heads] of cases)
     deepEqual(
-      headsOf(archive(a, b).timelines).map(({ name }) => name),
+      headTimelines(archive(a, b).timelines).map(({ name }) => name),
       heads,
       what,
     )
 })
 
 test('an ensemble follows its own timeline, or the only line that is open to it', () => {
-  const cases: [Given[], Claimant, number, string][] = [
+  const cases: [Given[], OwnershipOptions, number, string][] = [
     [[], {}, 9, 'first'],
     [[{}, {}], {}, 0, A],
     [[{}, {}], {}, 9, 'refused'],
@@ -122,7 +129,7 @@ test('an ensemble follows its own timeline, or the only line that is open to it'
     [[{ owner: 'a' }, {}], { takeOver: A }, 1, 'take-over'],
   ]
   for (const [i, [timelines, claimant, ensemble, expected]] of cases.entries()) {
-    const entry = entryOf(archive(...timelines), claimant, identity(ensemble))
+    const entry = timelineEntryOf(archive(...timelines), claimant, identity(ensemble))
     equal('parent' in entry ? entry.parent.name : entry.kind, expected, `case ${i}`)
   }
   const owned = archive({ owner: 'a' }).timelines[0]!
@@ -140,9 +147,9 @@ test('an archiver continues the last timeline of its history, preferably at its 
   )
   equal(ownTimeline(clones, { takeOver: B }, identity(0)), undefined)
   const gap = archive({}, { history: A })
-  deepEqual([mustLeave(gap, A, {}), mustLeave(gap, B, {})], [true, false])
+  deepEqual([mustLeaveTimeline(gap, A, {}), mustLeaveTimeline(gap, B, {})], [true, false])
   equal(ownTimeline(gap, {}, 'zk0:1'), undefined)
-  equal(mustLeave(archive({}, { history: A, owner: 'b' }), A, {}), false)
+  equal(mustLeaveTimeline(archive({}, { history: A, owner: 'b' }), A, {}), false)
 })
 
 test('a new header names its whole line, and repeats earlier take-overs', () => {
@@ -156,17 +163,21 @@ test('a new header names its whole line, and repeats earlier take-overs', () => 
     parent: { timeline: B, zxid: hex(z(7)), time: timeText(minute(7)) },
     follows: { [A]: hex(z(5)), [B]: hex(z(7)) },
   }
-  deepEqual(placeAfter(all, b, false), placed)
-  deepEqual(placeAfter(all, b, true), { ...placed, cause: 'gap', history: B })
-  deepEqual(placeInstead(all, c, b), { ...placed, replaces: [A, B, C] })
-  deepEqual(placeInstead(all, b, undefined), { ...placed, replaces: [A, B, C], follows: undefined })
+  deepEqual(placementAfterParent(all, b, false), placed)
+  deepEqual(placementAfterParent(all, b, true), { ...placed, cause: 'gap', history: B })
+  deepEqual(placementForTakeOver(all, c, b), { ...placed, replaces: [A, B, C] })
+  deepEqual(placementForTakeOver(all, b, undefined), {
+    ...placed,
+    replaces: [A, B, C],
+    follows: undefined,
+  })
 })
 
 test('a continued timeline keeps its record, and gets the settings of its new archiver', () => {
   const timeline = archive({}, { ...AFTER_A, copies: [7, 8], pending: true, intervalMs: 1 })
     .timelines[1]!
   const settings = { owner: 'a', intervalMs: 2 }
-  deepEqual(adopted(timeline, settings), {
+  deepEqual(adoptedOwnerRecord(timeline, settings), {
     ...timeline.header,
     ...settings,
     firstZxid: hex(z(7)),
@@ -177,7 +188,7 @@ test('a continued timeline keeps its record, and gets the settings of its new ar
 test('a fork is contested if any other line has an owner record', () => {
   const fork = (...timelines: Given[]) => {
     const all = archive(...timelines)
-    return forkOf(all, all.timelines.at(-1)!)
+    return findTimelineFork(all, all.timelines.at(-1)!)
   }
   deepEqual(
     [fork({}, AFTER_A), fork(UNRECORDED, {}), fork(UNRECORDED, {}, {})].map(
@@ -198,10 +209,11 @@ test('a restore asks which timeline is meant instead of guessing', () => {
   throws(() => newestTimeline(taken, { timeline: C }), /has no timeline/)
   throws(() => newestTimeline(archive(), {}), /holds no backup/)
   const target = { kind: 'zxid', zxid: z(5) } as const
-  throws(() => windowOf(taken, target), /several timelines hold/)
-  equal(windowOf(taken, { ...target, history: A }).timeline, A)
+  throws(() => windowForTarget(taken, target), /several timelines hold/)
+  equal(windowForTarget(taken, { ...target, history: A }).timeline, A)
   equal(
-    windowOf(archive({}, { ...AFTER_A, owner: 'b', copies: [7] }), target, { owner: 'b' }).timeline,
+    windowForTarget(archive({}, { ...AFTER_A, owner: 'b', copies: [7] }), target, { owner: 'b' })
+      .timeline,
     A,
   )
 })
@@ -221,7 +233,7 @@ test('a mark extends its window, unless its clock was ahead or transactions befo
 test('retention deletes manifests first and owner records last, and nothing that others need', () => {
   const expired = (since: number, ...timelines: Given[]) => {
     const all = archive(...timelines)
-    return expiryOf(
+    return findExpiredObjects(
       all,
       all.timelines.at(-1)!,
       () => minute(since),
@@ -231,12 +243,12 @@ test('retention deletes manifests first and owner records last, and nothing that
   deepEqual(
     expired(9, {}, AFTER_A),
     (['copy', 'data', 'header', 'owner'] as const).map(kind => [
-      keyOf({ kind, timeline: A, zxid: z(5), timeMs: minute(5) }),
+      objectKeyOf({ kind, timeline: A, zxid: z(5), timeMs: minute(5) }),
     ]),
   )
   deepEqual(expired(9, {}, AFTER_A, AFTER_A).flat(), [], 'a shared predecessor')
   deepEqual(expired(9, { more: [mark(minute(3)), mark(minute(4))] }).flat(), [
-    keyOf(mark(minute(3))),
+    objectKeyOf(mark(minute(3))),
   ])
   const unfinished = { copies: [], firstZxid: '0x1', pending: true } as const
   equal(expired(9, unfinished, {}).flat().length, 2)

@@ -1,13 +1,18 @@
 /** Decides whether an ensemble may write to an archive (archive.md "Ownership"). */
 import { epochOf, epochTimeMs, hex, type Zxid } from '../lib/wire/ids.ts'
-import { type Catalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
-import { ownerText, timelineText } from './choice.ts'
-import { hasOwnerRecord, headsOf, replacementOf, timelinesInLine } from './descent.ts'
+import { type ArchiveCatalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
+import { timelineOwnerText, timelineText } from './choice.ts'
+import {
+  findReplacingTimeline,
+  hasOwnerRecord,
+  headTimelines,
+  timelinesOfSameHistory,
+} from './descent.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
 /** The archiver's options that concern the ownership of the archive. */
-export interface Claimant {
+export interface OwnershipOptions {
   /**
    * A name that identifies the ensemble, and also the ensembles that later replace it. On
    * Kubernetes, it is `namespace/name`.
@@ -75,16 +80,19 @@ export function seemsWrittenBy(timeline: Timeline, identity: EnsembleIdentity): 
  * detects an ensemble that runs on cloned disks. Such a clone has the same ensemble id and zxids as
  * the original, so only its addresses differ.
  */
-export function isElsewhere({ header }: Timeline, members: string): boolean {
+export function hasNoAddressInCommon({ header }: Timeline, members: string): boolean {
   return header?.members?.split(',').every(each => !members.split(',').includes(each)) ?? false
 }
 
-function isOpenTo({ header }: Timeline, { owner }: Claimant): boolean {
+function isOpenTo({ header }: Timeline, { owner }: OwnershipOptions): boolean {
   return header?.owner === undefined || header.owner === owner
 }
 
-function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline | undefined {
-  return headsOf(timelines).find(({ name }) => name === takeOver)
+function headToReplace(
+  { timelines }: ArchiveCatalog,
+  { takeOver }: OwnershipOptions,
+): Timeline | undefined {
+  return headTimelines(timelines).find(({ name }) => name === takeOver)
 }
 
 /**
@@ -92,8 +100,8 @@ function headToReplace({ timelines }: Catalog, { takeOver }: Claimant): Timeline
  * identity, or just the members' addresses if no leader has answered yet.
  */
 export function ownTimeline(
-  catalog: Catalog,
-  claimant: Claimant,
+  catalog: ArchiveCatalog,
+  claimant: OwnershipOptions,
   known: EnsembleIdentity | EnsembleIdentity['members'],
 ): Timeline | undefined {
   if (headToReplace(catalog, claimant) !== undefined) return undefined
@@ -101,19 +109,19 @@ export function ownTimeline(
   // timeline of each history. This ensemble may match an earlier timeline, but its archiver must
   // not append to that one, because a later timeline already continues the history with other data.
   const open = catalog.timelines.filter(
-    each => isOpenTo(each, claimant) && !mustLeave(catalog, each.name, claimant),
+    each => isOpenTo(each, claimant) && !mustLeaveTimeline(catalog, each.name, claimant),
   )
-  if (typeof known === 'string') return open.findLast(each => !isElsewhere(each, known))
+  if (typeof known === 'string') return open.findLast(each => !hasNoAddressInCommon(each, known))
   const own = open.filter(each => seemsWrittenBy(each, known))
-  return own.findLast(each => !isElsewhere(each, known.members)) ?? own.at(-1)
+  return own.findLast(each => !hasNoAddressInCommon(each, known.members)) ?? own.at(-1)
 }
 
-export function entryOf(
-  catalog: Catalog,
-  claimant: Claimant,
+export function timelineEntryOf(
+  catalog: ArchiveCatalog,
+  claimant: OwnershipOptions,
   identity: EnsembleIdentity,
 ): TimelineEntry {
-  const heads = headsOf(catalog.timelines)
+  const heads = headTimelines(catalog.timelines)
   const named = headToReplace(catalog, claimant)
   const head = heads.at(-1)
   if (head === undefined) return { kind: 'first' }
@@ -133,7 +141,11 @@ export function entryOf(
  * the original kept serving, the restored ensemble is only a copy, and not its successor. That
  * holds even if the original's archiver is down at the moment.
  */
-export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs: number): boolean {
+export function hasServedAfterRestore(
+  parent: Timeline,
+  identity: EnsembleIdentity,
+  nowMs: number,
+): boolean {
   const uploadedMs = Math.min(parent.untilMs, parent.writtenMs)
   const transactionMs = parent.windows.at(-1)?.segments.at(-1)?.timeMs ?? 0
   // If the time of the last upload lies in the future, use the time of the last transaction
@@ -145,7 +157,7 @@ export function hasOutlived(parent: Timeline, identity: EnsembleIdentity, nowMs:
 }
 
 /** Explains why an ensemble was refused (`TimelineEntry` with the kind `refused`). */
-export function refusalReason(head: Timeline, claimant: Claimant): string {
+export function refusalReason(head: Timeline, claimant: OwnershipOptions): string {
   if (isOpenTo(head, claimant)) {
     return "but this ensemble's data does not descend from those backups"
   }
@@ -157,16 +169,16 @@ function takeOverText({ name }: Timeline): string {
 }
 
 export function refusalText(
-  { location, timelines }: Catalog,
+  { location, timelines }: ArchiveCatalog,
   owned: Timeline,
   reason: string,
 ): string {
   // The message suggests a timeline to take over. Choose one that has no successor, because other
   // timelines can't be taken over.
-  const heads = headsOf(timelines)
+  const heads = headTimelines(timelines)
   const head = heads.includes(owned) ? owned : (heads.at(-1) ?? owned)
   return (
-    `${location} belongs to ${ownerText(owned)}, ${reason}. This ensemble has no backups. Give it ` +
+    `${location} belongs to ${timelineOwnerText(owned)}, ${reason}. This ensemble has no backups. Give it ` +
     `another archive, restore it from this one, or take this one over with ${takeOverText(head)}`
   )
 }
@@ -183,8 +195,8 @@ export type TimelinePlacement = Omit<HeaderFields, 'began'>
  * timeline continues the same sequence of transactions as `parent`, but some transactions between
  * the two weren't archived.
  */
-export function placeAfter(
-  { timelines }: Catalog,
+export function placementAfterParent(
+  { timelines }: ArchiveCatalog,
   parent: Timeline,
   isGap: boolean,
 ): TimelinePlacement {
@@ -199,10 +211,12 @@ export function placeAfter(
     parent: { timeline: parent.name, zxid: hex(window?.last ?? parent.end), time },
     generation: (timelines.at(-1)?.generation ?? 0) + 1,
     history: isGap ? parent.history : undefined,
-    follows: endsOf(timelinesInLine(timelines, parent).map(({ name, end }) => [name, end])),
+    follows: endsOf(timelinesOfSameHistory(timelines, parent).map(({ name, end }) => [name, end])),
     // If an earlier take-over has replaced some timelines, list their names in this header again.
     // The header that first listed them may be deleted while the replaced timelines still exist.
-    replaces: timelines.map(({ name }) => name).filter(name => replacementOf(timelines, name)),
+    replaces: timelines
+      .map(({ name }) => name)
+      .filter(name => findReplacingTimeline(timelines, name)),
   }
 }
 
@@ -212,13 +226,13 @@ export function placeAfter(
  * Replaced timelines are normally kept. The exceptions are `own` and its predecessors, which will
  * still be deleted when they expire.
  */
-export function placeInstead(
-  catalog: Catalog,
+export function placementForTakeOver(
+  catalog: ArchiveCatalog,
   head: Timeline,
   own: Timeline | undefined,
 ): TimelinePlacement {
   const { timelines } = catalog
-  const placement = placeAfter(catalog, own ?? head, false)
+  const placement = placementAfterParent(catalog, own ?? head, false)
   const replaces = timelines.map(({ name }) => name)
   return { ...placement, follows: own && placement.follows, replaces }
 }
@@ -227,7 +241,7 @@ export function placeInstead(
  * Returns the content of the `OwnerRecord` that this archiver writes when it continues an existing
  * timeline. This also works for a timeline that has no owner record yet.
  */
-export function adopted(
+export function adoptedOwnerRecord(
   timeline: Timeline,
   { owner, intervalMs }: Pick<HeaderFields, 'owner' | 'intervalMs'>,
 ): HeaderFields {
@@ -242,14 +256,18 @@ export function adopted(
  * Whether the archiver must stop writing this timeline. It must stop if a user has taken over the
  * archive, or if another archiver has begun a later timeline.
  */
-export function mustLeave({ timelines }: Catalog, name: string, claimant: Claimant): boolean {
-  if (replacementOf(timelines, name) !== undefined) return true
+export function mustLeaveTimeline(
+  { timelines }: ArchiveCatalog,
+  name: string,
+  claimant: OwnershipOptions,
+): boolean {
+  if (findReplacingTimeline(timelines, name) !== undefined) return true
   const own = timelines.find(each => each.name === name)
   const last = timelines.findLast(each => each.history === own?.history && isOpenTo(each, claimant))
   return last !== own
 }
 
-export interface Fork {
+export interface TimelineFork {
   readonly message: string
   /**
    * True if at least one timeline of another history has an `OwnerRecord`. A timeline without an
@@ -259,8 +277,11 @@ export interface Fork {
   readonly isContested: boolean
 }
 
-export function forkOf({ timelines }: Catalog, own: Timeline): Fork | undefined {
-  const others = headsOf(timelines).filter(({ history }) => history !== own.history)
+export function findTimelineFork(
+  { timelines }: ArchiveCatalog,
+  own: Timeline,
+): TimelineFork | undefined {
+  const others = headTimelines(timelines).filter(({ history }) => history !== own.history)
   if (others[0] === undefined) return undefined
   const message =
     `the archive also holds ${others.map(timelineText).join(', and ')}. A restore may need the ` +

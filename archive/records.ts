@@ -1,8 +1,8 @@
 /** The JSON in the objects of an archive (archive.md "Objects"). */
 import { hex } from '../lib/wire/ids.ts'
 import { decodeUtf8, utf8Bytes } from '../lib/wire/utf8.ts'
-import { ArchiveError, damaged } from './errors.ts'
-import type { Copy, Header, Mark, OwnerRecord, Segment } from './names.ts'
+import { ArchiveError, damagedObjectError } from './errors.ts'
+import type { FullCopy, IdleMark, LogSegment, OwnerRecord, TimelineHeader } from './names.ts'
 import { timeText } from './target.ts'
 
 /**
@@ -17,10 +17,10 @@ const FORMAT = 1
  * - `gap`: the leader no longer had the transactions that followed the parent timeline.
  * - `other-history`: the ensemble was newly created, restored or recovered.
  */
-export type Cause = 'first' | 'gap' | 'other-history'
+export type TimelineStartCause = 'first' | 'gap' | 'other-history'
 
 export interface HeaderFields {
-  readonly cause: Cause
+  readonly cause: TimelineStartCause
   /** The time of the timeline's first full copy of the tree. */
   readonly began: string
   /** The identity of the ensemble. Apache's ensembles have none. */
@@ -61,7 +61,7 @@ export interface HeaderFields {
    * set. If this field is absent, the timeline's start time (`began`) is used instead.
    */
   readonly keptFrom?: string | undefined
-  /** `generation`, `history` and `follows` are explained at the type `Descent`. */
+  /** `generation`, `history` and `follows` are explained at the type `TimelineDescent`. */
   readonly generation?: number | undefined
   readonly history?: string | undefined
   readonly follows?: Readonly<Record<string, string>> | undefined
@@ -108,7 +108,7 @@ interface FieldsOf {
   readonly mark: object
 }
 
-type Recorded = OwnerRecord | Header | Copy | Segment | Mark
+type Recorded = OwnerRecord | TimelineHeader | FullCopy | LogSegment | IdleMark
 
 /**
  * Returns the parts of a stored object's name as fields. The same fields are written into the
@@ -147,7 +147,7 @@ export function parseRecord<T extends Recorded>(
   const record = objectOf(decodeUtf8(bytes, 0, bytes.length))
   const format = record?.['format']
   if (record === undefined || typeof format !== 'number') {
-    throw damaged(place, 'is no object of an archive')
+    throw damagedObjectError(place, 'is no object of an archive')
   }
   if (format > FORMAT) {
     const what = `has format ${format}; expected ${FORMAT}, or a newer zkcluster to read it`
@@ -156,10 +156,13 @@ export function parseRecord<T extends Recorded>(
   for (const [name, expected] of Object.entries(identityOf(named))) {
     if (record[name] === expected) continue
     const found = JSON.stringify(record[name])
-    throw damaged(place, `belongs elsewhere: its ${name} is ${found}; expected "${expected}"`)
+    throw damagedObjectError(
+      place,
+      `belongs elsewhere: its ${name} is ${found}; expected "${expected}"`,
+    )
   }
   if (!zxidsIn(record).every(each => typeof each === 'string' && /^0x[\da-f]+$/.test(each))) {
-    throw damaged(place, 'has a zxid that cannot be read')
+    throw damagedObjectError(place, 'has a zxid that cannot be read')
   }
   return record as unknown as FieldsOf[T['kind']]
 }

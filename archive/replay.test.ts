@@ -6,19 +6,19 @@ import { OpCode } from '../lib/wire/opcodes.ts'
 import { setDataRecord } from '../lib/wire/records/set-data.ts'
 import type { TxnBody } from '../lib/wire/records/txn.ts'
 import { SnapshotParser } from '../node/storage/snapshot-format.ts'
-import { isHole, SeamFinder } from './log-seams.ts'
-import { newDatabase, Replay } from './replay.ts'
-import { Scope } from './scope.ts'
+import { EpochBoundaryFinder, isHole } from './log-seams.ts'
+import { newDatabase, TxnReplay } from './replay.ts'
+import { TreeScope } from './scope.ts'
 import { SegmentLog } from './segment-log.ts'
 import { snapshotBytes } from './snapshot-bytes.ts'
-import { NEWEST } from './target.ts'
+import { NEWEST_TARGET } from './target.ts'
 import { create, creations, Ledger, minute, z } from './testing/ledger.ts'
-import { topDeletions, witnessOf, witnessSearch } from './witness.ts'
+import { countDeletedRootChildren, findWitnessTxn, witnessSearch } from './witness.ts'
 
 const OURS = creations('/n')
 
 test('a replay skips what its tree has, and refuses a hole or an unknown zxid', () => {
-  const replay = new Replay(OURS.treeAt(2), { kind: 'zxid', zxid: z(8) })
+  const replay = new TxnReplay(OURS.treeAt(2), { kind: 'zxid', zxid: z(8) })
   for (const n of [1, 2, 3]) replay.take(OURS.txn(n), 'log')
   equal(replay.database.tree.digest, OURS.treeAt(3).tree.digest)
   throws(() => replay.take(OURS.txn(5), 'log'), /transactions are missing/)
@@ -26,7 +26,7 @@ test('a replay skips what its tree has, and refuses a hole or an unknown zxid', 
 })
 
 test('a refused write does not hide that the tree has another digest than the leader', () => {
-  const replay = new Replay(creations('/other').treeAt(2), NEWEST)
+  const replay = new TxnReplay(creations('/other').treeAt(2), NEWEST_TARGET)
   replay.take(OURS.txn(3), 'log')
   replay.take({ ...OURS.txn(4), body: { type: OpCode.error, err: -101 }, digest: null }, 'log')
   throws(() => replay.compareDigest('log'), { kind: 'damaged' })
@@ -45,7 +45,7 @@ test('a new epoch is a hole only if a snapshot shows transactions before it', ()
 })
 
 test('the first successful write of an epoch is the witness of its seam', () => {
-  const finder = new SeamFinder(z(1), undefined)
+  const finder = new EpochBoundaryFinder(z(1), undefined)
   const [next, witness] = [makeZxid(2, 1), makeZxid(2, 2)]
   finder.take(OURS.txn(2))
   finder.take({ ...OURS.txn(3), zxid: next, body: { type: OpCode.error, err: -101 } })
@@ -63,7 +63,7 @@ test('a scope keeps the parents of its top, and what its depth reaches', () => {
     ['children', 3],
     ['subtree', 4],
   ] as const) {
-    const replay = new Replay(ledger.treeAt(1), NEWEST, new Scope(['/a/b'], depth))
+    const replay = new TxnReplay(ledger.treeAt(1), NEWEST_TARGET, new TreeScope(['/a/b'], depth))
     for (const n of [2, 3, 4, 5]) replay.take(ledger.txn(n), 'log')
     deepEqual(
       paths.filter(path => replay.database.tree.find(path) >= 0),
@@ -79,9 +79,12 @@ test('the oldest persistent znode shows where a tree comes from', () => {
     create('/a'),
     { type: OpCode.delete, path: '/b' },
   ])
-  equal(witnessOf(ledger.treeAt(1)), undefined)
-  deepEqual(witnessOf(ledger.treeAt(3)), { zxid: z(2), timeMs: minute(2) })
-  deepEqual([newDatabase(), ledger.treeAt(3), ledger.treeAt(4)].map(topDeletions), [0, 0, 1])
+  equal(findWitnessTxn(ledger.treeAt(1)), undefined)
+  deepEqual(findWitnessTxn(ledger.treeAt(3)), { zxid: z(2), timeMs: minute(2) })
+  deepEqual(
+    [newDatabase(), ledger.treeAt(3), ledger.treeAt(4)].map(countDeletedRootChildren),
+    [0, 0, 1],
+  )
 })
 
 test('the witness of a seam has all paths of a multi or a closed session', () => {
@@ -96,7 +99,7 @@ test('the witness of a seam has all paths of a multi or a closed session', () =>
     [{ type: OpCode.closeSession, paths: null }, undefined],
   ]
   for (const [body, paths] of cases) {
-    const finder = new SeamFinder(z(1), 0n)
+    const finder = new EpochBoundaryFinder(z(1), 0n)
     finder.take({ ...OURS.txn(2), zxid: makeZxid(2, 1), body })
     deepEqual(finder.seams[0]?.paths, paths)
   }
@@ -105,7 +108,7 @@ test('the witness of a seam has all paths of a multi or a closed session', () =>
 test('a scope keeps all quotas and each of its tops, and checks the memory as it grows', () => {
   const paths = ['/zookeeper/quota/x', '/a', '/b', '/b/child', '/c']
   const ledger = new Ledger(paths.map(path => create(path)))
-  const scope = new Scope(['/a', '/b'], 'children', () => {
+  const scope = new TreeScope(['/a', '/b'], 'children', () => {
     throw new Error('too large')
   })
   const database = newDatabase()
@@ -139,7 +142,7 @@ test('a snapshot shows a witness by the zxid and time of a creation or a last ch
     parser.finish()
     equal(isFound, expected)
   }
-  deepEqual(witnessOf(database), { zxid: z(1), timeMs: minute(1) })
+  deepEqual(findWitnessTxn(database), { zxid: z(1), timeMs: minute(1) })
 })
 
 test("a segment has the latest time of its transactions, also if the leader's clock went back", () => {

@@ -1,15 +1,15 @@
 /** Applies transactions to a tree up to a target, and compares it with the leader's digests. */
 import { hex, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
-import { ANY_FIELD, JuteError, Reader } from '../lib/wire/reader.ts'
+import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../lib/wire/reader.ts'
 import { DIGEST_VERSION, readTxn, type Txn, type TxnDigest } from '../lib/wire/records/txn.ts'
 import type { ByteSource } from '../node/storage/disk.ts'
-import { follows } from '../node/storage/recovery.ts'
+import { canFollowZxid } from '../node/storage/recovery.ts'
 import { SnapshotParser, type SnapshotTrailer } from '../node/storage/snapshot-format.ts'
 import { Database } from '../node/tree/database.ts'
-import { ArchiveError, damaged } from './errors.ts'
-import { type Scope, WHOLE_TREE } from './scope.ts'
-import { isBeyond, type Target } from './target.ts'
+import { ArchiveError, damagedObjectError } from './errors.ts'
+import { type TreeScope, WHOLE_TREE } from './scope.ts'
+import { isAfterTarget, type RestoreTarget } from './target.ts'
 
 /** Creates an empty database that accepts the data of any ensemble. */
 export function newDatabase(): Database {
@@ -19,7 +19,7 @@ export function newDatabase(): Database {
 /** Reads an uncompressed snapshot, and verifies its checksums. The caller sets `lastZxid`. */
 export async function loadSnapshot(
   source: ByteSource,
-  scope: Scope,
+  scope: TreeScope,
 ): Promise<{ readonly database: Database; readonly trailer: SnapshotTrailer }> {
   const database = newDatabase()
   const parser = new SnapshotParser(scope.loader(database))
@@ -29,19 +29,19 @@ export async function loadSnapshot(
   return { database, trailer: parser.finish() }
 }
 
-const reader = new Reader(undefined, ANY_FIELD, true)
+const reader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
 
 /**
  * Decodes one transaction, whose values are views into `bytes`. Throws an ArchiveError that names
  * `place` if it is malformed.
  */
-export function txnAt(bytes: Uint8Array, start: number, end: number, place: string): Txn {
+export function decodeTxnAt(bytes: Uint8Array, start: number, end: number, place: string): Txn {
   reader.reset(bytes, start, end)
   try {
     return readTxn(reader)
   } catch (error) {
     if (!(error instanceof JuteError)) throw error
-    throw damaged(place, `a transaction cannot be read: ${error.message}`)
+    throw damagedObjectError(place, `a transaction cannot be read: ${error.message}`)
   }
 }
 
@@ -49,7 +49,7 @@ export function txnAt(bytes: Uint8Array, start: number, end: number, place: stri
  * Replays transactions up to a target. The methods throw ArchiveError. Their parameter `place` says
  * where the transactions came from, for the error message.
  */
-export class Replay {
+export class TxnReplay {
   readonly database: Database
   /** The time of the last applied transaction, or 0 if there is none. */
   timeMs = 0
@@ -59,11 +59,11 @@ export class Replay {
    */
   next: Zxid | undefined = undefined
   nextMs = 0
-  readonly #target: Target
-  readonly #scope: Scope
+  readonly #target: RestoreTarget
+  readonly #scope: TreeScope
   #expected: TxnDigest | null = null
 
-  constructor(database: Database, target: Target, scope: Scope = WHOLE_TREE) {
+  constructor(database: Database, target: RestoreTarget, scope: TreeScope = WHOLE_TREE) {
     this.#scope = scope
     this.database = database
     this.#target = target
@@ -85,13 +85,13 @@ export class Replay {
     const { database } = this
     const { zxid, timeMs } = txn
     if (zxid <= database.lastZxid) return true
-    if (!follows(database.lastZxid, zxid)) {
-      throw damaged(
+    if (!canFollowZxid(database.lastZxid, zxid)) {
+      throw damagedObjectError(
         place,
         `${hex(zxid)} follows ${hex(database.lastZxid)}: transactions are missing`,
       )
     }
-    if (isBeyond(this.#target, zxid, timeMs)) {
+    if (isAfterTarget(this.#target, zxid, timeMs)) {
       this.next = zxid
       this.nextMs = timeMs
       return false
@@ -116,7 +116,7 @@ export class Replay {
     const expected = BigInt.asUintN(64, this.#expected.treeDigest)
     if (tree.digest === expected) return
     const what = `the tree at ${hex(lastZxid)} has the digest ${hex(tree.digest)}`
-    throw damaged(place, `${what}; expected ${hex(expected)}, as the leader had`)
+    throw damagedObjectError(place, `${what}; expected ${hex(expected)}, as the leader had`)
   }
 
   /**

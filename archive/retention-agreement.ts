@@ -5,7 +5,7 @@
  * so that another archiver has time to object.
  */
 
-import { shownDuration } from '../lib/base/amounts.ts'
+import { formatDuration } from '../lib/base/amounts.ts'
 import type { Timeline } from './catalog.ts'
 import type { HeaderFields } from './records.ts'
 import { oldestCopyMs } from './retention.ts'
@@ -32,12 +32,18 @@ const PROPOSAL_CHECKS = 5
  * Returns the retention settings for a new timeline. A new timeline may continue an earlier one
  * after a gap in the transactions. In that case, `before` holds the earlier timeline's settings.
  */
-export function firstTerms(wantedMs: number, before: HeaderFields | undefined): RetentionTerms {
+export function initialRetentionTerms(
+  wantedMs: number,
+  before: HeaderFields | undefined,
+): RetentionTerms {
   const retentionMs = Math.max(wantedMs, before?.retentionMs ?? 0)
   return { retentionMs, keptFrom: undefined, proposedRetentionMs: before?.proposedRetentionMs }
 }
 
-export function hasTerms(record: HeaderFields | undefined, terms: RetentionTerms): boolean {
+export function hasRetentionTerms(
+  record: HeaderFields | undefined,
+  terms: RetentionTerms,
+): boolean {
   return (
     record?.retentionMs === terms.retentionMs &&
     record.proposedRetentionMs === terms.proposedRetentionMs
@@ -76,8 +82,8 @@ export class RetentionAgreement {
   get warning(): string | undefined {
     const retentionMs = this.#terms?.retentionMs ?? this.#wantedMs
     if (retentionMs === this.#wantedMs) return undefined
-    const [present, wanted] = [retentionMs, this.#wantedMs].map(shownDuration)
-    const delay = shownDuration(PROPOSAL_CHECKS * this.#checkMs)
+    const [present, wanted] = [retentionMs, this.#wantedMs].map(formatDuration)
+    const delay = formatDuration(PROPOSAL_CHECKS * this.#checkMs)
     return this.isProposing
       ? `the retention falls from ${present} to ${wanted} after a delay of ${delay}`
       : `the retention is ${present}, which another archiver has set. For ${wanted}, stop that one and restart this one`
@@ -105,9 +111,9 @@ export class RetentionAgreement {
     this.#waitedMs = proposedRetentionMs === wantedMs ? this.#waitedMs + passedMs : 0
     const isChanged = retentionMs < wantedMs || this.#waitedMs >= PROPOSAL_CHECKS * this.#checkMs
     // When the retention changes, record the time of the oldest remaining backup in `keptFrom`. The
-    // check for lost backups (`lostBeginning`) doesn't expect any backup from before that time.
-    // Without this record, lengthening the retention would make it report backups as lost that had
-    // simply expired.
+    // check for lost backups (`lostOldestBackupsText`) doesn't expect any backup from before that
+    // time. Without this record, lengthening the retention would make it report backups as lost
+    // that had simply expired.
     const oldest = timeText((timeline && oldestCopyMs(timeline)) ?? 0)
     this.#terms = isChanged
       ? { retentionMs: wantedMs, keptFrom: oldest, proposedRetentionMs: undefined }

@@ -3,27 +3,32 @@
  * it.
  */
 import { invariant } from '../lib/base/invariant.ts'
-import { type Catalog, catalogWithout, type Timeline, type Window } from './catalog.ts'
-import { headsOf, succeeds, timelinesInLine } from './descent.ts'
-import { type Copy, keyOf, type Named, snapshotOfCopy } from './names.ts'
+import {
+  type ArchiveCatalog,
+  catalogWithoutKeys,
+  type RestorableWindow,
+  type Timeline,
+} from './catalog.ts'
+import { continuesTimeline, headTimelines, timelinesOfSameHistory } from './descent.ts'
+import { type ArchiveObject, type FullCopy, objectKeyOf, snapshotOfCopy } from './names.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 
 /**
  * The full copy that will be the oldest one of its timeline once the expired objects are deleted.
  */
-export interface Base {
+export interface OldestKeptCopy {
   readonly timeline: Timeline
-  readonly window: Window
-  readonly copy: Copy
+  readonly window: RestorableWindow
+  readonly copy: FullCopy
 }
 
-export interface Expiry {
+export interface ExpiredObjects {
   /**
    * The full copies from which restores will start once the older backups are deleted. Before
    * anything is deleted, each of these copies must pass a test restore.
    */
-  readonly bases: readonly Base[]
+  readonly bases: readonly OldestKeptCopy[]
   /** The keys to delete, in groups that must be deleted one after the other. */
   readonly rounds: readonly (readonly string[])[]
 }
@@ -40,20 +45,22 @@ const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
 /**
  * Returns the longest retention period that an archiver has recorded for `timeline`.
  *
- * Timelines with the same history id (see `Descent`) form one history. The retention period of a
- * history is read from its last timeline, because changes are recorded only there. This function
- * compares the periods of these histories:
+ * Timelines with the same history id (see `TimelineDescent`) form one history. The retention period
+ * of a history is read from its last timeline, because changes are recorded only there. This
+ * function compares the periods of these histories:
  * - The history that `timeline` belongs to.
  * - Every other history that continues `timeline`, unless its id is `own`.
  */
-export function promisedMs(
-  { timelines }: Catalog,
+export function promisedRetentionMs(
+  { timelines }: ArchiveCatalog,
   timeline: Timeline,
   own: string | undefined,
 ): number {
   const lasts = new Map(timelines.map(each => [each.history, each]))
   const covering = [...lasts.values()].filter(
-    each => each.history === timeline.history || (each.history !== own && succeeds(each, timeline)),
+    each =>
+      each.history === timeline.history ||
+      (each.history !== own && continuesTimeline(each, timeline)),
   )
   return Math.max(...covering.map(({ header }) => header?.retentionMs ?? UNRECORDED_RETENTION_MS))
 }
@@ -68,7 +75,7 @@ export function oldestCopyMs({ windows }: Timeline): number | undefined {
  * timeline that is older than that period must have such a copy. If the copy is missing, something
  * other than the archiver has deleted it.
  */
-export function lostBeginning(
+export function lostOldestBackupsText(
   head: Timeline,
   header: HeaderFields | undefined,
   nowMs: number,
@@ -88,7 +95,7 @@ export function lostBeginning(
  * deletion is interrupted. Each remaining full copy still has its log segments, and each remaining
  * object still has the owner record of its timeline.
  */
-const ROUNDS: readonly (readonly Named['kind'][])[] = [
+const ROUNDS: readonly (readonly ArchiveObject['kind'][])[] = [
   ['copy'],
   ['data', 'segment', 'mark'],
   ['header'],
@@ -101,23 +108,23 @@ const ROUNDS: readonly (readonly Named['kind'][])[] = [
  * function checks its result against that rule, and throws InvariantError on a violation. `isSound`
  * must return false for a full copy if the copy or its log segments are known to be damaged.
  */
-export function expiryOf(
-  catalog: Catalog,
+export function findExpiredObjects(
+  catalog: ArchiveCatalog,
   own: Timeline,
   since: Since,
-  isSound: (copy: Copy) => boolean,
-): Expiry {
+  isSound: (copy: FullCopy) => boolean,
+): ExpiredObjects {
   const line = ownLine(catalog, own)
   const candidates = line.flatMap(
     timeline => baseOf(catalog, timeline, since(timeline), isSound) ?? [],
   )
-  const bases = new Set<Base>()
+  const bases = new Set<OldestKeptCopy>()
   const expired = line.flatMap(timeline => {
     const sinceMs = since(timeline)
     const isOver = timeline !== own && timeline.untilMs < sinceMs
     const successor = candidates.findLast(
       ({ timeline: later, copy }) =>
-        isOver && succeeds(later, timeline) && beganMs(catalog, copy) <= sinceMs,
+        isOver && continuesTimeline(later, timeline) && beganMs(catalog, copy) <= sinceMs,
     )
     const base = successor ?? candidates.find(each => each.timeline === timeline)
     if (base === undefined) return []
@@ -131,7 +138,7 @@ export function expiryOf(
     .filter(each => each.writtenMs < since(own) && each.header?.owner === own.header?.owner)
     .flatMap(({ objects }) => objects)
   const rounds = ROUNDS.map(kinds =>
-    [...expired, ...abandoned].filter(({ kind }) => kinds.includes(kind)).map(keyOf),
+    [...expired, ...abandoned].filter(({ kind }) => kinds.includes(kind)).map(objectKeyOf),
   )
   const expiry = { bases: [...bases], rounds }
   if (expired.length > 0) assertHarmless(catalog, own, since, expiry)
@@ -142,13 +149,13 @@ export function expiryOf(
  * Returns an upper bound for the time at which the timeline of `copy` began. The bound is the
  * upload time of the timeline's header or of `copy`, whichever is earlier.
  */
-function beganMs(catalog: Catalog, copy: Copy): number {
+function beganMs(catalog: ArchiveCatalog, copy: FullCopy): number {
   const header = { kind: 'header', timeline: copy.timeline } as const
   return Math.min(writtenMs(catalog, header), writtenMs(catalog, copy))
 }
 
-function writtenMs({ listed }: Catalog, named: Named): number {
-  return listed.get(keyOf(named))?.writtenMs ?? Number.POSITIVE_INFINITY
+function writtenMs({ listed }: ArchiveCatalog, named: ArchiveObject): number {
+  return listed.get(objectKeyOf(named))?.writtenMs ?? Number.POSITIVE_INFINITY
 }
 
 /**
@@ -156,10 +163,10 @@ function writtenMs({ listed }: Catalog, named: Named): number {
  * the timelines that it continues, and the other timelines with the same history id. If a different
  * history also continues one of these timelines, that timeline is left out, unless it is `own`.
  */
-function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
-  const others = headsOf(timelines).filter(({ history }) => history !== own.history)
-  const shared = new Set(others.flatMap(head => timelinesInLine(timelines, head)))
-  return timelinesInLine(timelines, own).filter(each => each === own || !shared.has(each))
+function ownLine({ timelines }: ArchiveCatalog, own: Timeline): readonly Timeline[] {
+  const others = headTimelines(timelines).filter(({ history }) => history !== own.history)
+  const shared = new Set(others.flatMap(head => timelinesOfSameHistory(timelines, head)))
+  return timelinesOfSameHistory(timelines, own).filter(each => each === own || !shared.has(each))
 }
 
 /**
@@ -167,11 +174,11 @@ function ownLine({ timelines }: Catalog, own: Timeline): readonly Timeline[] {
  * `sinceMs`. Neither the time in the copy's name nor its upload time may be later than `sinceMs`.
  */
 function baseOf(
-  catalog: Catalog,
+  catalog: ArchiveCatalog,
   timeline: Timeline,
   sinceMs: number,
-  isSound: (copy: Copy) => boolean,
-): Base | undefined {
+  isSound: (copy: FullCopy) => boolean,
+): OldestKeptCopy | undefined {
   return timeline.windows
     .flatMap(window => window.copies.map(copy => ({ timeline, window, copy })))
     .findLast(
@@ -180,7 +187,10 @@ function baseOf(
     )
 }
 
-function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): readonly Named[] {
+function objectsBefore(
+  { timeline: { objects }, copy }: OldestKeptCopy,
+  sinceMs: number,
+): readonly ArchiveObject[] {
   const newestMark = objects.findLast(({ kind }) => kind === 'mark')
   return objects.filter(each => {
     if (each.kind === 'header' || each.kind === 'owner') return false
@@ -194,10 +204,15 @@ function objectsBefore({ timeline: { objects }, copy }: Base, sinceMs: number): 
  * Asserts that every moment in the retention windows can still be restored after the deletion. It
  * compares the current archive with what would remain of it.
  */
-function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: Expiry): void {
+function assertHarmless(
+  catalog: ArchiveCatalog,
+  own: Timeline,
+  since: Since,
+  expiry: ExpiredObjects,
+): void {
   const gone = new Set(expiry.rounds.flat())
-  const { timelines: remaining } = catalogWithout(catalog, gone)
-  const line = timelinesInLine(catalog.timelines, own)
+  const { timelines: remaining } = catalogWithoutKeys(catalog, gone)
+  const line = timelinesOfSameHistory(catalog.timelines, own)
   for (const timeline of catalog.timelines) {
     const facts = (): object => ({ timeline: timeline.name })
     const rest = remaining.find(({ name }) => name === timeline.name)
@@ -210,7 +225,7 @@ function assertHarmless(catalog: Catalog, own: Timeline, since: Since, expiry: E
     const isKept = after?.last === before.last && after.fromMs <= Math.max(before.fromMs, sinceMs)
     invariant(isKept, 'retention keeps every moment of the window', facts)
   }
-  const isKept = ({ copy }: Base): boolean =>
-    !gone.has(keyOf(copy)) && !gone.has(keyOf(snapshotOfCopy(copy)))
+  const isKept = ({ copy }: OldestKeptCopy): boolean =>
+    !gone.has(objectKeyOf(copy)) && !gone.has(objectKeyOf(snapshotOfCopy(copy)))
   invariant(expiry.bases.some(isKept), 'retention keeps a chain that it has verified')
 }

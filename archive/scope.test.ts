@@ -4,8 +4,8 @@ import { TestRandom } from '../lib/base/testing/random.ts'
 import { Asker } from '../node/pipeline/testing/asker.ts'
 import { TestMember } from '../node/pipeline/testing/member.ts'
 import type { Database } from '../node/tree/database.ts'
-import { newDatabase, txnAt } from './replay.ts'
-import { Scope } from './scope.ts'
+import { decodeTxnAt, newDatabase } from './replay.ts'
+import { TreeScope } from './scope.ts'
 
 /** Random writes of several sessions, with refused ones and failed multis. */
 function entriesOf(random: TestRandom): readonly Uint8Array[] {
@@ -31,10 +31,10 @@ test('after each transaction, a scope has its top as the whole tree has it', {
   for (let seed = 1; seed <= 20; seed++) {
     const random = new TestRandom(seed)
     const top = random.pick(['/a', '/a/x', '/b'])
-    const scope = new Scope([top], random.pick(['subtree', 'children'] as const))
+    const scope = new TreeScope([top], random.pick(['subtree', 'children'] as const))
     const [part, whole] = [newDatabase(), newDatabase()]
     for (const bytes of entriesOf(random)) {
-      const txn = txnAt(bytes, 0, bytes.length, 'the log')
+      const txn = decodeTxnAt(bytes, 0, bytes.length, 'the log')
       whole.apply(txn)
       scope.apply(part, txn)
       deepEqual(znodeAt(part, top), znodeAt(whole, top), `seed ${seed}, zxid ${txn.zxid}`)

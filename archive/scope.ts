@@ -8,7 +8,7 @@ import { databaseTarget, type TreeTarget } from '../node/storage/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
 /** How much to keep at a path: only the znode, the znode and its children, or its whole subtree. */
-export type Depth = 'znode' | 'children' | 'subtree'
+export type ScopeDepth = 'znode' | 'children' | 'subtree'
 
 const CHECKED_EVERY_BYTES: number = 1 << 20
 /** The approximate memory overhead of a znode or a transaction, not counting its data. */
@@ -26,17 +26,17 @@ const CREATES: ReadonlySet<number> = new Set([
  * have their correct data, ACLs and sequence counters. Their `numChildren` counts only the children
  * that are in the scope.
  */
-export class Scope {
+export class TreeScope {
   /** True if the scope is the whole tree. Only then can it be compared with the leader's digest. */
   readonly isWhole: boolean
   /** Throws ArchiveError if the process is running out of memory. */
   readonly checkMemory: () => void
   readonly #paths = new Set([''])
   readonly #prefixes: readonly string[]
-  readonly #depth: Depth
+  readonly #depth: ScopeDepth
   #uncheckedBytes = 0
 
-  constructor(tops: readonly string[], depth: Depth, checkMemory: () => void = () => {}) {
+  constructor(tops: readonly string[], depth: ScopeDepth, checkMemory: () => void = () => {}) {
     this.isWhole = depth === 'subtree' && tops.includes('/')
     this.checkMemory = checkMemory
     this.#depth = depth
@@ -92,7 +92,7 @@ export class Scope {
   }
 }
 
-export const WHOLE_TREE: Scope = new Scope(['/'], 'subtree')
+export const WHOLE_TREE: TreeScope = new TreeScope(['/'], 'subtree')
 
 function peekPath(reader: Reader): string {
   const { position } = reader

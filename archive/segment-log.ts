@@ -14,11 +14,11 @@ import {
 const TIME_OFFSET = 20
 const TYPE_OFFSET = TIME_OFFSET + 8
 
-export function timeOf(entry: Uint8Array): number {
+export function entryTimeMs(entry: Uint8Array): number {
   return longAsNumberAt(entry, TIME_OFFSET)
 }
 
-export function typeOf(entry: Uint8Array): number {
+export function entryTxnType(entry: Uint8Array): number {
   return intAt(entry, TYPE_OFFSET)
 }
 
@@ -60,7 +60,7 @@ export class SegmentLog {
     this.#lastStart = mark + RECORD_HEAD_BYTES
     this.beforeLast = this.last
     this.last = zxid
-    this.timeMs = Math.max(this.timeMs, timeOf(entry))
+    this.timeMs = Math.max(this.timeMs, entryTimeMs(entry))
     this.count++
   }
 }

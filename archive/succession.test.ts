@@ -1,8 +1,8 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Evidence, type Succession, successionOf } from './succession.ts'
+import { judgeSuccession, type SuccessionEvidence, type TimelineSuccession } from './succession.ts'
 
-const SAME: Evidence = {
+const SAME: SuccessionEvidence = {
   descent: 'identity',
   seemsWriter: true,
   isElsewhere: false,
@@ -15,7 +15,7 @@ const RESTORED = { descent: 'witness', seemsWriter: false } as const
 const GAP = { kind: 'follows', isGap: true } as const
 const IF_SILENT = { kind: 'follows-if-silent', isGap: false, mayBeClone: false } as const
 
-const CASES: Record<string, [Partial<Evidence>, Succession]> = {
+const CASES: Record<string, [Partial<SuccessionEvidence>, TimelineSuccession]> = {
   'the same ensemble after a gap': [{}, GAP],
   'a second archiver that began at the same time': [{ isParentNew: true }, { kind: 'collision' }],
   'an Apache ensemble after a gap': [{ descent: 'witness' }, { ...IF_SILENT, isGap: true }],
@@ -37,5 +37,5 @@ const CASES: Record<string, [Partial<Evidence>, Succession]> = {
 
 for (const [name, [evidence, expected]] of Object.entries(CASES)) {
   test(`${name}: ${expected.kind}`, () =>
-    deepEqual(successionOf({ ...SAME, ...evidence }), expected))
+    deepEqual(judgeSuccession({ ...SAME, ...evidence }), expected))
 }

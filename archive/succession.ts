@@ -3,7 +3,7 @@
  * which is called the parent (archive.md "Ownership").
  */
 
-export interface Evidence {
+export interface SuccessionEvidence {
   /**
    * The evidence that this ensemble's data comes from the parent timeline:
    * - `identity`: the ensemble and the parent have the same ensemble id.
@@ -46,7 +46,7 @@ export interface Evidence {
   readonly isOutlived: boolean
 }
 
-export type Succession =
+export type TimelineSuccession =
   | { readonly kind: 'lacks-data' | 'outlived' | 'collision' }
   /**
    * The new timeline may succeed the parent timeline. `isGap` is true if both record the same
@@ -56,11 +56,11 @@ export type Succession =
   /**
    * The new timeline may succeed the parent timeline, but only if the parent's archiver has
    * stopped. The caller must check that. The check takes many seconds, so it isn't made in advance
-   * as part of `Evidence`.
+   * as part of `SuccessionEvidence`.
    */
   | { readonly kind: 'follows-if-silent'; readonly isGap: boolean; readonly mayBeClone: boolean }
 
-export function successionOf(evidence: Evidence): Succession {
+export function judgeSuccession(evidence: SuccessionEvidence): TimelineSuccession {
   const { descent, hasSeenEnd } = evidence
   if (descent === 'none') return { kind: 'lacks-data' }
   const isAlike = descent !== 'no-data' && evidence.seemsWriter

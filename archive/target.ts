@@ -8,7 +8,7 @@ import { parseDuration, parseTime } from './time-text.ts'
 
 export { parseDuration }
 
-export type Target =
+export type RestoreTarget =
   | { readonly kind: 'newest' }
   /** The state just before the first transaction whose time is later than `timeMs`. */
   | { readonly kind: 'time'; readonly timeMs: number }
@@ -23,14 +23,14 @@ export type Target =
       readonly history?: string | undefined
     }
 
-export const NEWEST: Target = { kind: 'newest' }
+export const NEWEST_TARGET: RestoreTarget = { kind: 'newest' }
 
 function parseZxid(text: string): Zxid | undefined {
   return /^0x[0-7]?[0-9a-f]{1,15}$/i.test(text) ? zxid(BigInt(text.toLowerCase())) : undefined
 }
 
 /** Parses a zxid, a time, or a duration before `nowMs`. Throws ArchiveError for any other text. */
-export function parseTarget(given: string, nowMs: number): Target {
+export function parseRestoreTarget(given: string, nowMs: number): RestoreTarget {
   const text = given.trim()
   const at = parseZxid(text)
   if (at !== undefined) return { kind: 'zxid', zxid: at }
@@ -46,14 +46,14 @@ export function timeText(wallMs: number): string {
   return new Date(wallMs).toISOString()
 }
 
-export function targetText(target: Target): string {
+export function describeRestoreTarget(target: RestoreTarget): string {
   if (target.kind === 'newest') return 'the newest state'
   if (target.kind === 'time') return timeText(target.timeMs)
   return `${target.kind === 'before' ? 'the state before ' : ''}${hex(target.zxid)}`
 }
 
 /** Whether a transaction with this zxid and time comes after the target. */
-export function isBeyond(target: Target, at: Zxid, timeMs: number): boolean {
+export function isAfterTarget(target: RestoreTarget, at: Zxid, timeMs: number): boolean {
   switch (target.kind) {
     case 'newest':
       return false

@@ -10,7 +10,7 @@ import { Field } from '../node/tree/columns.ts'
 import type { Database } from '../node/tree/database.ts'
 
 /** Identifies the transaction that wrote a znode. */
-export interface Witness {
+export interface WitnessTxn {
   readonly zxid: Zxid
   readonly timeMs: number
 }
@@ -19,9 +19,9 @@ export interface Witness {
  * Finds the tree's witness, which is the transaction that wrote its oldest persistent znode.
  * Returns undefined if nothing persistent in the tree was written by a client.
  */
-export function witnessOf({ tree }: Database): Witness | undefined {
+export function findWitnessTxn({ tree }: Database): WitnessTxn | undefined {
   const config = tree.find(CONFIG_PATH)
-  let oldest: Witness | undefined
+  let oldest: WitnessTxn | undefined
   for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id)) {
     if (id === config || tree.owner(id) !== 0n) continue
     // No transaction creates the root. So for the root, use the transaction that last set its data.
@@ -38,7 +38,7 @@ export function witnessOf({ tree }: Database): Witness | undefined {
  * Returns how many children of the root were ever deleted. The root's Stat still shows this number
  * after all user znodes have been deleted.
  */
-export function topDeletions({ tree }: Database): number {
+export function countDeletedRootChildren({ tree }: Database): number {
   const { cversion, numChildren } = tree.stat(tree.find('/'))
   // `cversion` counts both creations and deletions of children. So each deleted child adds 2 to it,
   // and each existing child adds 1. The `+ 2` makes the result 0 for a new tree, whose root has a
@@ -50,7 +50,7 @@ export function topDeletions({ tree }: Database): number {
  * Returns a `TreeTarget` that searches a snapshot (disk.md "Snapshot layout") without building the
  * tree. It calls `onFound` for each znode that the witness transaction created or last modified.
  */
-export function witnessSearch({ zxid: at, timeMs }: Witness, onFound: () => void): TreeTarget {
+export function witnessSearch({ zxid: at, timeMs }: WitnessTxn, onFound: () => void): TreeTarget {
   return {
     session: () => {},
     acls: () => {},

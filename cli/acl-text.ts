@@ -1,6 +1,6 @@
 /** ACLs in the format of zkCli.sh: `world:anyone:cdrwa,digest:user:hash:r`. */
 
-import { LETTERS } from '../client/subtree/znode-json.ts'
+import { PERMISSION_LETTERS } from '../client/subtree/znode-json.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { CommandError } from './errors.ts'
 
@@ -11,7 +11,7 @@ import { CommandError } from './errors.ts'
 export function parsePerms(text: string): number {
   let perms = 0
   for (const sign of text) {
-    const found = LETTERS.find(([letter]) => letter === sign)
+    const found = PERMISSION_LETTERS.find(([letter]) => letter === sign)
     if (found === undefined) {
       throw new CommandError(`Unknown perm type: ${sign}`, 'expected the letters of cdrwa')
     }

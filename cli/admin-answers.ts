@@ -12,10 +12,10 @@ export function reportedRole({ monitor }: AdminAnswers): string {
 }
 
 export function reportedZxid({ zabState }: AdminAnswers): bigint | undefined {
-  return zxidFrom(readZabState(zabState).lastZxid)
+  return parseZxid(readZabState(zabState).lastZxid)
 }
 
 /** Parses a zxid such as `0x10000002a`. Returns undefined for anything else. */
-export function zxidFrom(text: unknown): bigint | undefined {
+export function parseZxid(text: unknown): bigint | undefined {
   return typeof text === 'string' && /^0x[0-9a-f]{1,16}$/i.test(text) ? BigInt(text) : undefined
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
-import { type ClusterCondition, clusterStatus, clusterText } from './cluster-status.ts'
+import { type ClusterCondition, clusterStatus, formatClusterStatus } from './cluster-status.ts'
 
 function condition(type: string, status: string, message: string = ''): ClusterCondition {
   const lastTransitionTime = '2026-12-22T04:00:00Z'
@@ -43,7 +43,7 @@ test('the status comes from the members, or from the operator if they were not a
     ],
   )
   assert.equal(status.hasQuorum, true)
-  const text = clusterText(status)
+  const text = formatClusterStatus(status)
   assert.match(text, /^zk-2 stays out because of its disk: the data is of another ensemble$/m)
   assert.match(
     text,
@@ -56,7 +56,7 @@ test('the status comes from the members, or from the operator if they were not a
 test('a cluster without a status has no quorum', () => {
   const status = clusterStatus({}, new Map(), null)
   assert.deepEqual([status.hasQuorum, status.members], [false, []])
-  assert.match(clusterText(status), /0 of 0 conditions are good\.$/)
+  assert.match(formatClusterStatus(status), /0 of 0 conditions are good\.$/)
 })
 
 test('a lost quorum, a pause and a split of a cluster are shown', () => {
@@ -75,7 +75,7 @@ test('a lost quorum, a pause and a split of a cluster are shown', () => {
   const status = clusterStatus({ members, conditions }, told, null)
   assert.equal(status.hasQuorum, false)
   assert.match(
-    clusterText(status),
+    formatClusterStatus(status),
     /zk-2 +follower +yes +no +3 +0x7 +4\n\nzk-1 says: two\n.*0 of 4/s,
   )
 })

@@ -1,10 +1,10 @@
 /** `zk status --cluster`: a ZkCluster as its members and the operator describe it. */
 
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { transactionsBehind } from './status.ts'
-import { tableOf } from './table.ts'
+import { formatTable } from './table.ts'
 
 /** The part of a ZkCluster's status that is printed (docs/reference/custom-resources.md). */
 export interface ClusterReport {
@@ -138,10 +138,16 @@ export function conditionTexts(conditions: readonly ClusterCondition[]): readonl
 }
 
 /** Formats the status. Healthy conditions are only counted, not listed. */
-export function clusterText({ summary, members, conditions, gap, split }: ClusterStatus): string {
+export function formatClusterStatus({
+  summary,
+  members,
+  conditions,
+  gap,
+  split,
+}: ClusterStatus): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
     const cells = [id, pod, role, isVoter ? 'yes' : 'no', isReady ? 'yes' : 'no']
-    return [...cells, behind, zxid, connections].map(cell => shownName(String(cell ?? '-')))
+    return [...cells, behind, zxid, connections].map(cell => escapeName(String(cell ?? '-')))
   })
   const head = ['MEMBER', 'POD', 'ROLE', 'VOTER', 'READY', 'BEHIND', 'ZXID', 'CLIENTS']
   const refusals = members.flatMap(({ pod, refusal, joinProblem }) => {
@@ -151,12 +157,12 @@ export function clusterText({ summary, members, conditions, gap, split }: Cluste
   const notes = conditionTexts(conditions)
   const good = conditions.length - notes.length
   return [
-    ...tableOf([head, ...rows]),
+    ...formatTable([head, ...rows]),
     '',
-    ...[split ?? [], refusals, notes].flat().map(shownName),
-    `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${shownName(summary)}`}`,
+    ...[split ?? [], refusals, notes].flat().map(escapeName),
+    `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${escapeName(summary)}`}`,
     ...(gap === null
       ? []
-      : [shownName(`Some values come from the operator and may be out of date: ${gap}`)]),
+      : [escapeName(`Some values come from the operator and may be out of date: ${gap}`)]),
   ].join('\n')
 }

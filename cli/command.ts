@@ -1,8 +1,8 @@
 /** The types of commands and of their environment. */
 import type { ZkClient } from '../client/client.ts'
-import type { Content } from '../client/values/compression.ts'
+import type { DecompressedValue } from '../client/values/compression.ts'
 import type { Watcher } from '../client/watches.ts'
-import type { Options } from './options.ts'
+import type { CommandOptions } from './options.ts'
 import type { WritingJob } from './request-size.ts'
 
 /** The arguments of a command. */
@@ -17,7 +17,7 @@ export interface CommandArgs {
 export type FileText = () => AsyncIterable<string> | Iterable<string>
 
 /** Everything that a command can use: the client, the terminal and files. */
-export interface World extends WritingJob {
+export interface CommandContext extends WritingJob {
   /** True if the program runs as zkCli.sh. */
   readonly isClassic: boolean
   /**
@@ -37,7 +37,7 @@ export interface World extends WritingJob {
   /** Formats a time like `java.util.Date`. */
   readonly dateText: (wallMs: number) => string
   /** Removes gzip or zlib compression from a value. */
-  readonly decompress: (data: Uint8Array) => Content
+  readonly decompress: (data: Uint8Array) => DecompressedValue
   /** Throws if the file does not exist. */
   readonly readFile: (path: string) => string
   /** Reads a file's bytes, to be used as the data of a znode. */
@@ -55,7 +55,7 @@ export interface World extends WritingJob {
   readonly open: (addresses: string) => Promise<ZkClient>
 }
 
-export interface Result {
+export interface CommandResult {
   /** The text to print, without its final newline. If it is undefined, nothing is printed. */
   readonly text?: string | undefined
   /**
@@ -75,12 +75,12 @@ export interface Command {
   readonly usage: string
   /** The description in `help`. */
   readonly does: string
-  readonly options?: Options
+  readonly options?: CommandOptions
   /** The minimum and maximum number of positional arguments. */
   readonly words: readonly [number, number]
   /** The index of the positional argument that is a znode path. That path may be relative. */
   readonly pathAt?: number
   /** If true, the path defaults to the znode that `cd` has chosen. */
   readonly isHereByDefault?: boolean
-  readonly run: (given: CommandArgs, world: World) => Promise<Result>
+  readonly run: (given: CommandArgs, world: CommandContext) => Promise<CommandResult>
 }

@@ -2,7 +2,7 @@
  * The scripts that `zk completion` prints. They contain the names of all commands and options, so
  * pressing Tab doesn't have to start `zk`.
  */
-import { type Form, spelledOptions } from './help.ts'
+import { type CommandForm, spelledOptions } from './help.ts'
 
 export const SHELLS = ['bash', 'zsh'] as const
 
@@ -12,8 +12,8 @@ export const SHELLS = ['bash', 'zsh'] as const
  */
 export function completionScript(
   shell: (typeof SHELLS)[number],
-  program: Form,
-  forms: readonly Form[],
+  program: CommandForm,
+  forms: readonly CommandForm[],
 ): string {
   const entry = (name: string, does: string): string => {
     return quoted(shell === 'zsh' ? `${name}:${does}` : name)
@@ -82,7 +82,7 @@ _zk() {
 if [[ $funcstack[1] == _zk ]]; then _zk; else compdef _zk zk zkCli.sh; fi`
 }
 
-function byName(forms: readonly Form[]): ReadonlyMap<string, readonly Form[]> {
+function byName(forms: readonly CommandForm[]): ReadonlyMap<string, readonly CommandForm[]> {
   return new Map(forms.map(({ name }) => [name, forms.filter(form => form.name === name)]))
 }
 

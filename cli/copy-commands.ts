@@ -1,19 +1,24 @@
 /** Commands that copy subtrees: to and from files, and within and between ensembles. */
 import type { ZkClient } from '../client/client.ts'
 import { countDeletable, deleteUnchanged } from '../client/subtree/delete.ts'
-import { atTop, belowTop, printExport, type Znode } from '../client/subtree/export-file.ts'
-import type { Job } from '../client/subtree/job.ts'
+import {
+  type ExportedZnode,
+  printExport,
+  toFullPath,
+  toRelativePath,
+} from '../client/subtree/export-file.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
 import { type ReadZnode, readZnodes } from '../client/subtree/read.ts'
-import { shownName } from '../lib/base/shown.ts'
-import { isWithin, pathFault } from '../lib/wire/paths.ts'
-import type { Command, CommandArgs, Result, World } from './command.ts'
-import { CommandError, withOutcome } from './errors.ts'
-import { integerOf } from './given.ts'
+import { escapeName } from '../lib/base/shown.ts'
+import { invalidPathReason, isWithin } from '../lib/wire/paths.ts'
+import type { Command, CommandArgs, CommandContext, CommandResult } from './command.ts'
+import { CommandError, errorWithOutcome } from './errors.ts'
+import { parseIntegerArgument } from './given.ts'
 import { readExport } from './import-file.ts'
-import { flag, valued } from './options.ts'
+import { flagOption, valueOption } from './options.ts'
 import type { WritingJob } from './request-size.ts'
 import { writeZnodes } from './transfer.ts'
-import { isThere, type Source } from './transfer-plan.ts'
+import { type ZnodeSource, znodeExists } from './transfer-plan.ts'
 import { resolvePath } from './working-path.ts'
 
 /**
@@ -21,15 +26,19 @@ import { resolvePath } from './working-path.ts'
  * counter for sequential children until it matches the source. It does so only if that takes at
  * most this many steps. Each step is one create and one delete, so this many steps take minutes.
  */
-export const STEPS_MAX = '10000000'
+export const DEFAULT_COUNTER_STEPS_MAX = '10000000'
 
 async function write(
   job: WritingJob,
-  source: Source,
+  source: ZnodeSource,
   { flags, values }: CommandArgs,
-): Promise<Result> {
+): Promise<CommandResult> {
   const isDry = flags.has('dry-run')
-  const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
+  const stepsMax = parseIntegerArgument(
+    '--counters',
+    values.get('counters') ?? DEFAULT_COUNTER_STEPS_MAX,
+    0,
+  )
   const options = { overwrites: flags.has('overwrite'), isDry, stepsMax }
   const { created, changed, same } = await writeZnodes(job, source, options)
   const would = isDry ? 'would be ' : ''
@@ -37,10 +46,10 @@ async function write(
     ? [...created.map(path => `create ${path}`), ...changed.map(path => `change ${path}`)]
     : []
   const sum = `${created.length} ${would}created, ${changed.length} ${would}changed, ${same} as they are`
-  return { text: [...lines.map(shownName), sum].join('\n'), json: { created, changed, same } }
+  return { text: [...lines.map(escapeName), sum].join('\n'), json: { created, changed, same } }
 }
 
-async function* readNoting(job: Job, top: string): AsyncGenerator<readonly Znode[]> {
+async function* readNoting(job: SubtreeJob, top: string): AsyncGenerator<readonly ExportedZnode[]> {
   let count = 0
   yield* readZnodes(job, top, () => count++)
   if (count > 0) job.note(`${count} ephemeral znodes are left out: they belong to sessions`)
@@ -48,10 +57,10 @@ async function* readNoting(job: Job, top: string): AsyncGenerator<readonly Znode
 
 async function exportSubtree(
   { words: [path = '', file] }: CommandArgs,
-  world: World,
-): Promise<Result> {
+  world: CommandContext,
+): Promise<CommandResult> {
   let count = 0
-  async function* counted(): AsyncGenerator<readonly Znode[]> {
+  async function* counted(): AsyncGenerator<readonly ExportedZnode[]> {
     for await (const batch of readNoting(world, path)) {
       count += batch.length
       yield batch
@@ -59,7 +68,7 @@ async function exportSubtree(
   }
   await world.write(file, printExport(path, counted()))
   if (file === undefined) return { isPrinted: true }
-  return { text: `${count} znodes are in ${shownName(file)}`, json: { file, znodes: count } }
+  return { text: `${count} znodes are in ${escapeName(file)}`, json: { file, znodes: count } }
 }
 
 interface Place {
@@ -76,8 +85,8 @@ function placeOf(text: string, here: string | undefined): Place {
   const [, servers, rest] = /^([^/]*:\d+[^/]*)(\/.*)?$/s.exec(isHere ? '' : text) ?? []
   if (!isHere && servers === undefined) {
     throw new CommandError(
-      `${shownName(text)} is neither a full path nor host:port/path`,
-      `expected /${shownName(text)} or ./${shownName(text)} for a znode of this ensemble`,
+      `${escapeName(text)} is neither a full path nor host:port/path`,
+      `expected /${escapeName(text)} or ./${escapeName(text)} for a znode of this ensemble`,
     )
   }
   const path = checked(isHere ? resolvePath(here ?? '/', text) : (rest ?? '/'))
@@ -85,8 +94,8 @@ function placeOf(text: string, here: string | undefined): Place {
 }
 
 function checked(path: string): string {
-  const fault = pathFault(path)
-  if (fault !== undefined) throw new CommandError(`${shownName(path)}: ${fault}`)
+  const fault = invalidPathReason(path)
+  if (fault !== undefined) throw new CommandError(`${escapeName(path)}: ${fault}`)
   return path
 }
 
@@ -95,26 +104,33 @@ function checked(path: string): string {
  * mistake. Users may expect `cp /app /` to put `app` inside `/`, as it does on Unix. But in `zk
  * cp`, the second path names the copy itself, so `/app/x` would be copied to `/x`.
  */
-function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: World): void {
+function refuseSpill(from: Place, to: Place, { flags }: CommandArgs, { zk }: CommandContext): void {
   if (to.path !== '/' || from.path === '/') return
   const isChroot = to.servers === undefined && zk.chroot !== ''
   if (!to.isBare && (isChroot || flags.has('overwrite') || flags.has('dry-run'))) return
-  const servers = shownName(to.servers ?? '')
+  const servers = escapeName(to.servers ?? '')
   throw new CommandError(
-    `The children of ${shownName(from.path)} would be copied into /`,
-    `name the copy itself: ${servers}${shownName(from.path)}; to fill the root, use ${servers}/ with --overwrite`,
+    `The children of ${escapeName(from.path)} would be copied into /`,
+    `name the copy itself: ${servers}${escapeName(from.path)}; to fill the root, use ${servers}/ with --overwrite`,
   )
 }
 
-function moved(batches: readonly (readonly Znode[])[], from: string, to: string): Source {
+function moved(
+  batches: readonly (readonly ExportedZnode[])[],
+  from: string,
+  to: string,
+): ZnodeSource {
   return function* () {
     for (const batch of batches) {
-      yield batch.map(znode => ({ ...znode, path: atTop(to, belowTop(znode.path, from)) }))
+      yield batch.map(znode => ({
+        ...znode,
+        path: toFullPath(to, toRelativePath(znode.path, from)),
+      }))
     }
   }
 }
 
-async function copy(given: CommandArgs, world: World): Promise<Result> {
+async function copy(given: CommandArgs, world: CommandContext): Promise<CommandResult> {
   const [first = '', second = ''] = given.words
   const from = placeOf(first, world.here)
   const to = placeOf(second, world.here)
@@ -124,7 +140,7 @@ async function copy(given: CommandArgs, world: World): Promise<Result> {
   }
   const source = await clientOf(from)
   const target = await clientOf(to)
-  const batches: (readonly Znode[])[] = []
+  const batches: (readonly ExportedZnode[])[] = []
   for await (const batch of readNoting({ ...world, zk: source }, from.path)) batches.push(batch)
   return await write({ ...world, zk: target }, moved(batches, from.path, to.path), given)
 }
@@ -134,19 +150,19 @@ async function copy(given: CommandArgs, world: World): Promise<Result> {
  * servers could belong to the same ensemble. Source and destination could then be the same znodes,
  * and deleting the source would delete the only copy.
  */
-async function move(given: CommandArgs, world: World): Promise<Result> {
+async function move(given: CommandArgs, world: CommandContext): Promise<CommandResult> {
   const { zk } = world
   const [from = '', to = ''] = given.words.map(word => {
     if (!/^[^/]*:\d+(\/|,|$)/.test(word)) return checked(resolvePath(world.here, word))
     throw new CommandError('mv works within one ensemble', 'use cp, and then rm')
   })
   const refuse = (reason: string, advice: string): never => {
-    throw new CommandError(`${shownName(reason)}; nothing was moved`, advice)
+    throw new CommandError(`${escapeName(reason)}; nothing was moved`, advice)
   }
   if (isWithin(to, from) || isWithin(from, to)) {
     refuse(`One of ${from} and ${to} contains the other`, 'name the new path of the znode itself')
   }
-  if (!given.flags.has('overwrite') && (await isThere(zk, to))) {
+  if (!given.flags.has('overwrite') && (await znodeExists(zk, to))) {
     refuse(`${to} exists`, 'name the new path of the znode itself; --overwrite merges the subtrees')
   }
   await countDeletable(world, from)
@@ -158,9 +174,9 @@ async function move(given: CommandArgs, world: World): Promise<Result> {
   for await (const batch of readZnodes({ ...world, skip }, from, onEphemeral)) batches.push(batch)
   const znodes = batches.flat()
   const result = await write(world, moved(batches, from, to), given).catch((error: unknown) => {
-    throw withOutcome(
+    throw errorWithOutcome(
       error,
-      `${shownName(from)} is unchanged`,
+      `${escapeName(from)} is unchanged`,
       'add --overwrite if a part is written',
     )
   })
@@ -172,12 +188,16 @@ async function move(given: CommandArgs, world: World): Promise<Result> {
   return { text: `${znodes.length} moved`, json }
 }
 
-async function deleteOriginals(job: Job, znodes: readonly ReadZnode[], to: string): Promise<void> {
+async function deleteOriginals(
+  job: SubtreeJob,
+  znodes: readonly ReadZnode[],
+  to: string,
+): Promise<void> {
   await deleteUnchanged(
     job,
     znodes,
     deleted =>
-      `the copy is in ${shownName(to)}, and ${deleted} of ${znodes.length} originals are deleted`,
+      `the copy is in ${escapeName(to)}, and ${deleted} of ${znodes.length} originals are deleted`,
     'repeat the command with --overwrite to move the rest',
   )
   for (const { path, quota } of znodes) if (quota !== undefined) await job.zk.deleteQuota(path)
@@ -185,9 +205,9 @@ async function deleteOriginals(job: Job, znodes: readonly ReadZnode[], to: strin
 
 const USAGE = '[--dry-run] [--overwrite] [--counters steps]'
 const OPTIONS = {
-  'dry-run': flag('lists what would change, without changing anything'),
-  overwrite: flag('overwrites existing znodes that have different data or a different ACL'),
-  counters: valued(
+  'dry-run': flagOption('lists what would change, without changing anything'),
+  overwrite: flagOption('overwrites existing znodes that have different data or a different ACL'),
+  counters: valueOption(
     'steps',
     'the most that a sequence counter may be advanced; default: 10 million',
   ),

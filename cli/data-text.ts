@@ -6,7 +6,7 @@ import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { CommandError } from './errors.ts'
 
 /** Decodes the data. Throws CommandError if it is invalid. */
-export function dataOf({ data, base64 }: DataJson): Uint8Array | null {
+export function decodeData({ data, base64 }: DataJson): Uint8Array | null {
   if (base64 !== undefined) return bytesOfBase64(base64)
   return typeof data === 'string' ? plainUtf8Bytes(data) : null
 }

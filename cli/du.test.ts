@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
-import { type DuOptions, measure, type SubtreeUsage, usageText } from './du.ts'
-import { Footprints } from './footprint.ts'
+import { type DuOptions, formatSubtreeUsage, measureSubtree, type SubtreeUsage } from './du.ts'
+import { ZnodeMemoryEstimator } from './footprint.ts'
 import { treeSurvey } from './survey.ts'
 
 /** The lengths of the values, by path. */
@@ -30,12 +30,17 @@ function usageOf(options: Partial<DuOptions>): Promise<SubtreeUsage> {
       stat: { dataLength: TREE.get(path), numChildren: children.length } as Stat,
     }
   }
-  return measure(treeSurvey(list), '/', { rows: 2, by: 'memory', depth: undefined, ...options })
+  return measureSubtree(treeSurvey(list), '/', {
+    rows: 2,
+    by: 'memory',
+    depth: undefined,
+    ...options,
+  })
 }
 
 test('du names the subtree that has the data, not the znodes that lead to it', async () => {
   assert.equal(
-    usageText(await usageOf({}), 'memory'),
+    formatSubtreeUsage(await usageOf({}), 'memory'),
     `/ has 1,007 znodes with 98 KiB of paths and values. A member needs 231 KiB for them.
 
 MEMORY   BYTES   ZNODES  PART  SUBTREE
@@ -60,7 +65,7 @@ test('--depth lists the first levels, and --by znodes changes the order', async 
 })
 
 test('each distinct ACL costs memory once, and the open one none', () => {
-  const footprints = new Footprints()
+  const footprints = new ZnodeMemoryEstimator()
   const open = { scheme: 'world', id: 'anyone', perms: 31 }
   const ada = { ...open, scheme: 'sasl', id: 'ada' }
   const acls = [
@@ -79,5 +84,8 @@ test('each distinct ACL costs memory once, and the open one none', () => {
 })
 
 test('--by bytes puts few large values before many small ones', async () => {
-  assert.match(usageText(await usageOf({ by: 'bytes' }), 'bytes'), /SUBTREE\n.* 80 % +\/blobs\n/)
+  assert.match(
+    formatSubtreeUsage(await usageOf({ by: 'bytes' }), 'bytes'),
+    /SUBTREE\n.* 80 % +\/blobs\n/,
+  )
 })

@@ -1,12 +1,12 @@
 /** The result of `zk du`: the largest subtrees, values and child lists. */
 
 import { walkSubtree } from '../client/walk.ts'
-import { shownBytes, shownCount } from '../lib/base/amounts.ts'
-import { Largest } from '../lib/base/largest.ts'
-import { shownName } from '../lib/base/shown.ts'
-import { Footprints } from './footprint.ts'
+import { formatBytes, formatCount } from '../lib/base/amounts.ts'
+import { LargestItems } from '../lib/base/largest.ts'
+import { escapeName } from '../lib/base/shown.ts'
+import { ZnodeMemoryEstimator } from './footprint.ts'
 import { type SubtreeSurvey, utf8Length } from './survey.ts'
-import { tableOf } from './table.ts'
+import { formatTable } from './table.ts'
 
 export interface SubtreeSize {
   readonly znodes: number
@@ -78,17 +78,17 @@ interface Sum extends Record<'znodes' | 'bytes' | 'memory', number> {
   largest?: Candidate
 }
 
-export async function measure(
+export async function measureSubtree(
   survey: SubtreeSurvey,
   top: string,
   { rows, by, depth }: DuOptions,
 ): Promise<SubtreeUsage> {
-  const subtrees = new Largest<Row>(rows, each => each[by])
-  const values = new Largest<SubtreeUsage['values'][number]>(rows, ({ bytes }) => bytes)
-  const lists = new Largest<SubtreeUsage['childLists'][number]>(rows, each =>
+  const subtrees = new LargestItems<Row>(rows, each => each[by])
+  const values = new LargestItems<SubtreeUsage['values'][number]>(rows, ({ bytes }) => bytes)
+  const lists = new LargestItems<SubtreeUsage['childLists'][number]>(rows, each =>
     by === 'znodes' ? each.children : each.bytes,
   )
-  const footprints = new Footprints()
+  const footprints = new ZnodeMemoryEstimator()
   let total: Row = { path: top, znodes: 0, bytes: 0, memory: 0 }
   await walkSubtree<Sum>(top, {
     enter: async (path, parent) => {
@@ -138,7 +138,7 @@ function candidateFor(
   row: Row,
   { largest, children }: Sum,
   by: keyof SubtreeSize,
-  subtrees: Largest<Row>,
+  subtrees: LargestItems<Row>,
 ): Candidate {
   const size = row[by]
   if (largest === undefined) return { row, size, isChain: false }
@@ -148,40 +148,40 @@ function candidateFor(
   return { row, size, isChain }
 }
 
-export function usageText(usage: SubtreeUsage, by: keyof SubtreeSize): string {
+export function formatSubtreeUsage(usage: SubtreeUsage, by: keyof SubtreeSize): string {
   const { path, znodes, bytes, memory, subtrees, values, childLists } = usage
   const part = (size: SubtreeSize): string => `${Math.round((100 * size[by]) / usage[by])} %`
   const tables = [
     [
       ['MEMORY', 'BYTES', 'ZNODES', 'PART', 'SUBTREE'],
       ...subtrees.map(each => [
-        shownBytes(each.memory),
-        shownBytes(each.bytes),
-        shownCount(each.znodes),
+        formatBytes(each.memory),
+        formatBytes(each.bytes),
+        formatCount(each.znodes),
         part(each),
         shortPath(each.path),
       ]),
     ],
-    [['BYTES', 'VALUE OF'], ...values.map(each => [shownBytes(each.bytes), shortPath(each.path)])],
+    [['BYTES', 'VALUE OF'], ...values.map(each => [formatBytes(each.bytes), shortPath(each.path)])],
     [
       ['BYTES', 'CHILDREN', 'CHILD LIST OF'],
       ...childLists.map(each => [
-        shownBytes(each.bytes),
-        shownCount(each.children),
+        formatBytes(each.bytes),
+        formatCount(each.children),
         shortPath(each.path),
       ]),
     ],
   ]
-  const count = `${shownCount(znodes)} ${znodes === 1 ? 'znode' : 'znodes'}`
+  const count = `${formatCount(znodes)} ${znodes === 1 ? 'znode' : 'znodes'}`
   return [
-    `${shownName(path)} has ${count} with ${shownBytes(bytes)} of paths and values. A member needs ${shownBytes(memory)} for them.`,
-    ...tables.filter(rows => rows.length > 1).map(rows => tableOf(rows).join('\n')),
+    `${escapeName(path)} has ${count} with ${formatBytes(bytes)} of paths and values. A member needs ${formatBytes(memory)} for them.`,
+    ...tables.filter(rows => rows.length > 1).map(rows => formatTable(rows).join('\n')),
   ].join('\n\n')
 }
 
 function shortPath(path: string): string {
   const half = PATH_MAX_LENGTH / 2
-  return shownName(
+  return escapeName(
     path.length > PATH_MAX_LENGTH ? `${path.slice(0, half)}…${path.slice(-half)}` : path,
   )
 }

@@ -4,12 +4,12 @@ import {
   parseMembership,
   parseVersion,
   printHostPort,
-  printLines,
+  printMembershipLines,
 } from '../lib/wire/config-string.ts'
-import type { Command, CommandArgs, World } from './command.ts'
+import type { Command, CommandArgs, CommandContext } from './command.ts'
 import { CommandError } from './errors.ts'
-import { integerOf } from './given.ts'
-import { flag, valued } from './options.ts'
+import { parseIntegerArgument } from './given.ts'
+import { flagOption, valueOption } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 
 /** The line `version host:port,host:port` with the client addresses of the ensemble. */
@@ -25,17 +25,17 @@ function configJson({ text, stat }: ZnodeData): object {
 }
 
 /** Reads a dynamic configuration file or a zoo.cfg. Only the `server.N` lines are used. */
-function membersOf(path: string, { readFile }: World): readonly string[] {
+function membersOf(path: string, { readFile }: CommandContext): readonly string[] {
   const lines = readFile(path).split(/\r?\n/)
   const wanted = lines.filter(line => /^\s*(server|group|weight)\.\d+\s*=/.test(line))
   if (wanted.length === 0) {
     const advice = 'the file that dynamicConfigFile= names has them'
     throw new CommandError(`Error processing ${path}: no server.N= line`, advice)
   }
-  return printLines(parseMembership(wanted.join('\n'), true))
+  return printMembershipLines(parseMembership(wanted.join('\n'), true))
 }
 
-function changeOf({ values }: CommandArgs, world: World) {
+function changeOf({ values }: CommandArgs, world: CommandContext) {
   const list = (name: string): string[] | undefined => values.get(name)?.split(',')
   const [joining, leaving, members, file] = [
     list('add'),
@@ -61,7 +61,7 @@ function changeOf({ values }: CommandArgs, world: World) {
   const version = values.get('v')
   return {
     joining,
-    leaving: leaving?.map(id => integerOf('-remove', id, 0)),
+    leaving: leaving?.map(id => parseIntegerArgument('-remove', id, 0)),
     members: file === undefined ? members : membersOf(file, world),
     fromConfig: version === undefined ? undefined : parseVersion(version),
   }
@@ -76,9 +76,9 @@ export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-c] [-w] [-s]',
     does: "prints the ensemble's dynamic configuration",
     options: {
-      c: flag('prints only the version and the client addresses'),
-      w: flag('sets a watch, and prints an event at the next change'),
-      s: flag('also prints the stat'),
+      c: flagOption('prints only the version and the client addresses'),
+      w: flagOption('sets a watch, and prints an event at the next change'),
+      s: flagOption('also prints the stat'),
     },
     words: [0, 0],
     run: async ({ flags }, { zk, watch, dateText }) => {
@@ -92,12 +92,12 @@ export const ENSEMBLE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: RECONFIG_USAGE,
     does: 'adds, changes or removes members of the ensemble',
     options: {
-      s: flag('also prints the stat'),
-      v: valued('version', 'fails unless the configuration has this version, in hexadecimal'),
-      file: valued('path', 'replaces all members with the server lines in this file'),
-      members: valued('line,line', 'replaces all members with these server lines'),
-      add: valued('line,line', 'adds or changes these members'),
-      remove: valued('id,id', 'removes these members'),
+      s: flagOption('also prints the stat'),
+      v: valueOption('version', 'fails unless the configuration has this version, in hexadecimal'),
+      file: valueOption('path', 'replaces all members with the server lines in this file'),
+      members: valueOption('line,line', 'replaces all members with these server lines'),
+      add: valueOption('line,line', 'adds or changes these members'),
+      remove: valueOption('id,id', 'removes these members'),
     },
     words: [0, 0],
     run: async (given, world) => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZkError } from '../client/errors.ts'
-import { commandError, errorText, stopped, withOutcome } from './errors.ts'
+import { commandError, errorText, errorWithOutcome, stoppedError } from './errors.ts'
 
 test("only zkCli.sh has Apache's words for a refused write", () => {
   const error = commandError(new ZkError('notReadOnly', { operation: 'create', path: '/a' }))
@@ -21,7 +21,10 @@ test('scripts find the sentences of zkCli.sh, and the code and path in JSON', ()
     ['badVersion', 'version No is not valid : '],
     ['quotaExceeded', 'Quota has exceeded : '],
   ] as const) {
-    const error = withOutcome(new ZkError(code, { operation: 'create', path: '/a' }), 'half done')
+    const error = errorWithOutcome(
+      new ZkError(code, { operation: 'create', path: '/a' }),
+      'half done',
+    )
     assert.partialDeepStrictEqual(JSON.parse(errorText(error, 'json')), {
       error: `${sentence}/a; half done`,
       code,
@@ -29,6 +32,6 @@ test('scripts find the sentences of zkCli.sh, and the code and path in JSON', ()
       exitCode: 1,
     })
   }
-  const { exitCode, advice } = withOutcome(stopped('wait'), 'half done', 'repeat')
+  const { exitCode, advice } = errorWithOutcome(stoppedError('wait'), 'half done', 'repeat')
   assert.deepEqual([exitCode, advice], [130, 'wait; then repeat'])
 })

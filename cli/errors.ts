@@ -4,7 +4,7 @@
  */
 import { isWatchRefusal, ZkError, type ZkErrorCode } from '../client/errors.ts'
 import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
-import { shownJson, shownName } from '../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../lib/base/shown.ts'
 
 export const EXIT_FAILED = 1
 /**
@@ -34,7 +34,7 @@ export class CommandError extends Error {
   }
 }
 
-export function stopped(advice?: string): CommandError {
+export function stoppedError(advice?: string): CommandError {
   return new CommandError('Stopped', advice, EXIT_STOPPED)
 }
 
@@ -42,7 +42,7 @@ export function stopped(advice?: string): CommandError {
  * Extends an error with what the command had already done when it failed, and with advice on how to
  * continue.
  */
-export function withOutcome(error: unknown, outcome: string, next?: string): CommandError {
+export function errorWithOutcome(error: unknown, outcome: string, next?: string): CommandError {
   const { message, advice, exitCode, request } = commandError(error)
   const both = [advice, next].filter(each => each !== undefined).join('; then ')
   return new CommandError(`${message}; ${outcome}`, both || undefined, exitCode, request)
@@ -57,7 +57,7 @@ export function errorText(error: CommandError, style: 'json' | 'classic' | 'plai
     : error.message
   if (style === 'json') {
     const { code, path } = request ?? {}
-    return shownJson({ error: message, code, path, advice, exitCode }, 0)
+    return escapedJson({ error: message, code, path, advice, exitCode }, 0)
   }
   return advice === undefined || style === 'classic' ? message : `${message}\n  ${advice}`
 }
@@ -106,7 +106,8 @@ const FILE_FAULTS: ReadonlyMap<unknown, string> = new Map([
 /** Converts any thrown value to a CommandError. */
 export function commandError(error: unknown): CommandError {
   if (error instanceof CommandError) return error
-  if (error instanceof UnfinishedError) return withOutcome(error.cause, error.outcome, error.advice)
+  if (error instanceof UnfinishedError)
+    return errorWithOutcome(error.cause, error.outcome, error.advice)
   if (error instanceof SubtreeError) return new CommandError(error.message, error.advice)
   if (!(error instanceof ZkError)) {
     return new CommandError(error instanceof Error ? systemMessage(error) : String(error))
@@ -114,19 +115,19 @@ export function commandError(error: unknown): CommandError {
   const { code, path } = error
   if (isWatchRefusal(error)) {
     const advice = 'read without a watch; `zk status` says whether a member is short of memory'
-    return new CommandError(shownName(error.message), advice, EXIT_FAILED, error)
+    return new CommandError(escapeName(error.message), advice, EXIT_FAILED, error)
   }
   const sentence = SENTENCES[code]
   if (sentence === undefined || path === undefined) {
-    return new CommandError(shownName(error.message), adviceOf(error), EXIT_FAILED, error)
+    return new CommandError(escapeName(error.message), adviceOf(error), EXIT_FAILED, error)
   }
-  return new CommandError(sentence + shownName(path), adviceOf(error), EXIT_FAILED, error)
+  return new CommandError(sentence + escapeName(path), adviceOf(error), EXIT_FAILED, error)
 }
 
 function systemMessage(error: Error & { readonly code?: string; readonly path?: string }): string {
   const { message, code, path } = error
   const fault = path === undefined ? undefined : FILE_FAULTS.get(code)
-  return fault === undefined ? message : `${shownName(path ?? '')}: ${fault} (${code})`
+  return fault === undefined ? message : `${escapeName(path ?? '')}: ${fault} (${code})`
 }
 
 function adviceOf({ code, operation, path, reason }: ZkError): string | undefined {
@@ -134,6 +135,6 @@ function adviceOf({ code, operation, path, reason }: ZkError): string | undefine
     return 'check the server lines; to leave one voter, the leader needs standaloneEnabled=false'
   }
   if (code !== 'noNode') return ADVICE[code]
-  if (operation === 'create') return `${shownName(reason)}: create it first, or use create -p`
+  if (operation === 'create') return `${escapeName(reason)}: create it first, or use create -p`
   return path === '/' ? 'the chroot of -server does not exist: create it first' : undefined
 }

@@ -1,8 +1,8 @@
 /** The text of `zk expiries`. */
-import { shownDuration } from '../lib/base/amounts.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { formatDuration } from '../lib/base/amounts.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import type { ExpiryRow } from '../lib/wire/expired-sessions.ts'
-import { tableOf } from './table.ts'
+import { formatTable } from './table.ts'
 
 export interface ExpiryReport {
   /** The number of members that have answered. */
@@ -29,18 +29,20 @@ export function expiriesText(
         client,
         identity,
         member,
-        shownDuration(timeoutMs),
+        formatDuration(timeoutMs),
         ephemerals,
         why,
       ]
-      return cells.map(cell => shownName(String(cell ?? '-')))
+      return cells.map(cell => escapeName(String(cell ?? '-')))
     },
   )
-  const silent = `Not checked: ${shownName(unchecked.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
+  const silent = `Not checked: ${escapeName(unchecked.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
   const unlisted = 'Not checked: any other members, because the list of members could not be read.'
   const gaps = [...(unchecked.length > 0 ? [silent] : []), ...(gap === undefined ? [] : [unlisted])]
   const found =
-    rows.length === 0 ? [nothingText(checked, gaps.length === 0, match)] : tableOf([HEAD, ...rows])
+    rows.length === 0
+      ? [nothingText(checked, gaps.length === 0, match)]
+      : formatTable([HEAD, ...rows])
   return [...found, ...(gaps.length === 0 ? [] : ['', ...gaps])].join('\n')
 }
 
@@ -49,7 +51,7 @@ function nothingText(checked: number, isComplete: boolean, match: string): strin
   if (checked === 0)
     return 'No member could be asked, so it is unknown whether sessions have expired.'
   const session =
-    match === '' ? 'expired session' : `expired session that matches "${shownName(match)}"`
+    match === '' ? 'expired session' : `expired session that matches "${escapeName(match)}"`
   if (isComplete) return `No ${session} was found since the members started.`
   return `Only some members could be asked. They know of no ${session}, but the others may.`
 }

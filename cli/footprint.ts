@@ -11,7 +11,7 @@ const ACL_BYTES = 600
 const ACL_ENTRY_BYTES = 340
 const ACL_CHARACTER_BYTES = 4
 
-export class Footprints {
+export class ZnodeMemoryEstimator {
   /**
    * The hashes of the ACLs seen so far. Only 30 bits of each hash are kept, to save memory. In the
    * rare case of a collision, an ACL isn't counted.

@@ -5,7 +5,12 @@ import { CommandError } from './errors.ts'
 const INT_MAX = 0x7fff_ffff
 
 /** Parses an integer argument. Throws CommandError if it is invalid or out of range. */
-export function integerOf(what: string, text: string, min: number, max: number = INT_MAX): number {
+export function parseIntegerArgument(
+  what: string,
+  text: string,
+  min: number,
+  max: number = INT_MAX,
+): number {
   const value = /^[+-]?\d{1,16}$/.test(text) ? Number(text) : Number.NaN
   if (value >= min && value <= max) return value
   throw new CommandError(`${what} is ${text}`, `expected a whole number from ${min} to ${max}`)
@@ -15,7 +20,7 @@ export function integerOf(what: string, text: string, min: number, max: number =
  * Reads an option with fixed choices, of which the first is the default. Throws CommandError for
  * any other value.
  */
-export function choiceOf<const T extends string>(
+export function readChoiceOption<const T extends string>(
   what: string,
   text: string | undefined,
   choices: readonly T[],
@@ -26,7 +31,7 @@ export function choiceOf<const T extends string>(
 }
 
 /** The value of `-v`. The default -1 means any version. */
-export function versionOf({ values }: CommandArgs): number {
+export function readVersionOption({ values }: CommandArgs): number {
   const text = values.get('v')
-  return text === undefined ? -1 : integerOf('-v', text, -1)
+  return text === undefined ? -1 : parseIntegerArgument('-v', text, -1)
 }

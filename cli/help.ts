@@ -1,18 +1,18 @@
 /** The texts of `help`. */
 import type { Command } from './command.ts'
-import { JSON_OPTION, type Option, spelled } from './options.ts'
-import { tableOf } from './table.ts'
+import { type CommandOption, JSON_OPTION, optionWithDashes } from './options.ts'
+import { formatTable } from './table.ts'
 
 /**
  * One way to call a command. `get` and `export` have a second form, which reads an earlier state
  * from the backups.
  */
-export interface Form extends Pick<Command, 'usage' | 'does' | 'options'> {
+export interface CommandForm extends Pick<Command, 'usage' | 'does' | 'options'> {
   readonly name: string
 }
 
 /** Returns the usage and the description for each of the given ways to call a command. */
-export function listText(forms: readonly Form[]): string {
+export function commandListText(forms: readonly CommandForm[]): string {
   return forms
     .map(({ name, usage, does }) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
     .join('\n')
@@ -22,18 +22,20 @@ export function listText(forms: readonly Form[]): string {
  * Returns the options of all the given ways to call a command. The keys are the option names as
  * they are typed, with their dashes.
  */
-export function spelledOptions(forms: readonly Form[]): ReadonlyMap<string, Option> {
+export function spelledOptions(forms: readonly CommandForm[]): ReadonlyMap<string, CommandOption> {
   return new Map(
     [...forms, { usage: '', options: JSON_OPTION }].flatMap(({ usage, options = {} }) => {
-      return Object.entries(options).map(([name, each]) => [spelled(name, usage), each] as const)
+      return Object.entries(options).map(
+        ([name, each]) => [optionWithDashes(name, usage), each] as const,
+      )
     }),
   )
 }
 
 /** Returns the detailed help for one command: each way to call it, and a line for each option. */
-export function detailText(forms: readonly Form[]): string {
+export function commandHelpText(forms: readonly CommandForm[]): string {
   const rows = [...spelledOptions(forms)].map(([name, { value = '', does }]) => {
     return [`${name} ${value}`.trimEnd(), does]
   })
-  return [listText(forms), '', ...tableOf(rows).map(line => `\t${line}`)].join('\n')
+  return [commandListText(forms), '', ...formatTable(rows).map(line => `\t${line}`)].join('\n')
 }

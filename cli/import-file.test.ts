@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { FORMAT, printExport, type Znode } from '../client/subtree/export-file.ts'
+import { EXPORT_FORMAT, type ExportedZnode, printExport } from '../client/subtree/export-file.ts'
 import { CommandError } from './errors.ts'
 import { readExport } from './import-file.ts'
 import { JsonPieces } from './json-pieces.ts'
@@ -9,8 +9,8 @@ import { JsonPieces } from './json-pieces.ts'
 const ACL = [{ scheme: 'world', id: 'anyone', perms: 'cdrwa' }]
 const TOP = { path: '/', data: 'x', acl: ACL }
 
-async function read(text: string, to?: string): Promise<readonly Znode[]> {
-  const znodes: Znode[] = []
+async function read(text: string, to?: string): Promise<readonly ExportedZnode[]> {
+  const znodes: ExportedZnode[] = []
   const parts = text.match(/.{1,7}/gs) ?? []
   for await (const batch of readExport(() => parts, to)) znodes.push(...batch)
   return znodes
@@ -23,7 +23,7 @@ async function summary(text: string, to?: string): Promise<readonly string[]> {
 }
 
 function exported(...znodes: readonly object[]): string {
-  return JSON.stringify({ format: FORMAT, path: '/a', znodes })
+  return JSON.stringify({ format: EXPORT_FORMAT, path: '/a', znodes })
 }
 
 test('JSON gives the same values wherever its text is cut', () => {
@@ -44,7 +44,7 @@ test('JSON gives the same values wherever its text is cut', () => {
 test('an import reads all that an export has written', async () => {
   const acl = [{ scheme: 'digest', id: 'ann:hash', perms: 1 }]
   const unset = { mode: undefined, ttlMs: undefined, sequence: undefined, quota: undefined }
-  const znodes: Znode[] = [
+  const znodes: ExportedZnode[] = [
     { ...unset, path: '/a', data: null, acl, sequence: 10, quota: { count: 5 } },
     { ...unset, path: '/a/"]\\', data: Uint8Array.of(0, 255, 254, 1), acl, mode: 'container' },
   ]
@@ -54,7 +54,7 @@ test('an import reads all that an export has written', async () => {
 })
 
 test('the keys of an export may have any order', async () => {
-  const text = JSON.stringify({ znodes: [TOP], path: '/a', format: FORMAT })
+  const text = JSON.stringify({ znodes: [TOP], path: '/a', format: EXPORT_FORMAT })
   assert.deepEqual(await summary(text), ['/a 120 anyone:31'])
 })
 
@@ -122,7 +122,7 @@ test('an import keeps a TTL, and refuses what it would otherwise misread', async
     [exported({ ...TOP, mode: 'ephemeral' })]: /"mode"/,
     [exported({ ...TOP, quota: { count: 1, bytes: 'x' } })]: /"quota"/,
     [exported({ ...TOP, acl: [...ACL, { scheme: 'ip', perms: 'r' }] })]: /"acl"/,
-    [exported(TOP).replace(FORMAT, 'later')]: /not an export/,
+    [exported(TOP).replace(EXPORT_FORMAT, 'later')]: /not an export/,
     '{"/a": {"content": ""}, "/ab": {"content": ""}}': /not below \/a/,
     '{"/a": {}}': /expected "content"/,
   }

@@ -1,20 +1,25 @@
 /** Reads the exports of `zk`, zk-shell and ZooNavigator, part by part. */
 
-import { atTop, belowTop, FORMAT, type Znode } from '../client/subtree/export-file.ts'
-import { isCopied, isHidden } from '../client/subtree/read.ts'
+import {
+  EXPORT_FORMAT,
+  type ExportedZnode,
+  toFullPath,
+  toRelativePath,
+} from '../client/subtree/export-file.ts'
+import { isDigestHidden, isIncludedInCopy } from '../client/subtree/read.ts'
 import { aclJson } from '../client/subtree/znode-json.ts'
 import { OPEN } from '../client/znodes.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { isWithin } from '../lib/wire/paths.ts'
 import type { FileText } from './command.ts'
 import { CommandError, commandError } from './errors.ts'
 import { parseZnode } from './import-entry.ts'
-import { JsonPieces, type Keys, type Piece } from './json-pieces.ts'
+import { type JsonKeyPath, type JsonPiece, JsonPieces } from './json-pieces.ts'
 
 /**
  * Converts a piece of the file to a znode, or returns undefined if the piece isn't one to import.
  */
-type Convert = (piece: Piece) => Znode | undefined
+type Convert = (piece: JsonPiece) => ExportedZnode | undefined
 
 const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothing was changed'
 
@@ -25,11 +30,11 @@ const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothi
 export async function* readExport(
   text: FileText,
   to: string | undefined,
-): AsyncGenerator<readonly Znode[]> {
+): AsyncGenerator<readonly ExportedZnode[]> {
   const convert = await converterOf(text, to)
   let count = 0
   for await (const pieces of piecesOf(text)) {
-    const znodes: Znode[] = []
+    const znodes: ExportedZnode[] = []
     for (const piece of pieces) {
       try {
         const znode = convert(piece)
@@ -37,7 +42,7 @@ export async function* readExport(
       } catch (error) {
         const { message } = commandError(error)
         const entry = `Entry ${count + znodes.length + 1} of the file`
-        throw new CommandError(`${entry}: ${shownName(message)}`, 'nothing was changed')
+        throw new CommandError(`${entry}: ${escapeName(message)}`, 'nothing was changed')
       }
     }
     count += znodes.length
@@ -46,14 +51,14 @@ export async function* readExport(
   if (count === 0) throw new CommandError('The file holds no znodes', ADVICE)
 }
 
-async function* piecesOf(text: FileText): AsyncGenerator<readonly Piece[]> {
+async function* piecesOf(text: FileText): AsyncGenerator<readonly JsonPiece[]> {
   const json = new JsonPieces(isEntered)
   try {
     for await (const part of text()) yield json.add(part)
     json.end()
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    throw new CommandError(`The file is not valid JSON: ${shownName(error.message)}`, ADVICE)
+    throw new CommandError(`The file is not valid JSON: ${escapeName(error.message)}`, ADVICE)
   }
 }
 
@@ -61,7 +66,7 @@ async function* piecesOf(text: FileText): AsyncGenerator<readonly Piece[]> {
  * Checks whether the parser should split the JSON value at the key path `keys` into smaller pieces.
  * In every format, the file is split until each piece holds at most one znode.
  */
-function isEntered(keys: Keys): boolean {
+function isEntered(keys: JsonKeyPath): boolean {
   if (typeof keys[0] === 'number') return keys.at(-1) !== 'h'
   return keys.length === 0 || (keys.length === 1 && keys[0] === 'znodes')
 }
@@ -76,10 +81,13 @@ async function converterOf(text: FileText, to: string | undefined): Promise<Conv
       if (typeof key === 'string' && key.startsWith('/')) return fromZkShell(key, to)
       if (key === 'format') format = value
       if (key === 'path') path = value
-      if (format === FORMAT && typeof path === 'string') return fromZk(to ?? path)
+      if (format === EXPORT_FORMAT && typeof path === 'string') return fromZk(to ?? path)
     }
   }
-  throw new CommandError(`The file is not an export: it has no "format": "${FORMAT}"`, ADVICE)
+  throw new CommandError(
+    `The file is not an export: it has no "format": "${EXPORT_FORMAT}"`,
+    ADVICE,
+  )
 }
 
 function fromZk(top: string): Convert {
@@ -94,7 +102,7 @@ function fromZk(top: string): Convert {
       throw new CommandError(`${parent} must come before ${path}`)
     }
     known.add(path)
-    return { ...znode, path: atTop(top, path) }
+    return { ...znode, path: toFullPath(top, path) }
   }
 }
 
@@ -129,7 +137,7 @@ function fromZkShell(top: string, to: string | undefined): Convert {
     const acl = aclJson(entries.length === 0 ? OPEN : entries)
     const znode = foreignZnode(path, content, acl, top)
     if (znode === undefined || to === undefined) return znode
-    if (isWithin(path, top)) return { ...znode, path: atTop(to, belowTop(path, top)) }
+    if (isWithin(path, top)) return { ...znode, path: toFullPath(to, toRelativePath(path, top)) }
     throw new CommandError(`${path} is not below ${top}: import several subtrees without a path`)
   }
 }
@@ -158,7 +166,7 @@ function fromZooNavigator(parent: string): Convert {
       return { scheme, id, perms: permissions?.map(name => name[0]).join('') }
     })
     const znode = foreignZnode(path, data, entries, '/')
-    return znode && { ...znode, path: atTop(parent, znode.path) }
+    return znode && { ...znode, path: toFullPath(parent, znode.path) }
   }
 }
 
@@ -167,10 +175,15 @@ function fromZooNavigator(parent: string): Convert {
  * Znodes in /zookeeper are skipped. Throws if the ACL has a digest entry whose password hash the
  * server has hidden.
  */
-function foreignZnode(path: unknown, data: unknown, acl: unknown, top: string): Znode | undefined {
+function foreignZnode(
+  path: unknown,
+  data: unknown,
+  acl: unknown,
+  top: string,
+): ExportedZnode | undefined {
   const znode = parseZnode({ path, acl, ...(data === null ? { data } : { base64: data }) })
-  if (!isCopied(znode.path, top)) return undefined
-  if (!znode.acl.some(isHidden)) return znode
+  if (!isIncludedInCopy(znode.path, top)) return undefined
+  if (!znode.acl.some(isDigestHidden)) return znode
   throw new CommandError(
     `the ACL of ${znode.path} has no hashes: export it as a user with the permission \`a\``,
   )

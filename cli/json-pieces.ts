@@ -1,10 +1,10 @@
 /** Splits a JSON text of any length into values that are small enough for `JSON.parse`. */
 
 /** The names and indexes that lead to a value. */
-export type Keys = readonly (string | number)[]
+export type JsonKeyPath = readonly (string | number)[]
 
-export interface Piece {
-  readonly keys: Keys
+export interface JsonPiece {
+  readonly keys: JsonKeyPath
   readonly value: unknown
 }
 
@@ -21,7 +21,7 @@ const END_OF_WORD = /[\s,\]}]/g
 type Expected = 'value' | 'first' | 'name' | 'colon' | 'comma' | 'nothing'
 
 export class JsonPieces {
-  readonly #isEntered: (keys: Keys) => boolean
+  readonly #isEntered: (keys: JsonKeyPath) => boolean
   /**
    * For each object or array that encloses the current position, the name or index of the value
    * being read.
@@ -34,7 +34,7 @@ export class JsonPieces {
    * `isEntered` is called with the keys that lead to an object or array. If it returns true, that
    * object or array is split into its values.
    */
-  constructor(isEntered: (keys: Keys) => boolean) {
+  constructor(isEntered: (keys: JsonKeyPath) => boolean) {
     this.#isEntered = isEntered
   }
 
@@ -42,8 +42,8 @@ export class JsonPieces {
    * Adds the next part of the text, and returns the values that it completes. Throws SyntaxError if
    * the JSON is invalid.
    */
-  add(part: string): readonly Piece[] {
-    const pieces: Piece[] = []
+  add(part: string): readonly JsonPiece[] {
+    const pieces: JsonPiece[] = []
     const text = this.#text + part
     let at = find(SIGN, text, 0)
     while (at >= 0) {
@@ -65,7 +65,7 @@ export class JsonPieces {
    * Reads one punctuation mark or value. Returns the position after it, or -1 if more text is
    * needed.
    */
-  #step(text: string, at: number, pieces: Piece[]): number {
+  #step(text: string, at: number, pieces: JsonPiece[]): number {
     const keys = this.#keys
     const sign = text[at]
     const key = keys.at(-1)

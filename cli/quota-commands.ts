@@ -1,12 +1,12 @@
 /** Commands of zkCli.sh about quotas. */
 import type { QuotaLimits } from '../client/quota.ts'
-import { shownName } from '../lib/base/shown.ts'
-import { LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
-import type { Command, CommandArgs, World } from './command.ts'
+import { escapeName } from '../lib/base/shown.ts'
+import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
+import type { Command, CommandArgs, CommandContext } from './command.ts'
 import { CommandError } from './errors.ts'
-import { integerOf } from './given.ts'
-import { flag, valued } from './options.ts'
-import { isQuotaEnforced, refuseNested } from './quotas.ts'
+import { parseIntegerArgument } from './given.ts'
+import { flagOption, valueOption } from './options.ts'
+import { isQuotaEnforced, refuseNestedQuota } from './quotas.ts'
 
 const LIMITS = {
   n: ['count', 1],
@@ -23,7 +23,7 @@ function limitsText({ count = -1, bytes = -1, ...hard }: QuotaLimits): string {
   return `${soft}=;byteHardLimit=${byteHardLimit};countHardLimit=${countHardLimit}`
 }
 
-async function warnUnlessEnforced({ zk, note }: World, letter: Letter): Promise<void> {
+async function warnUnlessEnforced({ zk, note }: CommandContext, letter: Letter): Promise<void> {
   if (letter === 'n' || letter === 'b') {
     const hard = letter.toUpperCase()
     note(
@@ -37,7 +37,10 @@ async function warnUnlessEnforced({ zk, note }: World, letter: Letter): Promise<
   note(`[Warning]: this limit ${verb} enforced: the servers need enforceQuota=true`)
 }
 
-async function setQuota({ words, values }: CommandArgs, world: World): Promise<QuotaLimits> {
+async function setQuota(
+  { words, values }: CommandArgs,
+  world: CommandContext,
+): Promise<QuotaLimits> {
   const { zk, note } = world
   const [path = ''] = words
   const given = LETTERS.filter(letter => values.has(letter))
@@ -46,8 +49,13 @@ async function setQuota({ words, values }: CommandArgs, world: World): Promise<Q
     throw new CommandError('setquota takes one of -n, -b, -N and -B', 'call it once for each')
   }
   const [name, min] = LIMITS[letter]
-  const limit = integerOf(`-${letter}`, values.get(letter) ?? '', min, Number.MAX_SAFE_INTEGER)
-  await refuseNested(zk, path)
+  const limit = parseIntegerArgument(
+    `-${letter}`,
+    values.get(letter) ?? '',
+    min,
+    Number.MAX_SAFE_INTEGER,
+  )
+  await refuseNestedQuota(zk, path)
   const before = await zk.getQuota(path)
   const limits = { ...before?.limits, [name]: limit }
   await zk.setQuota(path, limits)
@@ -69,13 +77,13 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '-n|-b|-N|-B val path',
     does: 'sets a quota on the number of znodes or bytes in a subtree',
     options: {
-      n: valued('count', 'soft limit: servers log a warning above this number of znodes'),
-      b: valued('bytes', 'soft limit: servers log a warning above this number of bytes'),
-      N: valued(
+      n: valueOption('count', 'soft limit: servers log a warning above this number of znodes'),
+      b: valueOption('bytes', 'soft limit: servers log a warning above this number of bytes'),
+      N: valueOption(
         'count',
         'hard limit: servers reject writes above this number of znodes, if enforceQuota=true',
       ),
-      B: valued(
+      B: valueOption(
         'bytes',
         'hard limit: servers reject writes above this number of bytes, if enforceQuota=true',
       ),
@@ -93,16 +101,16 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''] }, { zk, note }) => {
-      note(`absolute path is ${QUOTA_PATH}${shownName(path)}/${LIMITS_NAME}`)
+      note(`absolute path is ${QUOTA_PATH}${escapeName(path)}/${QUOTA_LIMITS_NAME}`)
       const quota = await zk.getQuota(path)
       if (quota === undefined) {
-        note(`quota for ${shownName(path)} does not exist.`)
+        note(`quota for ${escapeName(path)} does not exist.`)
         return { json: { path, quota: null } }
       }
       const { limits, usage } = quota
       const text =
-        `Output quota for ${shownName(path)} ${limitsText(limits)}\n` +
-        `Output stat for ${shownName(path)} count=${usage.count},bytes=${usage.bytes}`
+        `Output quota for ${escapeName(path)} ${limitsText(limits)}\n` +
+        `Output stat for ${escapeName(path)} count=${usage.count},bytes=${usage.bytes}`
       return { text, json: { path, quota } }
     },
   },
@@ -110,17 +118,17 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-n|-b|-N|-B] path',
     does: 'removes the quota of a subtree, or one of its limits',
     options: {
-      n: flag('removes only the soft limit on znodes'),
-      b: flag('removes only the soft limit on bytes'),
-      N: flag('removes only the hard limit on znodes'),
-      B: flag('removes only the hard limit on bytes'),
+      n: flagOption('removes only the soft limit on znodes'),
+      b: flagOption('removes only the soft limit on bytes'),
+      N: flagOption('removes only the hard limit on znodes'),
+      B: flagOption('removes only the hard limit on bytes'),
     },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk }) => {
       const quota = await zk.getQuota(path)
       if (quota === undefined) {
-        return { text: `Quota does not exist for ${shownName(path)}`, json: { path, quota: null } }
+        return { text: `Quota does not exist for ${escapeName(path)}`, json: { path, quota: null } }
       }
       const ended = LETTERS.filter(letter => flags.has(letter))
       if (ended.length === 0) {

@@ -4,21 +4,21 @@
  */
 import {
   type MemberClients,
-  OUTCOME_TEXTS,
-  planRound,
+  measureClientSpread,
+  planRebalanceRound,
+  REBALANCE_OUTCOME_TEXTS,
   type RebalanceProgress,
-  type Shed,
-  spreadOf,
+  type ShedCall,
 } from '../lib/base/rebalance.ts'
-import type { Result } from './command.ts'
+import type { CommandResult } from './command.ts'
 import { EXIT_FAILED } from './errors.ts'
-import { tableOf } from './table.ts'
+import { formatTable } from './table.ts'
 
 export interface RebalancePorts {
   /** Counts the clients of each member. Rejects unless all members can accept clients. */
   count(): Promise<readonly MemberClients[]>
   /** Makes a member close connections, and returns how many it has closed. */
-  shed(shed: Shed): Promise<number>
+  shed(shed: ShedCall): Promise<number>
   /** Waits until clients have had time to reconnect. */
   pause(): Promise<void>
   /** Rejects unless the user agrees. */
@@ -30,11 +30,11 @@ const QUESTION =
   'Each client that moves is disconnected for a moment, and may give up a leadership. Continue?'
 
 /** Shows the plan, and carries it out unless `isDryRun` is set. */
-export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promise<Result> {
+export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promise<CommandResult> {
   const before = await ports.count()
-  const first = planRound(before)
+  const first = planRebalanceRound(before)
   const firstRound = 'sheds' in first ? first.sheds : []
-  const plan = { before, ...spreadOf(before), firstRound }
+  const plan = { before, ...measureClientSpread(before), firstRound }
   ports.print(planText(before, firstRound))
   if (firstRound.length > 0) {
     if (isDryRun) return { text: 'This was a dry run: no connection was closed.', json: plan }
@@ -45,11 +45,11 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
   let progress: RebalanceProgress | undefined
   let closed = 0
   for (;;) {
-    const decision = planRound(after, progress)
+    const decision = planRebalanceRound(after, progress)
     if ('outcome' in decision) {
       const { outcome } = decision
       return {
-        text: `${closed > 0 ? `Connections closed: ${closed}. ` : ''}${OUTCOME_TEXTS[outcome]}`,
+        text: `${closed > 0 ? `Connections closed: ${closed}. ` : ''}${REBALANCE_OUTCOME_TEXTS[outcome]}`,
         json: { ...plan, outcome, rounds: progress?.rounds ?? 0, closed, after },
         exitCode: outcome === 'Balanced' ? 0 : EXIT_FAILED,
       }
@@ -66,14 +66,14 @@ export async function rebalance(ports: RebalancePorts, isDryRun: boolean): Promi
   }
 }
 
-function planText(members: readonly MemberClients[], sheds: readonly Shed[]): string {
-  const { mean, limit, floor, surplus } = spreadOf(members)
+function planText(members: readonly MemberClients[], sheds: readonly ShedCall[]): string {
+  const { mean, limit, floor, surplus } = measureClientSpread(members)
   const rows = members.map(({ id, connections }) =>
     [id, connections, sheds.find(shed => shed.id === id)?.connections ?? 0].map(String),
   )
   const moves = sheds.length === 0 ? '' : ` Clients above the mean: ${surplus}.`
   return [
-    ...tableOf([['member', 'connections', 'to close first'], ...rows]),
+    ...formatTable([['member', 'connections', 'to close first'], ...rows]),
     `The mean is ${Math.round(mean)}, and each member should have ${floor} to ${limit}.${moves}`,
   ].join('\n')
 }

@@ -1,6 +1,6 @@
 /** Computes the size of a write, so that a command can check it before it changes anything. */
 import type { ZkClient } from '../client/client.ts'
-import type { Job } from '../client/subtree/job.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { utf8Length } from './survey.ts'
 
@@ -13,7 +13,7 @@ export interface SizedWrite {
   readonly bytes: number
 }
 
-export interface WritingJob extends Job {
+export interface WritingJob extends SubtreeJob {
   /** Rejects with CommandError if the write is too large for the ensemble of `zk`. */
   readonly checkSize: (zk: ZkClient, write: SizedWrite) => Promise<void>
 }
@@ -22,7 +22,7 @@ export interface WritingJob extends Job {
 const FIXED_BYTES: number = 8 + 4 + 4 + 4
 const TTL_BYTES = 8
 /** The header of an operation in a multi, and the mark that ends the multi. */
-export const MULTI_BYTES: number = 9 + 9
+export const MULTI_OVERHEAD_BYTES: number = 9 + 9
 
 export function setDataBytes(chroot: string, path: string, dataBytes: number): number {
   return (

@@ -1,17 +1,17 @@
 /** Commands of zkCli.sh for permissions, watches and the session. */
 
-import { unlessSkipped } from '../client/subtree/job.ts'
-import { pathsOf, readSubtree } from '../client/subtree/paths.ts'
-import { mapMany } from '../client/subtree/requests.ts'
+import { ignoreSkippedZnode } from '../client/subtree/job.ts'
+import { readSubtree, subtreePaths } from '../client/subtree/paths.ts'
+import { mapConcurrently } from '../client/subtree/requests.ts'
 import { aclJson, permsText } from '../client/subtree/znode-json.ts'
 import type { WatchKind } from '../client/watches.ts'
 import type { WatchType } from '../client/watching.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { parseAcl } from './acl-text.ts'
 import type { Command } from './command.ts'
-import { CommandError, withOutcome } from './errors.ts'
-import { versionOf } from './given.ts'
-import { choice, flag, valued } from './options.ts'
+import { CommandError, errorWithOutcome } from './errors.ts'
+import { readVersionOption } from './given.ts'
+import { choiceOption, flagOption, valueOption } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 
 /** The options of `removewatches`. If several are given, the first one in this list counts. */
@@ -47,21 +47,21 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     words: [0, 0],
     run: async (_, { zk }) => {
       const identities = await zk.whoAmI()
-      const lines = identities.map(({ scheme, user }) => shownName(`${scheme}: ${user}`))
+      const lines = identities.map(({ scheme, user }) => escapeName(`${scheme}: ${user}`))
       return { text: ['Auth scheme: User', ...lines].join('\n'), json: { identities } }
     },
   },
   getAcl: {
     usage: '[-s] path',
     does: 'prints the ACL of a znode',
-    options: { s: flag('also prints the stat') },
+    options: { s: flagOption('also prints the stat') },
     words: [1, 1],
     pathAt: 0,
     run: async ({ words: [path = ''], flags }, { zk, dateText }) => {
       const { acl, stat } = await zk.getAcl(path)
       // The odd punctuation matches zkCli.sh, which prints the `toString` of Java's object.
       const lines = acl.map(({ scheme, id, perms }) => {
-        return `'${shownName(scheme)},'${shownName(id)}\n: ${permsText(perms)}`
+        return `'${escapeName(scheme)},'${escapeName(id)}\n: ${permsText(perms)}`
       })
       if (flags.has('s')) lines.push(statText(stat, dateText))
       return { text: lines.join('\n'), json: { path, acl: aclJson(acl), stat: statJson(stat) } }
@@ -71,9 +71,9 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-s] [-v version] [-R] path acl',
     does: 'replaces the ACL of a znode',
     options: {
-      s: flag('also prints the stat'),
-      v: valued('version', 'fails unless the ACL has this version'),
-      R: flag('also changes all descendants'),
+      s: flagOption('also prints the stat'),
+      v: valueOption('version', 'fails unless the ACL has this version'),
+      R: flagOption('also changes all descendants'),
     },
     words: [2, 2],
     pathAt: 0,
@@ -81,19 +81,20 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
       const { zk, dateText } = world
       const [path = '', text = ''] = given.words
       const acl = parseAcl(text)
-      const version = versionOf(given)
+      const version = readVersionOption(given)
       if (given.flags.has('R')) {
-        const paths = pathsOf(await readSubtree(world, path))
+        const paths = subtreePaths(await readSubtree(world, path))
         let changed = 0
         const change = async (each: string): Promise<void> => {
           const request = zk.setAcl(each, acl, { version })
-          if (await unlessSkipped(world, each, request, 'you may not change its ACL')) changed++
+          if (await ignoreSkippedZnode(world, each, request, 'you may not change its ACL'))
+            changed++
         }
         const onDone = (done: number): void => world.progress('changing', done, paths.length)
         // Change the children before their parents, because a parent's new ACL may lock the user
         // out.
-        await mapMany(paths.toReversed(), change, onDone).catch((error: unknown) => {
-          throw withOutcome(error, `${changed} of ${paths.length} ACLs are changed`)
+        await mapConcurrently(paths.toReversed(), change, onDone).catch((error: unknown) => {
+          throw errorWithOutcome(error, `${changed} of ${paths.length} ACLs are changed`)
         })
         return { json: { path, changed } }
       }
@@ -110,7 +111,10 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
       'sets a persistent watch, and prints every event for a znode and, by default, its ' +
       'descendants',
     options: {
-      m: choice(['PERSISTENT', 'PERSISTENT_RECURSIVE'], 'watches only the znode, or its subtree'),
+      m: choiceOption(
+        ['PERSISTENT', 'PERSISTENT_RECURSIVE'],
+        'watches only the znode, or its subtree',
+      ),
     },
     words: [1, 1],
     pathAt: 0,
@@ -127,12 +131,12 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
     usage: 'path [-c|-d|-p|-r|-a] [-l]',
     does: "removes this session's watches from a znode",
     options: {
-      c: flag('removes only child watches'),
-      d: flag('removes only data watches'),
-      p: flag('removes only persistent watches'),
-      r: flag('removes only persistent recursive watches'),
-      a: flag('removes all watches, which is the default'),
-      l: flag('removes the watches locally even if there is no connection to a server'),
+      c: flagOption('removes only child watches'),
+      d: flagOption('removes only data watches'),
+      p: flagOption('removes only persistent watches'),
+      r: flagOption('removes only persistent recursive watches'),
+      a: flagOption('removes all watches, which is the default'),
+      l: flagOption('removes the watches locally even if there is no connection to a server'),
     },
     words: [1, 1],
     pathAt: 0,

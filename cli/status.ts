@@ -1,10 +1,14 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
-import { shownName } from '../lib/base/shown.ts'
-import { type DelayFinding, findingText, mergedFindings } from '../lib/wire/slow-members.ts'
+import { escapeName } from '../lib/base/shown.ts'
+import {
+  type DelayFinding,
+  describeDelayFinding,
+  mergedFindings,
+} from '../lib/wire/slow-members.ts'
 import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
-import { zxidFrom } from './admin-answers.ts'
-import { tableOf } from './table.ts'
+import { parseZxid } from './admin-answers.ts'
+import { formatTable } from './table.ts'
 
 /** Identifies the AdminServer that a report came from. */
 interface ReportSource {
@@ -40,7 +44,7 @@ export interface MemoryShortage extends ReportedProblem {
  * Describes a check of a zkcluster member that `zk` had to skip, because the member's AdminServer
  * didn't answer in time.
  */
-export interface Unchecked {
+export interface SkippedCheck {
   readonly admin: string
   readonly what: string
 }
@@ -75,7 +79,7 @@ export interface MemberReplies {
   readonly disk?: DiskStatus | undefined
   /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
-  readonly unchecked?: Unchecked | undefined
+  readonly unchecked?: SkippedCheck | undefined
   /** Set if the member has detected a second ensemble. */
   readonly split?: ReportedProblem | undefined
   /** The members and links that this member has found to be slow. */
@@ -109,7 +113,7 @@ export interface MemberStatus {
   readonly disk?: DiskStatus | undefined
   /** Set if the member is short of memory. It says which requests are refused as a result. */
   readonly memory?: MemoryShortage | undefined
-  readonly unchecked?: Unchecked | undefined
+  readonly unchecked?: SkippedCheck | undefined
   /**
    * Set for an observer that has no `server.N` line. Its `server` field is then only an IP address.
    * `admin` is null if the observer's AdminServer hasn't answered, in which case we only know that
@@ -137,24 +141,27 @@ export interface EnsembleStatus {
  * The text that is shown as both the failure and the role of a member whose client port wasn't
  * found. Such a member may or may not be serving.
  */
-export const UNLOCATED = 'unknown: its client port was not found'
+export const UNKNOWN_PORT_TEXT = 'unknown: its client port was not found'
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
 
 const WORKING: ReadonlySet<string> = new Set(['leader', 'follower', 'observer', 'standalone'])
 const COUNTER_BITS = 32n
 
-export function roleOf({ srvr, failure }: Pick<MemberReplies, 'srvr' | 'failure'>): string {
+export function roleFromReplies({
+  srvr,
+  failure,
+}: Pick<MemberReplies, 'srvr' | 'failure'>): string {
   const mode = srvrMode(srvr)
   if (mode !== undefined) return mode
   if (saysNotAllowed(srvr)) return 'serving (srvr is not in its whitelist)'
   if (saysNotServing(srvr)) return 'not serving'
-  if (failure === UNLOCATED) return failure
+  if (failure === UNKNOWN_PORT_TEXT) return failure
   return failure === undefined ? 'gives no answer' : `not reachable: ${failure}`
 }
 
-export function zxidOf({ srvr }: Pick<MemberReplies, 'srvr'>): bigint | undefined {
-  return zxidFrom(srvrField(srvr, 'Zxid'))
+export function zxidFromReplies({ srvr }: Pick<MemberReplies, 'srvr'>): bigint | undefined {
+  return parseZxid(srvrField(srvr, 'Zxid'))
 }
 
 function versionOf(srvr: string): string | undefined {
@@ -202,21 +209,21 @@ export interface StatusContext {
   readonly isRefusing?: boolean | undefined
 }
 
-export function judge(
+export function judgeEnsembleStatus(
   answers: readonly MemberReplies[],
   { hasGroups = false, gap: givenGap, isRefusing = false, voterIds }: StatusContext = {},
 ): EnsembleStatus {
-  const leader = answers.find(answer => ['leader', 'standalone'].includes(roleOf(answer)))
+  const leader = answers.find(answer => ['leader', 'standalone'].includes(roleFromReplies(answer)))
   const split = splitOf(answers)
-  const isUnasked = answers.some(({ failure }) => failure === UNLOCATED)
+  const isUnasked = answers.some(({ failure }) => failure === UNKNOWN_PORT_TEXT)
   const gap = givenGap ?? (isUnasked ? UNLOCATED_GAP : undefined)
   // If the members have split into two ensembles, don't compute how far each is behind the leader.
   // Their histories differ, so their zxids can't be compared.
-  const leaderZxid = split === undefined ? leader && zxidOf(leader) : undefined
+  const leaderZxid = split === undefined ? leader && zxidFromReplies(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
     const { adminPort, disk, id, join, memory, server, isVoter, refusal, srvr, unchecked } = answer
-    const role = roleOf(answer)
-    const zxid = zxidOf(answer)
+    const role = roleFromReplies(answer)
+    const zxid = zxidFromReplies(answer)
     const connections = srvrField(srvr, 'Connections')
     return {
       id,
@@ -281,15 +288,17 @@ export function allVotersServe(status: EnsembleStatus): boolean {
 function splitOf(answers: readonly MemberReplies[]): string | undefined {
   const report = answers.find(({ split }) => split !== undefined)?.split
   if (report !== undefined) return `${memberText(report)} says: ${report.reason}.`
-  const alone = answers.find(answer => roleOf(answer) === 'standalone')
+  const alone = answers.find(answer => roleFromReplies(answer) === 'standalone')
   const isBeside = (other: MemberReplies): boolean =>
-    roleOf(other) === 'standalone'
+    roleFromReplies(other) === 'standalone'
       ? other.id !== undefined && other.server !== alone?.server
-      : WORKING.has(roleOf(other))
+      : WORKING.has(roleFromReplies(other))
   if (alone !== undefined && answers.some(isBeside)) return standaloneText(alone.server)
   // Count only leaders with a known id, because two addresses without ids may belong to the same
   // member.
-  const leaders = answers.filter(answer => answer.id !== undefined && roleOf(answer) === 'leader')
+  const leaders = answers.filter(
+    answer => answer.id !== undefined && roleFromReplies(answer) === 'leader',
+  )
   if (leaders.length < 2) return undefined
   return twoLeadersText(`Members ${leaders.map(({ id }) => id).join(' and ')}`)
 }
@@ -314,26 +323,26 @@ export function statusText(status: EnsembleStatus): string {
   const { members } = status
   const rows = members.map(({ id, server, role, behind, zxid, connections, version }) => {
     const cells = [id, server, role, behind, zxid, connections, version]
-    return cells.map(cell => shownName(String(cell ?? '-')))
+    return cells.map(cell => escapeName(String(cell ?? '-')))
   })
-  const lines = tableOf([HEAD, ...rows])
+  const lines = formatTable([HEAD, ...rows])
   const refusals = members.flatMap(({ refusal }) => {
     if (refusal === undefined) return []
-    return [`${memberText(refusal)} stays out because of its disk: ${shownName(refusal.reason)}`]
+    return [`${memberText(refusal)} stays out because of its disk: ${escapeName(refusal.reason)}`]
   })
   const obstacles = members.flatMap(({ join }) =>
-    join === undefined ? [] : [`${memberText(join)} cannot join: ${shownName(join.reason)}.`],
+    join === undefined ? [] : [`${memberText(join)} cannot join: ${escapeName(join.reason)}.`],
   )
   const diskLines = members.flatMap(({ disk }) => (disk === undefined ? [] : diskText(disk)))
   const shortages = members.flatMap(({ memory }) =>
-    memory === undefined ? [] : [shortageText(memory)],
+    memory === undefined ? [] : [memoryShortageText(memory)],
   )
   return [
     ...lines,
     '',
     ...new Set([...refusals, ...obstacles, ...diskLines, ...shortages, ...uncheckedText(members)]),
-    ...(status.slow ?? []).map(findingText),
-    ...observerGaps(members).map(text => `Not checked: ${shownName(text)}`),
+    ...(status.slow ?? []).map(describeDelayFinding),
+    ...uncheckedObservers(members).map(text => `Not checked: ${escapeName(text)}`),
     quorumText(status),
   ].join('\n')
 }
@@ -342,12 +351,12 @@ function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   const all = members.flatMap(({ unchecked }) => unchecked ?? [])
   return [...new Set(all.map(({ what }) => what))].map(what => {
     const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
-    return `Not checked: ${what}. No AdminServer answered in time at ${shownName([...admins].join(', '))}. It may be disabled, listen only on localhost, or need --admin-port.`
+    return `Not checked: ${what}. No AdminServer answered in time at ${escapeName([...admins].join(', '))}. It may be disabled, listen only on localhost, or need --admin-port.`
   })
 }
 
 /** Lists the observers without a `server.N` line that couldn't be checked, with the reasons. */
-export function observerGaps(members: readonly MemberStatus[]): readonly string[] {
+export function uncheckedObservers(members: readonly MemberStatus[]): readonly string[] {
   const isFound = members.some(({ unlisted }) => unlisted !== undefined)
   if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {
     return [
@@ -366,9 +375,9 @@ function memberText({ admin, id }: ReportSource): string {
   return id === undefined ? `The member of the AdminServer ${admin}` : `Member ${id}`
 }
 
-export function shortageText({ server, reason, ...source }: MemoryShortage): string {
+export function memoryShortageText({ server, reason, ...source }: MemoryShortage): string {
   const member = server === undefined ? memberText(source) : `The member at ${server}`
-  return `${member} is short of memory: ${shownName(reason)}`
+  return `${member} is short of memory: ${escapeName(reason)}`
 }
 
 function diskText({ setAside, trouble, ...source }: DiskStatus): readonly string[] {
@@ -378,7 +387,7 @@ function diskText({ setAside, trouble, ...source }: DiskStatus): readonly string
     ),
     ...(trouble === undefined ? [] : [`has trouble with its disk: ${trouble}`]),
   ]
-  return facts.map(fact => `${memberText(source)} ${shownName(fact)}`)
+  return facts.map(fact => `${memberText(source)} ${escapeName(fact)}`)
 }
 
 function quorumText({
@@ -390,13 +399,13 @@ function quorumText({
   split,
   members,
 }: EnsembleStatus): string {
-  if (split !== undefined) return shownName(split)
+  if (split !== undefined) return escapeName(split)
   if (members.length > 0 && members.every(({ role }) => role.startsWith('not reachable'))) {
-    const others = gap === undefined ? '' : `; ${shownName(gap)}`
+    const others = gap === undefined ? '' : `; ${escapeName(gap)}`
     return `No quorum was found, because none of these servers answers${others}.`
   }
   if (gap !== undefined) {
-    return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${shownName(gap)}.`
+    return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${escapeName(gap)}.`
   }
   const count = `${servingVoters} of ${voters} voters serve`
   if (!hasQuorum) {

@@ -1,20 +1,20 @@
 /** Commands that work on subtrees. zkCli.sh does not have these commands. */
 
 import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
-import { unlessSkipped } from '../client/subtree/job.ts'
-import { type Branch, pathsOf, readSubtree } from '../client/subtree/paths.ts'
-import { mapMany, valueBatches } from '../client/subtree/requests.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { ignoreSkippedZnode } from '../client/subtree/job.ts'
+import { readSubtree, type SubtreeBranch, subtreePaths } from '../client/subtree/paths.ts'
+import { mapConcurrently, valueBatches } from '../client/subtree/requests.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { isLostAcl } from '../lib/wire/lost-acl.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
-import type { Command, CommandArgs, Result, World } from './command.ts'
-import { integerOf } from './given.ts'
-import { flag, valued } from './options.ts'
+import type { Command, CommandArgs, CommandContext, CommandResult } from './command.ts'
+import { parseIntegerArgument } from './given.ts'
+import { flagOption, valueOption } from './options.ts'
 
 /** Draws a tree as lines. It doesn't recurse, because a tree may have thousands of levels. */
-function drawn(top: Branch): readonly string[] {
+function drawn(top: SubtreeBranch): readonly string[] {
   const lines: string[] = []
-  const open = [{ branch: top, line: shownName(top.path), indent: '' }]
+  const open = [{ branch: top, line: escapeName(top.path), indent: '' }]
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { branch, line, indent } = next
     lines.push(line)
@@ -22,7 +22,7 @@ function drawn(top: Branch): readonly string[] {
       const [twig, below] = i === 0 ? ['└── ', '    '] : ['├── ', '│   ']
       open.push({
         branch: child,
-        line: indent + twig + shownName(child.name),
+        line: indent + twig + escapeName(child.name),
         indent: indent + below,
       })
     }
@@ -34,7 +34,7 @@ function drawn(top: Branch): readonly string[] {
  * Whether a name matches a pattern in which `*` stands for any text. It takes time linear in the
  * length of the name.
  */
-export function matches(name: string, pattern: string): boolean {
+export function matchesWildcard(name: string, pattern: string): boolean {
   const [first = '', ...rest] = pattern.split('*')
   const last = rest.pop()
   if (last === undefined) return name === pattern
@@ -49,20 +49,20 @@ export function matches(name: string, pattern: string): boolean {
 }
 
 async function containing(
-  world: World,
+  world: CommandContext,
   paths: readonly string[],
   text: string,
 ): Promise<readonly string[]> {
   const found: string[] = []
   let done = 0
   for await (const batch of valueBatches(world.zk, paths)) {
-    await mapMany(batch, async path => {
-      const value = await unlessSkipped(world, path, world.zk.getData(path))
+    await mapConcurrently(batch, async path => {
+      const value = await ignoreSkippedZnode(world, path, world.zk.getData(path))
       if (value === undefined || value.data === null) return
       const { bytes, fault } = world.decompress(value.data)
       if (fault !== undefined)
         world.note(
-          `Warning: the value of ${shownName(path)} ${fault}, so only its stored bytes were searched`,
+          `Warning: the value of ${escapeName(path)} ${fault}, so only its stored bytes were searched`,
         )
       if (decodeUtf8(bytes, 0, bytes.length).includes(text)) found.push(path)
     })
@@ -72,28 +72,34 @@ async function containing(
   return found
 }
 
-async function withLostAcl(world: World, paths: readonly string[]): Promise<readonly string[]> {
+async function withLostAcl(
+  world: CommandContext,
+  paths: readonly string[],
+): Promise<readonly string[]> {
   const found: string[] = []
   const check = async (path: string): Promise<void> => {
-    const answer = await unlessSkipped(world, path, world.zk.getAcl(path))
+    const answer = await ignoreSkippedZnode(world, path, world.zk.getAcl(path))
     if (answer !== undefined && isLostAcl(answer.acl)) found.push(path)
   }
-  await mapMany(paths, check, done => world.progress('reading', done, paths.length))
+  await mapConcurrently(paths, check, done => world.progress('reading', done, paths.length))
   return found
 }
 
-async function find({ words, flags, values }: CommandArgs, world: World): Promise<Result> {
+async function find(
+  { words, flags, values }: CommandArgs,
+  world: CommandContext,
+): Promise<CommandResult> {
   const [path = ''] = words
   const name = values.get('name')
   const data = values.get('data')
-  const paths = pathsOf(await readSubtree(world, path))
+  const paths = subtreePaths(await readSubtree(world, path))
   const named = paths.filter(path => {
-    return name === undefined || matches(path.slice(path.lastIndexOf('/') + 1), name)
+    return name === undefined || matchesWildcard(path.slice(path.lastIndexOf('/') + 1), name)
   })
   const chosen = flags.has('lost-acl') ? await withLostAcl(world, named) : named
   const result = (data === undefined ? chosen : await containing(world, chosen, data)).toSorted()
   return {
-    text: result.length === 0 ? undefined : result.map(shownName).join('\n'),
+    text: result.length === 0 ? undefined : result.map(escapeName).join('\n'),
     json: { paths: result },
     exitCode: result.length === 0 ? 1 : 0,
   }
@@ -102,7 +108,7 @@ async function find({ words, flags, values }: CommandArgs, world: World): Promis
 /** Asks before more than one znode is deleted, unless the user has given `-f`. */
 export function confirmDelete(
   { words: [path = ''], flags }: CommandArgs,
-  { confirm }: World,
+  { confirm }: CommandContext,
 ): (count: number) => Promise<void> {
   return async count => {
     if (count > 1 && !flags.has('f')) await confirm(`Delete ${count} znodes at and below ${path}?`)
@@ -113,25 +119,28 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
   tree: {
     usage: '[--depth levels] [path]',
     does: 'prints a subtree as a tree diagram',
-    options: { depth: valued('levels', 'prints at most this many levels') },
+    options: { depth: valueOption('levels', 'prints at most this many levels') },
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
     run: async ({ words: [path = '/'], values }, world) => {
       const levels = values.get('depth')
-      const depth = levels === undefined ? undefined : integerOf('--depth', levels, 1)
+      const depth = levels === undefined ? undefined : parseIntegerArgument('--depth', levels, 1)
       const top = await readSubtree(world, path, { depth })
       const text = drawn(top).join('\n')
-      return { text, json: { path, paths: pathsOf(top) } }
+      return { text, json: { path, paths: subtreePaths(top) } }
     },
   },
   find: {
     usage: '[--name pattern] [--data text] [--lost-acl] path',
     does: 'searches a subtree for znodes by name or by data',
     options: {
-      name: valued('pattern', 'finds znodes with this name; * is a wildcard'),
-      data: valued('text', 'finds znodes whose data contains this text, also if it is compressed'),
-      'lost-acl': flag('finds znodes that have lost their ACL; run this as the super user'),
+      name: valueOption('pattern', 'finds znodes with this name; * is a wildcard'),
+      data: valueOption(
+        'text',
+        'finds znodes whose data contains this text, also if it is compressed',
+      ),
+      'lost-acl': flagOption('finds znodes that have lost their ACL; run this as the super user'),
     },
     words: [1, 1],
     pathAt: 0,
@@ -142,8 +151,8 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[--dry-run] [-f] path',
     does: 'deletes a znode and everything below it',
     options: {
-      'dry-run': flag('lists the znodes, without deleting them'),
-      f: flag('does not ask for confirmation'),
+      'dry-run': flagOption('lists the znodes, without deleting them'),
+      f: flagOption('does not ask for confirmation'),
     },
     words: [1, 1],
     pathAt: 0,
@@ -154,8 +163,8 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
         return { text: `${deleted} deleted`, json: { path, deleted } }
       }
       await countDeletable(world, path)
-      const paths = pathsOf(await readSubtree({ ...world, skip: () => {} }, path))
-      const text = [...paths.map(shownName), `${paths.length} would be deleted`].join('\n')
+      const paths = subtreePaths(await readSubtree({ ...world, skip: () => {} }, path))
+      const text = [...paths.map(escapeName), `${paths.length} would be deleted`].join('\n')
       return { text, json: { path, paths } }
     },
   },

@@ -1,6 +1,6 @@
 /** Reads the sizes of each znode of a subtree, for `zk du` and `zk doctor`. */
 import { ChildNameReader } from '../client/child-list.ts'
-import { type Job, unlessSkipped } from '../client/subtree/job.ts'
+import { ignoreSkippedZnode, type SubtreeJob } from '../client/subtree/job.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
@@ -41,14 +41,14 @@ export function utf8Length(text: string): number {
  * Returns a `SubtreeSurvey` that reads from a server. A leaf costs one request, and a znode with
  * children costs more. Reading `top` rejects with ZkError if that znode can't be read.
  */
-export function serverSurvey(job: Job, top: string): SubtreeSurvey {
+export function serverSurvey(job: SubtreeJob, top: string): SubtreeSurvey {
   const read = async (path: string): Promise<SurveyedZnode> => {
     const { acl, stat } = await job.zk.getAcl(path)
     const children = stat.numChildren === 0 ? undefined : await ChildNameReader.open(job.zk, path)
     return { path, stat, acl, children, listBytes: LIST_HEAD_BYTES + (children?.listBytes ?? 0) }
   }
   return {
-    read: path => (path === top ? read(path) : unlessSkipped(job, path, read(path))),
+    read: path => (path === top ? read(path) : ignoreSkippedZnode(job, path, read(path))),
     progress: count => job.progress('reading', count, undefined),
   }
 }

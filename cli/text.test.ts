@@ -5,33 +5,33 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import { dataJson, permsText } from '../client/subtree/znode-json.ts'
 import { hexDump } from '../lib/base/hex-dump.ts'
-import { shownJson, shownName, shownText } from '../lib/base/shown.ts'
+import { escapedJson, escapeName, escapeText } from '../lib/base/shown.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { parseAcl } from './acl-text.ts'
-import { dataOf } from './data-text.ts'
-import { choiceOf, integerOf } from './given.ts'
+import { decodeData } from './data-text.ts'
+import { parseIntegerArgument, readChoiceOption } from './given.ts'
 import { statText } from './stat-text.ts'
-import { matches } from './subtree-commands.ts'
-import { wordsOf } from './words.ts'
+import { matchesWildcard } from './subtree-commands.ts'
+import { splitIntoWords } from './words.ts'
 import { resolvePath } from './working-path.ts'
 
 test('words are separated by blanks or enclosed in quotation marks', () => {
-  assert.deepEqual(wordsOf('  set /a "two words"  '), ['set', '/a', 'two words'])
-  assert.deepEqual(wordsOf(`set /a '{"b": 1}' ""`), ['set', '/a', '{"b": 1}', ''])
-  assert.deepEqual(wordsOf('set /a {"b":1}'), ['set', '/a', '{"b":1}'])
-  assert.deepEqual(wordsOf('   '), [])
+  assert.deepEqual(splitIntoWords('  set /a "two words"  '), ['set', '/a', 'two words'])
+  assert.deepEqual(splitIntoWords(`set /a '{"b": 1}' ""`), ['set', '/a', '{"b": 1}', ''])
+  assert.deepEqual(splitIntoWords('set /a {"b":1}'), ['set', '/a', '{"b":1}'])
+  assert.deepEqual(splitIntoWords('   '), [])
 })
 
 test('text of other users cannot move the cursor, change colours or reorder a line', () => {
   const evil = '\u001b[2J\u009b31mred\u0007\u202egnp.exe\r'
-  assert.equal(shownText(evil), '\\x1b[2J\\x9b31mred\\x07\\u202egnp.exe\\r')
-  assert.equal(shownText('one\r\ntwo\tthree'), 'one\ntwo\tthree')
-  assert.equal(shownName('a\nb\tc'), 'a\\nb\\tc')
-  assert.deepEqual(JSON.parse(shownJson({ evil })), { evil })
-  for (const shown of [shownText(evil), shownName(evil), shownJson(evil)]) {
+  assert.equal(escapeText(evil), '\\x1b[2J\\x9b31mred\\x07\\u202egnp.exe\\r')
+  assert.equal(escapeText('one\r\ntwo\tthree'), 'one\ntwo\tthree')
+  assert.equal(escapeName('a\nb\tc'), 'a\\nb\\tc')
+  assert.deepEqual(JSON.parse(escapedJson({ evil })), { evil })
+  for (const shown of [escapeText(evil), escapeName(evil), escapedJson(evil)]) {
     assert.match(shown, /^[ -~]+$/)
   }
-  assert.equal(shownText('Grüße 😀 שלום'), 'Grüße 😀 שלום')
+  assert.equal(escapeText('Grüße 😀 שלום'), 'Grüße 😀 שלום')
 })
 
 test('an ACL with an invalid part changes nothing', () => {
@@ -59,7 +59,7 @@ test('data survives the conversion to JSON and back', () => {
   fc.assert(
     fc.property(fc.oneof(fc.constant(null), fc.uint8Array(), fc.string()), given => {
       const data = typeof given === 'string' ? new TextEncoder().encode(given) : given
-      const back = dataOf(JSON.parse(JSON.stringify(dataJson(data))))
+      const back = decodeData(JSON.parse(JSON.stringify(dataJson(data))))
       assert.deepEqual(back && [...back], data && [...data])
     }),
   )
@@ -71,7 +71,7 @@ test('a star matches any text', () => {
   const no = ['ab:a', 'ab:b*', 'ab:ab*b', 'a:a*a', 'abc:a*d*c']
   const holds = (text: string): boolean => {
     const [name = '', pattern = ''] = text.split(':')
-    return matches(name, pattern)
+    return matchesWildcard(name, pattern)
   }
   assert.deepEqual([yes.filter(holds), no.filter(holds)], [yes, []])
 })
@@ -99,16 +99,16 @@ test('a stat has the lines of zkCli.sh', () => {
 
 test('numbers and choices are read strictly', () => {
   assert.deepEqual(
-    ['-1', '10'].map(text => integerOf('-v', text, -1, 10)),
+    ['-1', '10'].map(text => parseIntegerArgument('-v', text, -1, 10)),
     [-1, 10],
   )
   for (const text of ['', '-2', '11', '1.5', '1e1', '0x1'])
-    assert.throws(() => integerOf('-v', text, -1, 10), /-v is/)
+    assert.throws(() => parseIntegerArgument('-v', text, -1, 10), /-v is/)
   assert.deepEqual(
-    [undefined, 'b'].map(text => choiceOf('--by', text, ['a', 'b'])),
+    [undefined, 'b'].map(text => readChoiceOption('--by', text, ['a', 'b'])),
     ['a', 'b'],
   )
-  assert.throws(() => choiceOf('--by', 'c', ['a']), /--by is c/)
+  assert.throws(() => readChoiceOption('--by', 'c', ['a']), /--by is c/)
 })
 
 test('an empty word never stands for the current znode, and scripts need full paths', () => {

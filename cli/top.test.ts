@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
-import { loadsOf, type MemberSample, topText } from './top.ts'
+import { formatTopTable, loadsFromSamples, type MemberSample } from './top.ts'
 import { rankingLines } from './top-ranking.ts'
 
 function srvr(mode: string, zxid: string, received: number): string {
@@ -47,33 +47,36 @@ const AFTER = [
 ]
 
 test('rates are computed from two samples: of requests, or of all messages', () => {
-  const [leader, follower, missing] = loadsOf(AFTER, BEFORE)
+  const [leader, follower, missing] = loadsFromSamples(AFTER, BEFORE)
   assert.deepEqual([leader?.readsPerSecond, leader?.writesPerSecond], [100, 0.5])
   assert.deepEqual([leader?.latencyP99Ms, leader?.latencyMs, leader?.sessions], [5, 1.26, 3])
   assert.deepEqual([follower?.messagesPerSecond, follower?.behind], [10, 4])
   assert.equal(missing?.connections, null)
-  const [restarted] = loadsOf(BEFORE, AFTER)
+  const [restarted] = loadsFromSamples(BEFORE, AFTER)
   assert.equal(restarted?.readsPerSecond, null)
 })
 
 test('the table fits the terminal, and text of other users is escaped', () => {
-  const loads = loadsOf(AFTER, BEFORE)
-  const wide = topText(loads)
+  const loads = loadsFromSamples(AFTER, BEFORE)
+  const wide = formatTopTable(loads)
   assert.match(wide, /^3 sessions, 101 requests\/s\n\nMEMBER {2}SERVER {4}ROLE/)
   assert.match(wide, /\n3 {7}zk3:2181 {2}not reachable {2}- /)
   assert.match(wide, /\n3 is not reachable: connect \\x1b\[31mECONNREFUSED\n\* all messages/)
   assert.match(wide, /\n2 .* 10\* /)
   for (const columns of [10, 30, 60, 90]) {
-    const lines = topText(loads, { columns, rows: 5 }).split('\n')
+    const lines = formatTopTable(loads, { columns, rows: 5 }).split('\n')
     assert.equal(lines.length, 5)
     assert.ok(lines.every(line => line.length <= columns))
   }
-  assert.match(topText(loads.slice(0, 2), { columns: 30, rows: 9 }), /MEMBER {2}ROLE {6}READS\/S$/m)
+  assert.match(
+    formatTopTable(loads.slice(0, 2), { columns: 30, rows: 9 }),
+    /MEMBER {2}ROLE {6}READS\/S$/m,
+  )
 })
 
 test('answers of the AdminServer are sufficient', () => {
   const told = wordsOf({ server_state: 'leader', num_alive_connections: 2, znode_count: 9 })
-  const [alone, out] = loadsOf(
+  const [alone, out] = loadsFromSamples(
     [sample(1, 0, { words: told }), sample(2, 0, { words: wordsOf({}) })],
     [],
   )
@@ -86,12 +89,12 @@ test('answers of the AdminServer are sufficient', () => {
 
 test('each figure is in its column, and a reset counter gives no rate', () => {
   assert.match(
-    topText(loadsOf(AFTER, BEFORE.toReversed())),
+    formatTopTable(loadsFromSamples(AFTER, BEFORE.toReversed())),
     /leader +0 +4 +100 +0\.5 +1\.3 +5 +7\n/,
   )
-  assert.equal(loadsOf(BEFORE, AFTER)[1]?.messagesPerSecond, null)
-  assert.equal(loadsOf(AFTER.toReversed(), [])[1]?.behind, 4)
-  assert.match(loadsOf([sample(9, 0, { isUnlisted: true })], [])[0]!.role, /^observer: /)
+  assert.equal(loadsFromSamples(BEFORE, AFTER)[1]?.messagesPerSecond, null)
+  assert.equal(loadsFromSamples(AFTER.toReversed(), [])[1]?.behind, 4)
+  assert.match(loadsFromSamples([sample(9, 0, { isUnlisted: true })], [])[0]!.role, /^observer: /)
 })
 
 test('clients and paths share the rows, and a narrow terminal keeps the sorted figure', () => {

@@ -3,14 +3,14 @@
  * from querying all members.
  */
 
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
-import { countsOf, liveMemberOf, silentMember } from '../lib/wire/live-member.ts'
+import { liveMemberOf, requestCountsOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
-import { reportedRole, zxidFrom } from './admin-answers.ts'
-import { roleOf, transactionsBehind } from './status.ts'
-import { tableOf } from './table.ts'
+import { parseZxid, reportedRole } from './admin-answers.ts'
+import { roleFromReplies, transactionsBehind } from './status.ts'
+import { formatTable } from './table.ts'
 
 /** The load of one member. Unknown values are null. */
 export interface MemberLoad {
@@ -86,7 +86,7 @@ export function isMeasured({ role, readsPerSecond }: Member): boolean {
 }
 
 /** Computes the load of each member. `before` holds the previous samples. */
-export function loadsOf(
+export function loadsFromSamples(
   samples: readonly MemberSample[],
   before: readonly MemberSample[],
 ): readonly MemberLoad[] {
@@ -124,13 +124,13 @@ function loadOfSample(now: MemberSample, past: MemberSample | undefined): Member
   if (now.isUnlisted === true && words === undefined) {
     return loadOf(silentMember(known, 'observing', NO_ADMIN_SERVER), ROLES.observing)
   }
-  const before = past?.words && countsOf(past.words.monitor, past.atMs)
+  const before = past?.words && requestCountsOf(past.words.monitor, past.atMs)
   const load =
     words === undefined
-      ? loadOf(silentMember(known, 'unknown', null), roleOf(now))
+      ? loadOf(silentMember(known, 'unknown', null), roleFromReplies(now))
       : loadOf(
-          liveMemberOf(known, words, before, countsOf(words.monitor, atMs)),
-          srvr === '' ? reportedRole(words) : roleOf(now),
+          liveMemberOf(known, words, before, requestCountsOf(words.monitor, atMs)),
+          srvr === '' ? reportedRole(words) : roleFromReplies(now),
         )
   return {
     ...load,
@@ -164,10 +164,10 @@ function toTenth(value: number | null): number | null {
 
 function withLag(loads: readonly MemberLoad[]): readonly MemberLoad[] {
   const leader = loads.find(({ role }) => role === 'leader' || role === 'standalone')
-  const leaderZxid = zxidFrom(leader?.zxid)
+  const leaderZxid = parseZxid(leader?.zxid)
   return loads.map(load => ({
     ...load,
-    behind: transactionsBehind(zxidFrom(load.zxid), leaderZxid) ?? null,
+    behind: transactionsBehind(parseZxid(load.zxid), leaderZxid) ?? null,
   }))
 }
 
@@ -205,7 +205,7 @@ function messages({ messagesPerSecond }: MemberLoad): string | null {
 const NOTE = '* all messages, pings too: the AdminServer cannot be reached, see --admin-port'
 
 /** Formats the table to fit into `columns` and `rows`. */
-export function topText(
+export function formatTopTable(
   loads: readonly MemberLoad[],
   {
     columns = Number.POSITIVE_INFINITY,
@@ -223,7 +223,7 @@ export function topText(
   ].filter(part => part !== undefined)
   const hasNote = loads.some(load => load.messagesPerSecond !== null)
   const reasons = loads.flatMap(({ id, server, role }) => {
-    return role.includes(': ') ? [shownName(`${id ?? server} is ${role}`)] : []
+    return role.includes(': ') ? [escapeName(`${id ?? server} is ${role}`)] : []
   })
   const lines = [
     ...(head.length === 0 ? [] : [head.join(', '), '']),
@@ -247,8 +247,8 @@ function tableFor(loads: readonly MemberLoad[], columns: number): readonly strin
   const highest = Math.max(...COLUMNS.map(({ rank }) => rank))
   for (let most = highest; ; most--) {
     const shown = COLUMNS.filter(({ rank }) => rank <= most)
-    const cells = loads.map(load => shown.map(({ cell }) => shownName(String(cell(load) ?? '-'))))
-    const lines = tableOf([shown.map(({ name }) => name), ...cells])
+    const cells = loads.map(load => shown.map(({ cell }) => escapeName(String(cell(load) ?? '-'))))
+    const lines = formatTable([shown.map(({ name }) => name), ...cells])
     if (most === 1 || lines.every(line => line.length <= columns)) return lines
   }
 }

@@ -3,22 +3,22 @@
  * anything is written.
  */
 import type { ZkClient } from '../client/client.ts'
-import { hasCode, unless } from '../client/persist.ts'
-import type { Znode } from '../client/subtree/export-file.ts'
-import type { Job } from '../client/subtree/job.ts'
-import { isHidden } from '../client/subtree/read.ts'
-import { mapMany, unlessGone, valueBatches } from '../client/subtree/requests.ts'
-import { sequenceAfter, sequenceOf } from '../client/subtree/sequence.ts'
-import { type AclEntry, isOpenFor } from '../client/znodes.ts'
+import { hasErrorCode, ignoreErrorCode } from '../client/persist.ts'
+import type { ExportedZnode } from '../client/subtree/export-file.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
+import { isDigestHidden } from '../client/subtree/read.ts'
+import { ignoreDeletedZnode, mapConcurrently, valueBatches } from '../client/subtree/requests.ts'
+import { lowestCounterAfter, sequenceCounterOf } from '../client/subtree/sequence.ts'
+import { type AclEntry, grantsToEveryone } from '../client/znodes.ts'
 import { isSameBytes } from '../lib/base/bytes.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.ts'
 import { Perms } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import { CommandError, EXIT_STOPPED } from './errors.ts'
 import {
   createBytes,
-  MULTI_BYTES,
+  MULTI_OVERHEAD_BYTES,
   type SizedWrite,
   setDataBytes,
   type WritingJob,
@@ -28,7 +28,9 @@ import {
  * The znodes to copy. Each call yields all of them again, parents first, so they needn't fit into
  * memory.
  */
-export type Source = () => AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
+export type ZnodeSource = () =>
+  | AsyncIterable<readonly ExportedZnode[]>
+  | Iterable<readonly ExportedZnode[]>
 
 /**
  * How a znode that is to be copied compares with the one at the same path in the ensemble.
@@ -73,7 +75,11 @@ export interface TransferPlan {
  * ACL, so that a later run can tell that the znode is unfinished. The entry grants no permissions,
  * and its id matches no password.
  */
-export const UNFINISHED: AclEntry = { scheme: 'digest', id: 'zk-copy:unfinished', perms: 0 }
+export const UNFINISHED_ACL_ENTRY: AclEntry = {
+  scheme: 'digest',
+  id: 'zk-copy:unfinished',
+  perms: 0,
+}
 
 /** Room for the two entries that a temporary ACL adds. */
 const TEMPORARY_ACL_BYTES = 80
@@ -81,7 +87,10 @@ const TEMPORARY_ACL_BYTES = 80
 /**
  * Compares the source with the ensemble. Rejects with CommandError if a znode can't be compared.
  */
-export async function planOf({ zk, note, progress }: Job, source: Source): Promise<TransferPlan> {
+export async function planTransfer(
+  { zk, note, progress }: SubtreeJob,
+  source: ZnodeSource,
+): Promise<TransferPlan> {
   const lost: string[] = []
   const states = new Map<string, ZnodeCopyState>()
   const parents = new Set<string>()
@@ -93,28 +102,28 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
     progress('comparing', states.size, undefined)
     const found = await compareAll(
       zk,
-      batch.filter(({ path }) => states.get(folderOf(path)) !== 'missing'),
+      batch.filter(({ path }) => states.get(parentOrRoot(path)) !== 'missing'),
     )
     for (const znode of batch) {
       const { acl, path, sequence } = znode
       if (isLostAcl(acl)) lost.push(path)
       if (states.has(path) || parents.has(path)) {
         const fault = states.has(path) ? 'occurs twice' : 'must come before its children'
-        throw new CommandError(`${shownName(path)} ${fault}`, 'nothing was changed')
+        throw new CommandError(`${escapeName(path)} ${fault}`, 'nothing was changed')
       }
       const [state, reached] = found.get(path) ?? MISSING
-      if (state === 'ephemeral' || states.get(folderOf(path)) === 'ephemeral') {
+      if (state === 'ephemeral' || states.get(parentOrRoot(path)) === 'ephemeral') {
         states.set(path, 'ephemeral')
         continue
       }
       if (reached > 0) present.set(path, reached)
       if (sequence !== undefined) counters.set(path, { wanted: sequence, reached, isKnown: true })
-      const parent = folderOf(path)
+      const parent = parentOrRoot(path)
       if (states.has(parent)) {
         const first = { wanted: 0, reached: present.get(parent) ?? 0, isKnown: false }
         const counter = counters.get(parent) ?? first
         if (state === 'missing') counter.reached++
-        if (!counter.isKnown) counter.wanted = Math.max(counter.wanted, sequenceAfter(path))
+        if (!counter.isKnown) counter.wanted = Math.max(counter.wanted, lowestCounterAfter(path))
         counters.set(parent, counter)
       } else if (state === 'missing') {
         for (const each of await missingParents(zk, path)) parents.add(each)
@@ -132,11 +141,11 @@ export async function planOf({ zk, note, progress }: Job, source: Source): Promi
   return { states, parents: [...parents], counters, largest }
 }
 
-function requestBytes(chroot: string, znode: Znode, kind: 'create' | 'setData'): number {
+function requestBytes(chroot: string, znode: ExportedZnode, kind: 'create' | 'setData'): number {
   const { path, data, acl, sequence } = znode
   if (kind === 'setData') return setDataBytes(chroot, path, data?.length ?? 0)
-  const mayGetTemporaryAcl = sequence !== undefined && !isOpenFor(acl, Perms.all)
-  const extraBytes = MULTI_BYTES + (mayGetTemporaryAcl ? TEMPORARY_ACL_BYTES : 0)
+  const mayGetTemporaryAcl = sequence !== undefined && !grantsToEveryone(acl, Perms.all)
+  const extraBytes = MULTI_OVERHEAD_BYTES + (mayGetTemporaryAcl ? TEMPORARY_ACL_BYTES : 0)
   return createBytes(chroot, path, data?.length ?? 0, znode) + extraBytes
 }
 
@@ -159,7 +168,7 @@ export async function checkSizes(
 }
 
 /** The paths that have one of these states, parents first. */
-export function pathsWith(
+export function pathsInStates(
   { states }: TransferPlan,
   ...wanted: readonly ZnodeCopyState[]
 ): string[] {
@@ -168,7 +177,7 @@ export function pathsWith(
   return paths
 }
 
-export function folderOf(path: string): string {
+export function parentOrRoot(path: string): string {
   return parentOf(path) || '/'
 }
 
@@ -183,23 +192,25 @@ const MISSING: Found = ['missing', 0]
  */
 async function compareAll(
   zk: ZkClient,
-  znodes: readonly Znode[],
+  znodes: readonly ExportedZnode[],
 ): Promise<ReadonlyMap<string, Found>> {
   const wanted = new Map(znodes.map(znode => [znode.path, znode]))
   const found = new Map<string, Found>()
   for await (const paths of valueBatches(zk, [...wanted.keys()])) {
-    await mapMany(paths, async path => found.set(path, await compare(zk, wanted.get(path)!)))
+    await mapConcurrently(paths, async path =>
+      found.set(path, await compare(zk, wanted.get(path)!)),
+    )
   }
   return found
 }
 
-async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
+async function compare(zk: ZkClient, wanted: ExportedZnode): Promise<Found> {
   const { path } = wanted
   const request = Promise.all([zk.getData(path), zk.getAcl(path)])
-  const found = await unlessGone(request).catch((error: unknown) => {
-    if (!hasCode(error, 'noAuth')) throw error
+  const found = await ignoreDeletedZnode(request).catch((error: unknown) => {
+    if (!hasErrorCode(error, 'noAuth')) throw error
     throw new CommandError(
-      `${shownName(path)} is there, but its ACL does not let you read and compare it`,
+      `${escapeName(path)} is there, but its ACL does not let you read and compare it`,
       'log in as a user with the permission `r`, or as super: ZK_AUTH=digest:user:password',
     )
   })
@@ -210,15 +221,15 @@ async function compare(zk: ZkClient, wanted: Znode): Promise<Found> {
   // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
   // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
   // may already have set that ACL.
-  const hasAcl = isSameAcl(acl, acl.some(isHidden) ? wanted.acl.map(hidden) : wanted.acl)
-  const sequence = sequenceOf(stat)
+  const hasAcl = isSameAcl(acl, acl.some(isDigestHidden) ? wanted.acl.map(hidden) : wanted.acl)
+  const sequence = sequenceCounterOf(stat)
   if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
   if (hasAcl) return ['same', sequence]
   return [isUnfinished(acl) ? 'unfinished' : 'otherAcl', sequence]
 }
 
 function isUnfinished(acl: readonly AclEntry[]): boolean {
-  return acl.some(({ id }) => id === UNFINISHED.id)
+  return acl.some(({ id }) => id === UNFINISHED_ACL_ENTRY.id)
 }
 
 /**
@@ -242,7 +253,7 @@ function isSameAcl(a: readonly AclEntry[], b: readonly AclEntry[]): boolean {
 /** The missing parents of a znode, highest first. */
 export async function missingParents(zk: ZkClient, top: string): Promise<readonly string[]> {
   const missing: string[] = []
-  for (let path = parentOf(top); path !== '' && !(await isThere(zk, path)); ) {
+  for (let path = parentOf(top); path !== '' && !(await znodeExists(zk, path)); ) {
     missing.unshift(path)
     path = parentOf(path)
   }
@@ -253,7 +264,7 @@ export async function missingParents(zk: ZkClient, top: string): Promise<readonl
 export async function unfinishedParent(zk: ZkClient, top: string): Promise<string | undefined> {
   let highest: string | undefined
   for (let path = parentOf(top); path !== ''; path = parentOf(path)) {
-    const found = await unless('noAuth', unlessGone(zk.getAcl(path)))
+    const found = await ignoreErrorCode('noAuth', ignoreDeletedZnode(zk.getAcl(path)))
     if (isUnfinished(found?.acl ?? [])) highest = path
   }
   return highest
@@ -263,11 +274,11 @@ export async function unfinishedParent(zk: ZkClient, top: string): Promise<strin
  * Whether a znode exists. A znode that the user may not read counts as existing, because its ACL
  * may still allow new children.
  */
-export async function isThere(zk: ZkClient, path: string): Promise<boolean> {
+export async function znodeExists(zk: ZkClient, path: string): Promise<boolean> {
   try {
     return (await zk.exists(path)) !== undefined
   } catch (error) {
-    if (hasCode(error, 'noAuth')) return true
+    if (hasErrorCode(error, 'noAuth')) return true
     throw error
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ZkClient } from '../client/client.ts'
 import { ZkError } from '../client/errors.ts'
-import type { Job } from '../client/subtree/job.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
 import { progressText } from './progress.ts'
 import type { WritingJob } from './request-size.ts'
 import { writeZnodes } from './transfer.ts'
@@ -54,7 +54,7 @@ const SOURCE = () => [['/top', '/top/a', '/top/b'].map(path => ({ path, data: nu
 const OPTIONS = { overwrites: false, isDry: false, stepsMax: 0 }
 
 function jobFor({ client }: Server, seen: string[]): WritingJob {
-  const progress: Job['progress'] = (what, done, total) => {
+  const progress: SubtreeJob['progress'] = (what, done, total) => {
     seen.push(`${what} ${done}/${total}`)
   }
   const checkSize = async () => {}

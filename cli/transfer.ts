@@ -4,31 +4,35 @@
  */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
-import { hasCode, unless } from '../client/persist.ts'
+import { hasErrorCode, ignoreErrorCode } from '../client/persist.ts'
 import type { QuotaLimits } from '../client/quota.ts'
-import type { Znode } from '../client/subtree/export-file.ts'
-import type { Job } from '../client/subtree/job.ts'
-import { batchesOf, mapMany, unlessGone } from '../client/subtree/requests.ts'
-import { raiseSequence } from '../client/subtree/sequence.ts'
+import type { ExportedZnode } from '../client/subtree/export-file.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
+import {
+  ignoreDeletedZnode,
+  mapConcurrently,
+  splitIntoBatches,
+} from '../client/subtree/requests.ts'
+import { raiseSequenceCounter } from '../client/subtree/sequence.ts'
 import type { AclEntry } from '../client/znodes.ts'
-import { isOpenFor } from '../client/znodes.ts'
-import { shownName } from '../lib/base/shown.ts'
-import { CommandError, commandError, EXIT_STOPPED, withOutcome } from './errors.ts'
-import { refuseNested } from './quotas.ts'
+import { grantsToEveryone } from '../client/znodes.ts'
+import { escapeName } from '../lib/base/shown.ts'
+import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from './errors.ts'
+import { refuseNestedQuota } from './quotas.ts'
 import type { WritingJob } from './request-size.ts'
 import {
   checkSizes,
-  folderOf,
-  isThere,
-  pathsWith,
-  planOf,
-  type Source,
+  parentOrRoot,
+  pathsInStates,
+  planTransfer,
   type TransferPlan,
-  UNFINISHED,
+  UNFINISHED_ACL_ENTRY,
   type ZnodeCopyState,
+  type ZnodeSource,
+  znodeExists,
 } from './transfer-plan.ts'
 
-export interface Written {
+export interface WrittenZnodes {
   readonly created: readonly string[]
   readonly changed: readonly string[]
   /** Number of znodes that already had the wanted state. */
@@ -57,15 +61,15 @@ export interface WriteOptions {
  */
 export async function writeZnodes(
   job: WritingJob,
-  source: Source,
+  source: ZnodeSource,
   options: WriteOptions,
-): Promise<Written> {
-  const plan = await planOf(job, source)
-  const having = (...states: readonly ZnodeCopyState[]): string[] => pathsWith(plan, ...states)
+): Promise<WrittenZnodes> {
+  const plan = await planTransfer(job, source)
+  const having = (...states: readonly ZnodeCopyState[]): string[] => pathsInStates(plan, ...states)
   const [ephemeral] = having('ephemeral')
   if (ephemeral !== undefined) {
     throw new CommandError(
-      `${shownName(ephemeral)} is there as an ephemeral znode, which belongs to a live session`,
+      `${escapeName(ephemeral)} is there as an ephemeral znode, which belongs to a live session`,
       'nothing was changed; stop its client, or choose another path',
     )
   }
@@ -74,7 +78,7 @@ export async function writeZnodes(
   if (first !== undefined && !options.overwrites && !options.isDry) {
     const others = different.length === 1 ? '' : `, and ${different.length - 1} more`
     throw new CommandError(
-      `${shownName(first)} is there with other data or another ACL${others}`,
+      `${escapeName(first)} is there with other data or another ACL${others}`,
       'nothing was changed; --overwrite changes them, --dry-run lists them',
     )
   }
@@ -91,20 +95,20 @@ export async function writeZnodes(
  * znode before we do, its znode is left as it is. Returns the paths of those znodes.
  */
 export async function writeBesideClients(
-  job: Job,
+  job: SubtreeJob,
   plan: TransferPlan,
-  source: Source,
+  source: ZnodeSource,
   options: WriteOptions,
 ): Promise<ReadonlySet<string>> {
   const changes = options.overwrites ? (['otherData', 'otherAcl', 'otherBoth'] as const) : []
-  const total = pathsWith(plan, 'missing', 'unfinished', ...changes).length
+  const total = pathsInStates(plan, 'missing', 'unfinished', ...changes).length
   const taken = new Set<string>()
   await new Transfer(job, plan, options, total, taken).run(source)
   return taken
 }
 
 /** Whether the name may be that of a sequential znode. */
-export function isNumbered(path: string): boolean {
+export function hasSequenceSuffix(path: string): boolean {
   return /\d{10}$/.test(path)
 }
 
@@ -112,7 +116,7 @@ const CREATES_AT_ONCE = 500
 const ALL_PERMS = 31
 
 class Transfer {
-  readonly #job: Job
+  readonly #job: SubtreeJob
   readonly #plan: TransferPlan
   readonly #options: WriteOptions
   readonly #total: number
@@ -133,7 +137,7 @@ class Transfer {
   #ownEntry: Promise<AclEntry> | undefined = undefined
 
   constructor(
-    job: Job,
+    job: SubtreeJob,
     plan: TransferPlan,
     options: WriteOptions,
     total: number,
@@ -146,11 +150,11 @@ class Transfer {
     this.#taken = taken
   }
 
-  async run(source: Source): Promise<void> {
+  async run(source: ZnodeSource): Promise<void> {
     const { zk } = this.#job
     try {
       for (const path of this.#plan.parents) {
-        await again(() => unless('nodeExists', zk.create(path)))
+        await again(() => ignoreErrorCode('nodeExists', zk.create(path)))
       }
       for await (const batch of source()) await this.#write(batch)
       for (const [path, { wanted, reached }] of this.#plan.counters) {
@@ -163,12 +167,12 @@ class Transfer {
       const acls = open === 0 ? '' : `, up to ${open} with a temporary ACL`
       const outcome = `${this.#done} of ${this.#total} znodes are written${acls}`
       const repeat = 'repeat the command to continue: it skips existing znodes'
-      throw withOutcome(error, outcome, repeat)
+      throw errorWithOutcome(error, outcome, repeat)
     }
   }
 
-  async #write(znodes: readonly Znode[]): Promise<void> {
-    const [missing, existing]: [Znode[], Znode[]] = [[], []]
+  async #write(znodes: readonly ExportedZnode[]): Promise<void> {
+    const [missing, existing]: [ExportedZnode[], ExportedZnode[]] = [[], []]
     for (const znode of znodes) {
       const { path, quota } = znode
       const state = this.#plan.states.get(path)
@@ -182,12 +186,13 @@ class Transfer {
     }
     this.#advance(0)
     // Update existing znodes first, because a parent's old ACL may forbid the creates.
-    await mapMany(
+    await mapConcurrently(
       existing,
       znode => this.#change(znode),
       () => this.#advance(0),
     )
-    for (const batch of batchesOf(missing, CREATES_AT_ONCE, sizeOf)) await this.#create(batch)
+    for (const batch of splitIntoBatches(missing, CREATES_AT_ONCE, sizeOf))
+      await this.#create(batch)
   }
 
   #advance(count: number): void {
@@ -199,16 +204,16 @@ class Transfer {
    * Returns the znode with the ACL that it should get first. That is a temporary ACL if the final
    * ACL could forbid the remaining work, such as writing the znode's data or creating its children.
    */
-  async #writable(znode: Znode, getsData: boolean): Promise<Znode> {
+  async #writable(znode: ExportedZnode, getsData: boolean): Promise<ExportedZnode> {
     const { path, acl } = znode
     const hasWork = getsData || this.#plan.counters.has(path)
-    if (!hasWork || isOpenFor(acl, ALL_PERMS)) return znode
+    if (!hasWork || grantsToEveryone(acl, ALL_PERMS)) return znode
     this.#finalAcls.set(path, acl)
     this.#ownEntry ??= ownEntryOf(this.#job.zk)
-    return { ...znode, acl: [...acl, await this.#ownEntry, UNFINISHED] }
+    return { ...znode, acl: [...acl, await this.#ownEntry, UNFINISHED_ACL_ENTRY] }
   }
 
-  async #change(znode: Znode): Promise<void> {
+  async #change(znode: ExportedZnode): Promise<void> {
     const { zk } = this.#job
     const { path, data } = znode
     const state = this.#plan.states.get(path)
@@ -220,10 +225,10 @@ class Transfer {
     this.#done++
   }
 
-  async #create(batch: readonly Znode[]): Promise<void> {
+  async #create(batch: readonly ExportedZnode[]): Promise<void> {
     const { zk } = this.#job
     const taken = this.#taken
-    const create = (znodes: readonly Znode[]): Promise<unknown> =>
+    const create = (znodes: readonly ExportedZnode[]): Promise<unknown> =>
       zk.multi(
         znodes.map(({ path, data, acl, mode, ttlMs }) =>
           op.create(path, data, { acl, mode, ttlMs }),
@@ -231,22 +236,26 @@ class Transfer {
       )
     // Raise the sequence counters of the parents first. Otherwise another client that creates
     // sequential znodes could get the same names as the znodes that we are about to create.
-    const queues = new Set(batch.flatMap(({ path }) => (isNumbered(path) ? [folderOf(path)] : [])))
+    const queues = new Set(
+      batch.flatMap(({ path }) => (hasSequenceSuffix(path) ? [parentOrRoot(path)] : [])),
+    )
     for (const path of taken === undefined ? [] : queues) {
       if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
     }
     await again(async isRepeated => {
-      // On a retry, skip the znodes that the earlier attempt has created. `isThere` finds a znode
-      // even if its ACL doesn't let the user read it.
-      const areThere = isRepeated ? await mapMany(batch, ({ path }) => isThere(zk, path)) : []
+      // On a retry, skip the znodes that the earlier attempt has created. `znodeExists` finds a
+      // znode even if its ACL doesn't let the user read it.
+      const areThere = isRepeated
+        ? await mapConcurrently(batch, ({ path }) => znodeExists(zk, path))
+        : []
       const rest = batch.filter((_, i) => areThere[i] !== true)
       try {
         if (rest.length > 0) await create(rest)
       } catch (error) {
-        if (taken === undefined || !hasCode(error, 'nodeExists')) throw error
-        for (const path of queues) if (await isThere(zk, path)) await this.#raiseCounter(path)
-        await mapMany(rest, async znode => {
-          if ((await unless('nodeExists', create([znode]))) !== undefined) return
+        if (taken === undefined || !hasErrorCode(error, 'nodeExists')) throw error
+        for (const path of queues) if (await znodeExists(zk, path)) await this.#raiseCounter(path)
+        await mapConcurrently(rest, async znode => {
+          if ((await ignoreErrorCode('nodeExists', create([znode]))) !== undefined) return
           taken.add(znode.path)
           this.#finalAcls.delete(znode.path)
         })
@@ -262,7 +271,7 @@ class Transfer {
     this.#raised.add(path)
     const { wanted, reached } = counter
     const steps = wanted - reached
-    const leftOut = `The sequence counter of ${shownName(path)} is left out: it is ${reached}, not ${wanted}`
+    const leftOut = `The sequence counter of ${escapeName(path)} is left out: it is ${reached}, not ${wanted}`
     if (steps > this.#options.stepsMax) {
       note(`${leftOut}; --counters ${steps} raises it`)
       return
@@ -273,9 +282,9 @@ class Transfer {
         most = Math.max(most, rest)
         progress('counting', most - rest, most)
       }
-      await again(() => raiseSequence(zk, path, wanted, onRest))
+      await again(() => raiseSequenceCounter(zk, path, wanted, onRest))
     } catch (error) {
-      if (!hasCode(error, 'noAuth', 'quotaExceeded')) throw error
+      if (!hasErrorCode(error, 'noAuth', 'quotaExceeded')) throw error
       if (steps > 0) note(`${leftOut}; ${error.reason}`)
     }
   }
@@ -288,13 +297,14 @@ class Transfer {
       if (present !== undefined && !this.#options.overwrites) {
         throw new CommandError('it has another one, which --overwrite changes')
       }
-      await refuseNested(zk, path)
+      await refuseNestedQuota(zk, path)
       await zk.setQuota(path, limits)
     } catch (error) {
       const { message, exitCode } = commandError(error)
-      const isRefused = error instanceof CommandError || hasCode(error, 'noAuth', 'badArguments')
+      const isRefused =
+        error instanceof CommandError || hasErrorCode(error, 'noAuth', 'badArguments')
       if (!isRefused || exitCode === EXIT_STOPPED) throw error
-      note(`The quota of ${shownName(path)} is left out: ${message}`)
+      note(`The quota of ${escapeName(path)} is left out: ${message}`)
     }
   }
 
@@ -306,16 +316,16 @@ class Transfer {
         // Ignore noNode, because the servers may have deleted an empty container znode. On a retry,
         // also ignore noAuth. The first attempt may already have set the new ACL, and that ACL may
         // forbid another setAcl.
-        const request = unlessGone(zk.setAcl(path, acl))
-        await (isRepeated ? unless('noAuth', request) : request)
+        const request = ignoreDeletedZnode(zk.setAcl(path, acl))
+        await (isRepeated ? ignoreErrorCode('noAuth', request) : request)
       })
       this.#finalAcls.delete(path)
     }
-    await mapMany(acls, set, done => progress('protecting', done, acls.length))
+    await mapConcurrently(acls, set, done => progress('protecting', done, acls.length))
   }
 }
 
-function sizeOf({ path, data, acl }: Znode): number {
+function sizeOf({ path, data, acl }: ExportedZnode): number {
   return 3 * path.length + (data?.length ?? 0) + 3 * JSON.stringify(acl).length
 }
 
@@ -346,7 +356,7 @@ async function again(write: (isRepeated: boolean) => Promise<unknown>): Promise<
       await write(attempt > 1)
       return
     } catch (error) {
-      if (!hasCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
+      if (!hasErrorCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
     }
   }
 }

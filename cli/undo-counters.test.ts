@@ -1,12 +1,12 @@
 import { deepEqual, match, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Job } from '../client/subtree/job.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
 import {
-  breaksOrder,
+  breaksSequenceOrder,
   counterChanges,
-  counterLines,
+  describeCounterChanges,
   refuseBrokenOrder,
-  verifyOrder,
+  verifySequenceOrder,
 } from './undo-counters.ts'
 
 /** The counter of /q is at 5, and that of /r at 0. */
@@ -33,24 +33,26 @@ test('the order breaks if a counter stays at or below a number that it gave out'
     [[100_005], 10, false],
   ]
   for (const [numbers, stepsMax, breaks] of cases)
-    deepEqual(changesOf(numbers, stepsMax).map(breaksOrder), [breaks, false])
+    deepEqual(changesOf(numbers, stepsMax).map(breaksSequenceOrder), [breaks, false])
   throws(() => refuseBrokenOrder(changesOf([5], 0)), { advice: /--counters 100000 / })
 })
 
 test('the plan lists counters that restart or are expensive to raise', () => {
   match(
-    counterLines(changesOf([5], 10), 9).join('\n'),
+    describeCounterChanges(changesOf([5], 10), 9).join('\n'),
     /^restart .*\/q at 5 instead of 100005 .*sort before.*$/,
   )
   match(
-    counterLines(changesOf([5], 1e6), 1).join('\n'),
+    describeCounterChanges(changesOf([5], 1e6), 1).join('\n'),
     /^raise .*\/q from 5 to 100005\nand 1 more.*\n.*about \d+\.\d MB/,
   )
 })
 
 test('an undo fails if a counter could not be raised past the restored znodes', async () => {
   const at = (count: number) =>
-    ({ zk: { exists: async () => ({ cversion: count, numChildren: count }) } }) as unknown as Job
-  await rejects(verifyOrder(at(5), changesOf([5], 1e6)), /children of \/q will sort before/)
-  await verifyOrder(at(6), changesOf([5], 1e6))
+    ({
+      zk: { exists: async () => ({ cversion: count, numChildren: count }) },
+    }) as unknown as SubtreeJob
+  await rejects(verifySequenceOrder(at(5), changesOf([5], 1e6)), /children of \/q will sort before/)
+  await verifySequenceOrder(at(6), changesOf([5], 1e6))
 })

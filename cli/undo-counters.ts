@@ -3,14 +3,14 @@
  * request can set a counter, so raising one takes many writes. But if a counter stays too low, new
  * sequential children sort before the restored ones, which breaks the order of a queue.
  */
-import { unless } from '../client/persist.ts'
-import type { Job } from '../client/subtree/job.ts'
-import { mapMany } from '../client/subtree/requests.ts'
-import { logBytesPerStep, sequenceOf } from '../client/subtree/sequence.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { ignoreErrorCode } from '../client/persist.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
+import { mapConcurrently } from '../client/subtree/requests.ts'
+import { logBytesPerStep, sequenceCounterOf } from '../client/subtree/sequence.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { CommandError } from './errors.ts'
-import { isNumbered } from './transfer.ts'
-import { folderOf, type TransferPlan } from './transfer-plan.ts'
+import { hasSequenceSuffix } from './transfer.ts'
+import { parentOrRoot, type TransferPlan } from './transfer-plan.ts'
 
 export interface CounterChange {
   readonly path: string
@@ -48,8 +48,8 @@ export function counterChanges(
 ): readonly CounterChange[] {
   const highest = new Map<string, number>()
   for (const path of plan.states.keys()) {
-    if (!isNumbered(path)) continue
-    const parent = folderOf(path)
+    if (!hasSequenceSuffix(path)) continue
+    const parent = parentOrRoot(path)
     const number = Number(path.slice(-10))
     // Skip a name whose number is at or above the parent's sequence counter. The counter can't have
     // produced that number, so it is probably a timestamp or an id.
@@ -69,7 +69,7 @@ export function counterChanges(
     .sort((a, b) => b.logBytes - a.logBytes)
 }
 
-export function breaksOrder({ isRaised, from, highest }: CounterChange): boolean {
+export function breaksSequenceOrder({ isRaised, from, highest }: CounterChange): boolean {
   return !isRaised && from <= highest
 }
 
@@ -86,7 +86,7 @@ function costOf(changes: readonly CounterChange[]): string {
 /**
  * Returns the lines that describe the counter changes in the undo plan that is shown to the user.
  */
-export function counterLines(
+export function describeCounterChanges(
   changes: readonly CounterChange[],
   listedMax: number,
 ): readonly string[] {
@@ -95,9 +95,9 @@ export function counterLines(
   const lines = changes
     .filter(each => isNotable || !each.isRaised)
     .map(each => {
-      const counter = `the sequence counter of ${shownName(each.path)}`
+      const counter = `the sequence counter of ${escapeName(each.path)}`
       if (each.isRaised) return `raise ${counter} from ${each.from} to ${each.to}`
-      const effect = breaksOrder(each)
+      const effect = breaksSequenceOrder(each)
         ? 'new sequential znodes will sort before the restored ones'
         : 'its numbers will be used again'
       return `restart ${counter} at ${each.from} instead of ${each.to}  (${effect})`
@@ -115,12 +115,12 @@ export function counterLines(
  * no questions when a script runs it.
  */
 export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
-  const broken = changes.filter(breaksOrder)
+  const broken = changes.filter(breaksSequenceOrder)
   if (broken[0] === undefined) return
   const steps = broken.reduce((most, { from, to }) => Math.max(most, to - from), 0)
   const cost = costOf(changes.filter(({ from, to }) => to - from <= steps))
   throw new CommandError(
-    `Nothing was changed, because restarting the sequence counter of ${shownName(broken[0].path)} would break the order of its children`,
+    `Nothing was changed, because restarting the sequence counter of ${escapeName(broken[0].path)} would break the order of its children`,
     `add --counters ${steps} to keep the order, which ${cost}, or accept the new order with --restart-counters`,
   )
 }
@@ -129,13 +129,16 @@ export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
  * Checks after the undo that the sequence counters were raised. An ACL or a quota can forbid the
  * writes that raise a counter, and the undo plan can't foresee that.
  */
-export async function verifyOrder({ zk }: Job, changes: readonly CounterChange[]): Promise<void> {
+export async function verifySequenceOrder(
+  { zk }: SubtreeJob,
+  changes: readonly CounterChange[],
+): Promise<void> {
   const queues = changes.filter(({ from, highest }) => from <= highest)
-  await mapMany(queues, async ({ path, highest }) => {
-    const stat = await unless('noAuth', zk.exists(path))
-    if (stat === undefined || sequenceOf(stat) > highest) return
+  await mapConcurrently(queues, async ({ path, highest }) => {
+    const stat = await ignoreErrorCode('noAuth', zk.exists(path))
+    if (stat === undefined || sequenceCounterOf(stat) > highest) return
     throw new CommandError(
-      `The znodes are back, but new children of ${shownName(path)} will sort before the restored ones`,
+      `The znodes are back, but new children of ${escapeName(path)} will sort before the restored ones`,
       'let its ACL and quota permit creating and deleting a child, and repeat the command with --at and the zxid of this plan',
     )
   })

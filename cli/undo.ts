@@ -1,34 +1,34 @@
 /** Brings an earlier state of a subtree back into the live ensemble. */
 
-import { unless } from '../client/persist.ts'
+import { ignoreErrorCode } from '../client/persist.ts'
 import { deleteUnchanged } from '../client/subtree/delete.ts'
-import type { Job } from '../client/subtree/job.ts'
-import { pathsOf, readSubtree } from '../client/subtree/paths.ts'
-import { isCopied } from '../client/subtree/read.ts'
-import { mapMany, unlessGone } from '../client/subtree/requests.ts'
-import { sequenceOf } from '../client/subtree/sequence.ts'
-import { shownName } from '../lib/base/shown.ts'
+import type { SubtreeJob } from '../client/subtree/job.ts'
+import { readSubtree, subtreePaths } from '../client/subtree/paths.ts'
+import { isIncludedInCopy } from '../client/subtree/read.ts'
+import { ignoreDeletedZnode, mapConcurrently } from '../client/subtree/requests.ts'
+import { sequenceCounterOf } from '../client/subtree/sequence.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { parentOf } from '../lib/wire/paths.ts'
-import type { Result, World } from './command.ts'
+import type { CommandContext, CommandResult } from './command.ts'
 import { CommandError } from './errors.ts'
 import type { WritingJob } from './request-size.ts'
-import { isNumbered, writeBesideClients } from './transfer.ts'
+import { hasSequenceSuffix, writeBesideClients } from './transfer.ts'
 import {
   checkSizes,
-  folderOf,
-  pathsWith,
-  planOf,
-  type Source,
+  parentOrRoot,
+  pathsInStates,
+  planTransfer,
   type TransferPlan,
   type ZnodeCopyState,
+  type ZnodeSource,
 } from './transfer-plan.ts'
 import {
-  breaksOrder,
+  breaksSequenceOrder,
   type CounterChange,
   counterChanges,
-  counterLines,
+  describeCounterChanges,
   refuseBrokenOrder,
-  verifyOrder,
+  verifySequenceOrder,
 } from './undo-counters.ts'
 
 /** A subtree in its earlier state. */
@@ -40,7 +40,7 @@ export interface PastSubtree {
   readonly moment: string
   readonly source: string
   /** The znodes of the subtree, plus any ancestors of the subtree that no longer exist. */
-  readonly znodes: Source
+  readonly znodes: ZnodeSource
   /** The sequence counter that the subtree's parent had in the earlier state. */
   readonly parentSequence: number
   /** The ephemeral znodes, which aren't restored because they belonged to sessions. */
@@ -88,37 +88,37 @@ const LISTED_MAX = 20
 
 const TAKEN = '  (a new znode has its name: `export --at` has the earlier one)'
 
-export async function undo(
-  world: WritingJob & Pick<World, 'confirm'>,
+export async function restorePastSubtree(
+  world: WritingJob & Pick<CommandContext, 'confirm'>,
   past: PastSubtree,
   { overwrites, prunes, isDry, stepsMax, restartsCounters, show }: UndoOptions,
-): Promise<Result> {
+): Promise<CommandResult> {
   const { top, ephemerals, hints } = past
-  const whole = await planOf(world, past.znodes)
+  const whole = await planTransfer(world, past.znodes)
   const { states } = whole
-  const different = pathsWith(whole, 'otherData', 'otherAcl', 'otherBoth')
+  const different = pathsInStates(whole, 'otherData', 'otherAcl', 'otherBoth')
   const reused = withDescendants(whole, await reusedNames(world, overwrites ? [] : different, past))
   const orphans = new Set([...reused].filter(path => reused.has(parentOf(path))))
   const znodes = without(past.znodes, orphans)
   const found = await withParentCounter(
     world,
-    orphans.size === 0 ? whole : await planOf(world, znodes),
+    orphans.size === 0 ? whole : await planTransfer(world, znodes),
     past,
   )
   const newer = states.get(top) === 'missing' ? [] : await newerZnodes(world, top, states)
   if (found.parents.length > 0) {
     throw new CommandError(
-      `A parent of ${shownName(top)} has just been deleted`,
+      `A parent of ${escapeName(top)} has just been deleted`,
       'repeat the command',
     )
   }
   const plan: Changes = {
-    created: pathsWith(found, 'missing', 'unfinished'),
+    created: pathsInStates(found, 'missing', 'unfinished'),
     changed: overwrites ? different : [],
     deleted: prunes ? newer.map(({ path }) => path) : [],
     keptChanged: overwrites ? [] : different.filter(path => !reused.has(path)),
     keptNewer: prunes ? [] : newer.map(({ path }) => path),
-    taken: [...reused, ...pathsWith(found, 'ephemeral')],
+    taken: [...reused, ...pathsInStates(found, 'ephemeral')],
     ephemerals,
     counters: counterChanges(found, world.zk.chroot, stepsMax),
     hints,
@@ -137,14 +137,14 @@ export async function undo(
     plan.created = plan.created.filter(path => !taken.has(path))
     plan.taken = [...plan.taken, ...taken]
     if (prunes) await prune(world, newer)
-    if (!restartsCounters) await verifyOrder(world, plan.counters)
-  } else if (!restartsCounters && plan.counters.some(breaksOrder)) {
+    if (!restartsCounters) await verifySequenceOrder(world, plan.counters)
+  } else if (!restartsCounters && plan.counters.some(breaksSequenceOrder)) {
     show('A real run would change nothing, unless you raise --counters or add --restart-counters.')
   }
   return { text: summaryText(plan, isDry), json: plan }
 }
 
-async function confirmPlan(world: Pick<World, 'confirm'>, plan: Changes): Promise<void> {
+async function confirmPlan(world: Pick<CommandContext, 'confirm'>, plan: Changes): Promise<void> {
   const changed = plan.changed.length
   const deleted = plan.deleted.length
   const created = plan.created.length
@@ -170,14 +170,14 @@ function summaryText(plan: Changes, isDry: boolean): string {
 
 function lines(max: number, verb: string, paths: readonly string[], reason: string = ''): string[] {
   const more = paths.length > max ? [`${paths.length - max} more`] : []
-  return [...paths.slice(0, max).map(path => shownName(path)), ...more].map(
+  return [...paths.slice(0, max).map(path => escapeName(path)), ...more].map(
     what => `${verb} ${what}${reason}`,
   )
 }
 
 function planText({ top, moment, source }: PastSubtree, plan: Changes, max: number): string {
   return [
-    `${shownName(top)} as it was at ${moment}`,
+    `${escapeName(top)} as it was at ${moment}`,
     `from ${source}`,
     ...lines(max, 'create', plan.created),
     ...lines(max, 'change', plan.changed),
@@ -186,7 +186,7 @@ function planText({ top, moment, source }: PastSubtree, plan: Changes, max: numb
     ...lines(max, 'keep', plan.keptNewer, '  (created since: --prune deletes it)'),
     ...lines(max, 'leave out', plan.taken, TAKEN),
     ...lines(max, 'leave out', plan.ephemerals, '  (ephemeral)'),
-    ...counterLines(plan.counters, max),
+    ...describeCounterChanges(plan.counters, max),
     ...plan.hints,
   ].join('\n')
 }
@@ -198,15 +198,15 @@ function planText({ top, moment, source }: PastSubtree, plan: Changes, max: numb
  * root.
  */
 async function withParentCounter(
-  { zk }: Job,
+  { zk }: SubtreeJob,
   plan: TransferPlan,
   past: PastSubtree,
 ): Promise<TransferPlan> {
-  const parent = folderOf(past.top)
-  if (!isNumbered(past.top) || plan.states.has(parent)) return plan
-  const stat = await unless('noAuth', zk.exists(parent))
+  const parent = parentOrRoot(past.top)
+  if (!hasSequenceSuffix(past.top) || plan.states.has(parent)) return plan
+  const stat = await ignoreErrorCode('noAuth', zk.exists(parent))
   if (stat === undefined) return plan
-  const counter = { wanted: past.parentSequence, reached: sequenceOf(stat), isKnown: true }
+  const counter = { wanted: past.parentSequence, reached: sequenceCounterOf(stat), isKnown: true }
   return { ...plan, counters: new Map(plan.counters).set(parent, counter) }
 }
 
@@ -216,12 +216,12 @@ async function withParentCounter(
  * lost writes may use the same zxids again.
  */
 async function reusedNames(
-  { zk }: Job,
+  { zk }: SubtreeJob,
   paths: readonly string[],
   past: PastSubtree,
 ): Promise<ReadonlySet<string>> {
-  const numbered = paths.filter(isNumbered)
-  const stats = await mapMany(numbered, path => zk.exists(path))
+  const numbered = paths.filter(hasSequenceSuffix)
+  const stats = await mapConcurrently(numbered, path => zk.exists(path))
   const isReused = (path: string, i: number): boolean => {
     const now = stats[i]
     const earlier = past.creation(path)
@@ -241,7 +241,7 @@ function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): R
   return paths
 }
 
-function without(source: Source, paths: ReadonlySet<string>): Source {
+function without(source: ZnodeSource, paths: ReadonlySet<string>): ZnodeSource {
   return async function* () {
     for await (const batch of source()) yield batch.filter(({ path }) => !paths.has(path))
   }
@@ -257,13 +257,13 @@ interface Newer {
  * their ancestors are left out, because ephemeral znodes belong to live sessions.
  */
 async function newerZnodes(
-  job: Job,
+  job: SubtreeJob,
   top: string,
   past: ReadonlyMap<string, ZnodeCopyState>,
 ): Promise<readonly Newer[]> {
-  const live = pathsOf(await readSubtree(job, top))
-  const paths = live.filter(path => !past.has(path) && isCopied(path, top))
-  const stats = await mapMany(paths, path => unlessGone(job.zk.exists(path)))
+  const live = subtreePaths(await readSubtree(job, top))
+  const paths = live.filter(path => !past.has(path) && isIncludedInCopy(path, top))
+  const stats = await mapConcurrently(paths, path => ignoreDeletedZnode(job.zk.exists(path)))
   const inUse = new Set<string>()
   for (const [i, path] of paths.entries()) {
     if ((stats[i]?.ephemeralOwner ?? 0n) === 0n) continue
@@ -279,7 +279,7 @@ async function newerZnodes(
  * Deletes the znodes that didn't exist in the earlier state. Each delete checks the znode's
  * version, to protect what other clients have written since the plan was shown.
  */
-async function prune(job: Job, znodes: readonly Newer[]): Promise<void> {
+async function prune(job: SubtreeJob, znodes: readonly Newer[]): Promise<void> {
   await deleteUnchanged(
     job,
     znodes,

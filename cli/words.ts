@@ -5,6 +5,6 @@
 
 const WORD = /\s*([^"'\s]\S*|"[^"]*"|'[^']*')\s*/g
 
-export function wordsOf(line: string): readonly string[] {
+export function splitIntoWords(line: string): readonly string[] {
   return [...line.matchAll(WORD)].map(([, word = '']) => word.replace(/^(["'])(.*)\1$/s, '$2'))
 }

@@ -4,19 +4,19 @@ import { ZkError } from '../client/errors.ts'
 import { DELETE_BATCH, deleteSubtree } from '../client/subtree/delete.ts'
 import { listedPaths, readSubtree } from '../client/subtree/paths.ts'
 import { dataJson } from '../client/subtree/znode-json.ts'
-import { indented, textOf } from '../client/values/text.ts'
+import { decodeIfUtf8, prettyPrint } from '../client/values/text.ts'
 import { type CreateOptions, OPEN } from '../client/znodes.ts'
 import { hexDump } from '../lib/base/hex-dump.ts'
-import { shownName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/shown.ts'
 import { encodeBase64 } from '../lib/wire/base64.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import { parseAcl } from './acl-text.ts'
-import type { Command, CommandArgs, Result, World } from './command.ts'
+import type { Command, CommandArgs, CommandContext, CommandResult } from './command.ts'
 import { bytesOfBase64 } from './data-text.ts'
 import { CommandError } from './errors.ts'
-import { integerOf, versionOf } from './given.ts'
-import { flag, type Options, valued } from './options.ts'
+import { parseIntegerArgument, readVersionOption } from './given.ts'
+import { type CommandOptions, flagOption, valueOption } from './options.ts'
 import { createBytes, setDataBytes } from './request-size.ts'
 import { statJson, statText } from './stat-text.ts'
 import { confirmDelete } from './subtree-commands.ts'
@@ -29,7 +29,11 @@ const TTL_MS_MAX = 0xff_ffff_ffff
  * Whether the user asks for a watch. It also accepts `get path watch`, the syntax of ZooKeeper 3.4
  * that scripts still use.
  */
-function isWatching(name: string, { words, flags }: CommandArgs, { note }: World): boolean {
+function isWatching(
+  name: string,
+  { words, flags }: CommandArgs,
+  { note }: CommandContext,
+): boolean {
   if (words.length < 2) return flags.has('w')
   const options = name === 'get' ? '[-s] [-w]' : '[-w]'
   note(`'${name} path [watch]' has been deprecated. Please use '${name} ${options} path' instead.`)
@@ -51,12 +55,12 @@ function createOptions({ flags, values }: CommandArgs, acl: string | undefined):
   return {
     mode: isEphemeral ? 'ephemeral' : isContainer ? 'container' : 'persistent',
     sequential,
-    ttlMs: ttl === undefined ? undefined : integerOf('-t', ttl, 1, TTL_MS_MAX),
+    ttlMs: ttl === undefined ? undefined : parseIntegerArgument('-t', ttl, 1, TTL_MS_MAX),
     acl: acl === undefined ? undefined : parseAcl(acl),
   }
 }
 
-async function create(given: CommandArgs, world: World): Promise<Result> {
+async function create(given: CommandArgs, world: CommandContext): Promise<CommandResult> {
   const { zk, note, readBytes, checkSize } = world
   const [path = '', ...rest] = given.words
   const file = given.values.get('file')
@@ -70,7 +74,7 @@ async function create(given: CommandArgs, world: World): Promise<Result> {
   await checkSize(zk, { path, bytes })
   const created = await zk.create(path, data, { ...options, parents: given.flags.has('p') })
   // zkCli.sh 3.9 prints this message to standard error, and scripts expect it there.
-  note(`Created ${shownName(created.path)}`)
+  note(`Created ${escapeName(created.path)}`)
   return { json: { path: created.path, stat: statJson(created.stat) } }
 }
 
@@ -81,7 +85,10 @@ function lengthOf(data: Uint8Array | string | null): number {
 const BOTH = 'Pass the data either as an argument or with --file, not both'
 const SET_USAGE = 'path data [-s] [-v version] [-b]'
 
-async function dataToSet(given: CommandArgs, { readBytes }: World): Promise<Uint8Array | string> {
+async function dataToSet(
+  given: CommandArgs,
+  { readBytes }: CommandContext,
+): Promise<Uint8Array | string> {
   const text = given.words[1]
   const file = given.values.get('file')
   if (text !== undefined && file !== undefined) throw new CommandError(BOTH)
@@ -111,10 +118,12 @@ function withStat(
   return (flags.has('s') ? [...lines, statText(stat, dateText)] : lines).join('\n')
 }
 
-type Style = Pick<World, 'dateText' | 'isClassic' | 'decompress'>
+type Style = Pick<CommandContext, 'dateText' | 'isClassic' | 'decompress'>
 
-export const DECODE_OPTION: Options = {
-  decode: flag('decompresses gzip and zlib, and indents JSON and XML; --raw only decompresses'),
+export const DECODE_OPTION: CommandOptions = {
+  decode: flagOption(
+    'decompresses gzip and zlib, and indents JSON and XML; --raw only decompresses',
+  ),
 }
 
 /** Returns a value as its application reads it. Throws CommandError if that isn't possible. */
@@ -127,10 +136,10 @@ function decoded(
   const { bytes, fault } = decompress(data)
   if (fault !== undefined) {
     const advice = 'get --raw without --decode prints the bytes as they are stored'
-    throw new CommandError(`The value of ${shownName(path)} ${fault}`, advice)
+    throw new CommandError(`The value of ${escapeName(path)} ${fault}`, advice)
   }
   if (['raw', 'b', 'x'].some(flag => flags.has(flag))) return bytes
-  const text = indented(textOf(bytes) ?? '')
+  const text = prettyPrint(decodeIfUtf8(bytes) ?? '')
   return text === undefined ? bytes : plainUtf8Bytes(text)
 }
 
@@ -140,7 +149,7 @@ export function dataResult(
   { data: stored, stat }: { data: Uint8Array | null; stat: Stat },
   given: CommandArgs,
   style: Style,
-): Result {
+): CommandResult {
   const isExact = given.flags.has('raw')
   const isFormatted = ['s', 'b', 'x'].some(flag => given.flags.has(flag))
   if (isExact && isFormatted) throw new CommandError('--raw cannot be combined with -s, -b or -x')
@@ -160,15 +169,15 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-s] [-e] [-c] [-t ttl] path [data] [acl] [-p] [--file file]',
     does: 'creates a znode',
     options: {
-      s: flag('appends a sequence number to the name'),
-      e: flag('creates an ephemeral znode, which is deleted when this session ends'),
-      c: flag('creates a container znode, which is deleted after its last child is gone'),
-      t: valued(
+      s: flagOption('appends a sequence number to the name'),
+      e: flagOption('creates an ephemeral znode, which is deleted when this session ends'),
+      c: flagOption('creates a container znode, which is deleted after its last child is gone'),
+      t: valueOption(
         'ttl',
         'creates a TTL znode, which is deleted after this many ms without changes or children',
       ),
-      p: flag('also creates missing parents'),
-      file: valued('file', 'reads the data from a file, or from standard input with -'),
+      p: flagOption('also creates missing parents'),
+      file: valueOption('file', 'reads the data from a file, or from standard input with -'),
     },
     words: [1, 3],
     pathAt: 0,
@@ -177,7 +186,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   delete: {
     usage: '[-v version] path',
     does: 'deletes a znode that has no children',
-    options: { v: valued('version', 'fails unless the znode has this version') },
+    options: { v: valueOption('version', 'fails unless the znode has this version') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, { zk, note }) => {
@@ -188,7 +197,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
             "Please use 'delete [-v version] path' instead.",
         )
       }
-      await zk.delete(path, { version: versionOf(given) })
+      await zk.delete(path, { version: readVersionOption(given) })
       return { json: { path } }
     },
   },
@@ -196,15 +205,16 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: 'path [-b batch size] [-f]',
     does: 'deletes a znode and everything below it',
     options: {
-      b: valued('size', 'how many znodes each request deletes; default: 1000'),
-      f: flag('does not ask for confirmation'),
+      b: valueOption('size', 'how many znodes each request deletes; default: 1000'),
+      f: flagOption('does not ask for confirmation'),
     },
     words: [1, 1],
     pathAt: 0,
     run: async (given, world) => {
       const [path = ''] = given.words
       const size = given.values.get('b')
-      const batchSize = size === undefined ? DELETE_BATCH : Math.max(1, integerOf('-b', size, 0))
+      const batchSize =
+        size === undefined ? DELETE_BATCH : Math.max(1, parseIntegerArgument('-b', size, 0))
       const asking = world.isClassic ? {} : { confirm: confirmDelete(given, world) }
       return { json: { path, deleted: await deleteSubtree(world, path, { batchSize, ...asking }) } }
     },
@@ -213,11 +223,11 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-s] [-w] [-b] [-x] path [--raw] [--decode]',
     does: 'prints the data of a znode',
     options: {
-      s: flag('also prints the stat'),
-      w: flag('sets a watch, and prints an event at the next change'),
-      b: flag('prints the data as Base64'),
-      x: flag('prints the data as a hex dump'),
-      raw: flag('prints the exact bytes of the data, without a trailing newline'),
+      s: flagOption('also prints the stat'),
+      w: flagOption('sets a watch, and prints an event at the next change'),
+      b: flagOption('prints the data as Base64'),
+      x: flagOption('prints the data as a hex dump'),
+      raw: flagOption('prints the exact bytes of the data, without a trailing newline'),
       ...DECODE_OPTION,
     },
     words: [1, 2],
@@ -234,10 +244,10 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: SET_USAGE,
     does: 'replaces the data of a znode',
     options: {
-      s: flag('also prints the stat'),
-      v: valued('version', 'fails unless the znode has this version'),
-      b: flag('decodes the data from Base64'),
-      file: valued('file', 'reads the data from a file, or from standard input with -'),
+      s: flagOption('also prints the stat'),
+      v: valueOption('version', 'fails unless the znode has this version'),
+      b: flagOption('decodes the data from Base64'),
+      file: valueOption('file', 'reads the data from a file, or from standard input with -'),
     },
     words: [1, 2],
     pathAt: 0,
@@ -246,7 +256,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
       const data = await dataToSet(given, world)
       const { zk, checkSize } = world
       await checkSize(zk, { path, bytes: setDataBytes(zk.chroot, path, lengthOf(data)) })
-      const stat = await zk.setData(path, data, { version: versionOf(given) })
+      const stat = await zk.setData(path, data, { version: readVersionOption(given) })
       const json = { path, stat: statJson(stat) }
       return given.flags.has('s') ? { text: statText(stat, world.dateText), json } : { json }
     },
@@ -255,9 +265,9 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     usage: '[-s] [-w] [-R] path',
     does: 'lists the children of a znode',
     options: {
-      s: flag('also prints the stat'),
-      w: flag('sets a watch, and prints an event at the next change'),
-      R: flag('lists all descendants'),
+      s: flagOption('also prints the stat'),
+      w: flagOption('sets a watch, and prints an event at the next change'),
+      R: flagOption('lists all descendants'),
     },
     words: [1, 2],
     pathAt: 0,
@@ -268,12 +278,12 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
       if (given.flags.has('R')) {
         if (watch !== undefined) await world.zk.getData(path, { watch })
         const paths = listedPaths(await readSubtree(world, path, { watch }))
-        return { text: paths.map(shownName).join('\n'), json: { path, paths } }
+        return { text: paths.map(escapeName).join('\n'), json: { path, paths } }
       }
       const { children, stat } = await world.zk.getChildren(path, { watch })
       const names = [...children].sort()
       return {
-        text: withStat([`[${names.map(shownName).join(', ')}]`], stat, given, world),
+        text: withStat([`[${names.map(escapeName).join(', ')}]`], stat, given, world),
         json: { path, children: names, stat: statJson(stat) },
       }
     },
@@ -281,7 +291,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
   stat: {
     usage: '[-w] path',
     does: 'prints the stat of a znode',
-    options: { w: flag('sets a watch, and prints an event at the next change') },
+    options: { w: flagOption('sets a watch, and prints an event at the next change') },
     words: [1, 2],
     pathAt: 0,
     run: async (given, world) => {
@@ -309,7 +319,7 @@ export const ZNODE_COMMANDS: Readonly<Record<string, Command>> = {
     pathAt: 0,
     run: async ({ words: [path = '/'] }, { zk }) => {
       const paths = await zk.getEphemerals(path)
-      return { text: `[${paths.map(shownName).join(', ')}]`, json: { paths } }
+      return { text: `[${paths.map(escapeName).join(', ')}]`, json: { paths } }
     },
   },
   sync: {

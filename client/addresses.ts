@@ -1,9 +1,9 @@
 /** Parses connect strings such as `host:port,host:port/chroot`, as Java clients do. */
 import { type HostPort, parseHostPort } from '../lib/wire/config-string.ts'
-import { pathFault } from '../lib/wire/paths.ts'
+import { invalidPathReason } from '../lib/wire/paths.ts'
 import { ZkError } from './errors.ts'
 
-export interface Addresses {
+export interface ParsedConnectString {
   readonly servers: readonly HostPort[]
   /** The path after the last server, or '' if there is no chroot. */
   readonly chroot: string
@@ -12,11 +12,11 @@ export interface Addresses {
 const DEFAULT_PORT = 2181
 
 /** Throws ZkError if the connect string is invalid. */
-export function parseAddresses(text: string): Addresses {
+export function parseAddresses(text: string): ParsedConnectString {
   if (typeof text !== 'string') throw badAddress(String(text), 'expected a string')
   const slash = text.indexOf('/')
   const chroot = slash < 0 ? '' : text.slice(slash).replace(/(?<=.)\/$/, '')
-  const fault = chroot === '' ? undefined : pathFault(chroot)
+  const fault = chroot === '' ? undefined : invalidPathReason(chroot)
   if (fault !== undefined) throw badAddress(text, `the chroot ${chroot} is invalid: the ${fault}`)
   const parts = (slash < 0 ? text : text.slice(0, slash)).split(',').map(part => part.trim())
   const servers = parts.filter(part => part !== '').map(part => parseServer(part, text))

@@ -13,30 +13,30 @@ import { type Asked, ZkError } from './errors.ts'
 type Rule = (value: unknown) => string | undefined
 
 /** The rule for each option of a method. */
-export type Rules = Readonly<Record<string, Rule>>
+export type OptionRules = Readonly<Record<string, Rule>>
 
 /** A rule that accepts everything, for values that are checked later, where they are used. */
-export const LATER: Rule = () => undefined
+export const CHECKED_LATER: Rule = () => undefined
 
-export const FLAG: Rule = value => {
+export const FLAG_RULE: Rule = value => {
   const isFlag = typeof value === 'boolean' || value === null || value === 0 || value === 1
   return isFlag ? undefined : 'true or false'
 }
 
-export const COUNT: Rule = value => {
+export const COUNT_RULE: Rule = value => {
   return Number.isInteger(value) && Number(value) >= 1 ? undefined : 'a whole number of at least 1'
 }
 
-export const LIST: Rule = value => (Array.isArray(value) ? undefined : 'a list')
+export const LIST_RULE: Rule = value => (Array.isArray(value) ? undefined : 'a list')
 
-export const FUNCTION: Rule = value => (typeof value === 'function' ? undefined : 'a function')
+export const FUNCTION_RULE: Rule = value => (typeof value === 'function' ? undefined : 'a function')
 
-export const SIGNAL: Rule = value => {
+export const SIGNAL_RULE: Rule = value => {
   const isSignal = value === null || typeof Reflect.get(Object(value), 'aborted') === 'boolean'
   return isSignal ? undefined : 'an AbortSignal'
 }
 
-export const ABORTABLE: Rules = { signal: SIGNAL }
+export const ABORTABLE_RULES: OptionRules = { signal: SIGNAL_RULE }
 
 /** The default value of `options` parameters, which needs no check. */
 export const NO_OPTIONS: Readonly<Record<string, never>> = Object.freeze({})
@@ -46,16 +46,21 @@ export const NO_OPTIONS: Readonly<Record<string, never>> = Object.freeze({})
  * throws if the application passed another argument after the options. Pass that argument as
  * `surplus`.
  */
-export function checkOptions(options: object, rules: Rules, asked: Asked, surplus?: unknown): void {
+export function checkOptions(
+  options: object,
+  rules: OptionRules,
+  asked: Asked,
+  surplus?: unknown,
+): void {
   if (options !== NO_OPTIONS) {
     const reason = faultOf(options, rules)
     if (reason !== undefined) throw new ZkError('badArguments', asked, { reason })
   }
-  checkNoMore(surplus, asked)
+  checkNoMoreArguments(surplus, asked)
 }
 
 /** Throws ZkError if the caller passed more arguments than the method takes. */
-export function checkNoMore(surplus: unknown, asked: Asked): void {
+export function checkNoMoreArguments(surplus: unknown, asked: Asked): void {
   if (surplus === undefined) return
   const reason = `${shown(surplus)} is one argument too many`
   throw new ZkError('badArguments', asked, { reason })
@@ -67,7 +72,7 @@ export function checkArgument(name: string, value: unknown, rule: Rule, asked: A
   if (reason !== undefined) throw new ZkError('badArguments', asked, { reason })
 }
 
-function faultOf(options: unknown, rules: Rules): string | undefined {
+function faultOf(options: unknown, rules: OptionRules): string | undefined {
   const expected = (): string => `expected { ${Object.keys(rules).join(', ')} }`
   // Check for a plain object without `instanceof`, which fails under test runners that have their
   // own copies of the built-in classes. This check also rejects an AbortSignal that was passed in

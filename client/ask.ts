@@ -1,6 +1,6 @@
 /** Turns a request into a promise. */
 
-import { messageOf } from '../lib/base/error-message.ts'
+import { errorMessageOf } from '../lib/base/error-message.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import type { Reader } from '../lib/wire/reader.ts'
 import {
@@ -11,7 +11,7 @@ import {
 } from '../lib/wire/records/operations.ts'
 import type { Writer } from '../lib/wire/writer.ts'
 import type { PendingCall } from './calls.ts'
-import type { Driver } from './driver.ts'
+import type { SessionDriver } from './driver.ts'
 import { type Asked, replyError, ZkError } from './errors.ts'
 import type { Signal } from './persist.ts'
 
@@ -40,8 +40,8 @@ export interface Request<T> extends Asked {
  * Sends a request. Rejects with ZkError, or with the signal's abort reason. An aborted request that
  * was already sent may still take effect. Its answer is ignored.
  */
-export async function ask<T>(
-  driver: Driver,
+export async function sendRequest<T>(
+  driver: SessionDriver,
   request: Request<T>,
   signal: Signal | undefined,
 ): Promise<T> {
@@ -53,7 +53,7 @@ export async function ask<T>(
   } catch (error) {
     // The error was created when the answer arrived, so its stack trace doesn't show the caller.
     // Capture the trace again here, where V8 knows the async callers.
-    if (error instanceof ZkError) (Error as StackOwner).captureStackTrace?.(error, ask)
+    if (error instanceof ZkError) (Error as StackOwner).captureStackTrace?.(error, sendRequest)
     throw error
   }
 }
@@ -76,8 +76,8 @@ const WRITES: ReadonlySet<OperationName> = new Set<OperationName>([
  * Sends the request for `operation`. `path` is the path that the application passed, relative to
  * the chroot.
  */
-export function askFor<N extends OperationName>(
-  driver: Driver,
+export function sendOperation<N extends OperationName>(
+  driver: SessionDriver,
   operation: N,
   path: string | undefined,
   fields: FieldsOf<N>,
@@ -92,10 +92,14 @@ export function askFor<N extends OperationName>(
     write: (writer: Writer) => write(writer, fields),
     read,
   }
-  return ask(driver, request, signal)
+  return sendRequest(driver, request, signal)
 }
 
-function promise<T>(driver: Driver, request: Request<T>, signal: Signal | undefined): Promise<T> {
+function promise<T>(
+  driver: SessionDriver,
+  request: Request<T>,
+  signal: Signal | undefined,
+): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     if (signal?.aborted === true) throw signal.reason
     let pending: PendingCall | undefined
@@ -137,6 +141,6 @@ function resultOf<T>(request: Request<T>, err: number, reader: Reader): T {
 }
 
 function unreadable(request: Asked & { readonly isWrite: boolean }, error: unknown): ZkError {
-  const reason = `the answer cannot be read: ${messageOf(error)}`
+  const reason = `the answer cannot be read: ${errorMessageOf(error)}`
   return new ZkError('marshallingError', request, { reason, mayHaveHappened: request.isWrite })
 }

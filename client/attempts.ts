@@ -16,7 +16,7 @@ const PROVEN_MS = 1000
  */
 const REFUSALS_MAX = 3
 
-export class Attempts {
+export class ConnectAttempts {
   readonly #random: Random
   /** Number of failed attempts in a row. */
   #failures = 0

@@ -3,8 +3,8 @@
  * Requests that were already sent come first, followed by those that are waiting to be sent.
  */
 
-import { messageOf } from '../lib/base/error-message.ts'
-import { Ring } from '../lib/base/ring.ts'
+import { errorMessageOf } from '../lib/base/error-message.ts'
+import { RingQueue } from '../lib/base/ring.ts'
 import type { BodySink, RequestFrames } from '../lib/wire/client-frames.ts'
 import { JuteError, type Reader } from '../lib/wire/reader.ts'
 import type { Writer } from '../lib/wire/writer.ts'
@@ -50,9 +50,9 @@ export class PendingCall {
 const LOSSES_MAX = 3
 const XID_MAX = 0x7fff_ffff
 
-export class Calls {
-  #sent = new Ring<PendingCall>()
-  #waiting = new Ring<PendingCall>()
+export class PendingCalls {
+  #sent = new RingQueue<PendingCall>()
+  #waiting = new RingQueue<PendingCall>()
   #lastXid = 0
 
   get sentCount(): number {
@@ -122,8 +122,8 @@ export class Calls {
   connectionLost(reason: string): void {
     const sent = this.#sent
     const waiting = this.#waiting
-    this.#sent = new Ring()
-    this.#waiting = new Ring()
+    this.#sent = new RingQueue()
+    this.#waiting = new RingQueue()
     for (let pending = sent.shift(); pending !== undefined; pending = sent.shift()) {
       const { isWrite } = pending.call
       if (!isWrite && ++pending.losses < LOSSES_MAX) this.#waiting.push(pending)
@@ -159,8 +159,8 @@ export class Calls {
   failAll(code: ZkErrorCode, reason?: string): void {
     const sent = this.#sent
     const waiting = this.#waiting
-    this.#sent = new Ring()
-    this.#waiting = new Ring()
+    this.#sent = new RingQueue()
+    this.#waiting = new RingQueue()
     for (let pending = sent.shift(); pending !== undefined; pending = sent.shift()) {
       fail(pending, code, { reason, mayHaveHappened: pending.call.isWrite })
     }
@@ -184,7 +184,7 @@ function fault(
   } catch (error) {
     // JavaScript callers can pass values that can't be encoded. Fail only this request, so that the
     // other requests are unaffected.
-    return messageOf(error)
+    return errorMessageOf(error)
   }
   const { lastBytes } = requests
   if (lastBytes <= maxBytes) return undefined
@@ -196,7 +196,7 @@ function fault(
 }
 
 /** The deadline of the first pending request. Later requests have later deadlines. */
-function deadlineOf(ring: Ring<PendingCall>): number {
+function deadlineOf(ring: RingQueue<PendingCall>): number {
   for (let i = 0; i < ring.length; i++) {
     const pending = ring.at(i)!
     if (!pending.isOver) return pending.deadlineMs

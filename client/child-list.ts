@@ -6,7 +6,7 @@
  */
 import { FrameCutter } from '../lib/wire/frame.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
-import { ANY_FIELD, JuteError, Reader } from '../lib/wire/reader.ts'
+import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../lib/wire/reader.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import type { Request, Signal } from './ask.ts'
 import { Chroot } from './chroot.ts'
@@ -109,7 +109,7 @@ export class ChildNameReader {
     }
     await this.#zk.request(request, { signal: this.#signal })
     this.#nextBucket = to
-    this.#names = this.#kept && new Reader(this.#kept.written(), ANY_FIELD)
+    this.#names = this.#kept && new Reader(this.#kept.written(), UNLIMITED_FIELD_BYTES)
   }
 }
 
@@ -131,7 +131,7 @@ function collector(kept: Writer, from: number, to: number): (piece: Uint8Array) 
         throw new JuteError(`a name of ${length} bytes`)
       },
     },
-    ANY_FIELD,
+    UNLIMITED_FIELD_BYTES,
   )
   let skipped = 0
   return piece => {

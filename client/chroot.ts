@@ -1,5 +1,5 @@
 /** Maps paths for a client whose root is a subtree. Servers know nothing about chroots. */
-import { pathFault } from '../lib/wire/paths.ts'
+import { invalidPathReason } from '../lib/wire/paths.ts'
 import { ZkError } from './errors.ts'
 
 export class Chroot {
@@ -19,7 +19,8 @@ export class Chroot {
 
   /** Like `add`, but checks the path first. Throws ZkError if `path + suffix` is invalid. */
   full(operation: string, path: string, suffix: string = ''): string {
-    const reason = typeof path === 'string' ? pathFault(path + suffix) : 'the path must be a string'
+    const reason =
+      typeof path === 'string' ? invalidPathReason(path + suffix) : 'the path must be a string'
     if (reason !== undefined) throw new ZkError('badArguments', { operation, path }, { reason })
     // A suffix is given if `path` is only the beginning of a path, as for a sequential znode. In
     // that case, '/' must keep its slash, because a name will follow it. `add` can't be used then,
@@ -36,6 +37,6 @@ export class Chroot {
 }
 
 /** The path of a child. */
-export function childOf(path: string, name: string): string {
+export function childPathOf(path: string, name: string): string {
   return path === '/' ? `/${name}` : `${path}/${name}`
 }

@@ -19,7 +19,7 @@ import { connectResponse } from '../lib/wire/records/proto.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import { ChildNameReader } from './child-list.ts'
 import { ZkClient } from './client.ts'
-import { Driver, type LinkEvents } from './driver.ts'
+import { type LinkEvents, SessionDriver } from './driver.ts'
 import { op } from './multi.ts'
 import type { Abortable } from './options.ts'
 import { SESSION, type Sent, TIMEOUT_MS } from './testing/script.ts'
@@ -42,7 +42,7 @@ function connected() {
     for (let at = 0; at < bytes.length; at += 4 + intAt(bytes, at))
       frames.push(new Reader(bytes.slice(at + 4)))
   }
-  const driver = new Driver(
+  const driver = new SessionDriver(
     {
       timeoutMs: TIMEOUT_MS,
       readOnly: false,

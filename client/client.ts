@@ -4,40 +4,46 @@ import { CONFIG_PATH } from '../lib/wire/paths.ts'
 import { readStat, type Stat } from '../lib/wire/records/data.ts'
 import type { FieldsOf, OperationName, ResultOf } from '../lib/wire/records/operations.ts'
 import {
-  ABORTABLE,
-  COUNT,
+  ABORTABLE_RULES,
+  COUNT_RULE,
   checkArgument,
-  checkNoMore,
+  checkNoMoreArguments,
   checkOptions,
-  FUNCTION,
+  FUNCTION_RULE,
   NO_OPTIONS,
 } from './arguments.ts'
-import { ask, askFor, type Request } from './ask.ts'
+import { type Request, sendOperation, sendRequest } from './ask.ts'
 import { Chroot } from './chroot.ts'
-import { type Compound, createOrSet, createWith, deleteTree, update } from './compound.ts'
-import type { Driver } from './driver.ts'
+import {
+  type Compound,
+  createOrSet,
+  createWithOptions,
+  deleteTree,
+  updateData,
+} from './compound.ts'
+import type { SessionDriver } from './driver.ts'
 import type { ClientEvent, StateListener } from './events.ts'
-import { follow } from './follow.ts'
+import { followZnodeData } from './follow.ts'
 import { authInfoOf } from './login.ts'
 import * as multi from './multi.ts'
 import {
   type Abortable,
   type DeleteOptions,
+  OPTION_RULES,
   type Reconfiguration,
   type RemovalOptions,
-  RULES,
   type UpsertOptions,
   type Versioned,
   type Watched,
   type WatchOptions,
 } from './options.ts'
 import { deleteQuota, getQuota, type Quota, type QuotaLimits, setQuota } from './quota.ts'
-import { askRead, type Children, EXISTS, GET_CHILDREN, GET_DATA } from './reads.ts'
+import { type Children, EXISTS, GET_CHILDREN, GET_DATA, sendRead } from './reads.ts'
 import type { WatchType } from './server-watches.ts'
 import type { Credentials, SessionState } from './session.ts'
 import type { Watch } from './watch.ts'
 import type { WatchKind } from './watches.ts'
-import { Watching } from './watching.ts'
+import { WatchRegistrar } from './watching.ts'
 import * as znodes from './znodes.ts'
 
 export interface Identity {
@@ -52,14 +58,14 @@ export interface Identity {
  * timeout.
  */
 export class ZkClient {
-  readonly #driver: Driver
+  readonly #driver: SessionDriver
   readonly #chroot: Chroot
-  readonly #watching: Watching
+  readonly #watching: WatchRegistrar
 
-  constructor(driver: Driver, chroot: string = '') {
+  constructor(driver: SessionDriver, chroot: string = '') {
     this.#driver = driver
     this.#chroot = new Chroot(chroot)
-    this.#watching = new Watching(driver, this.#chroot)
+    this.#watching = new WatchRegistrar(driver, this.#chroot)
   }
 
   get state(): SessionState {
@@ -146,8 +152,8 @@ export class ZkClient {
    */
   async backOff(failures: number, options: Abortable = NO_OPTIONS): Promise<void> {
     const asked = { operation: 'backOff', path: undefined }
-    checkArgument('failures', failures, COUNT, asked)
-    checkOptions(options, ABORTABLE, asked, arguments[2])
+    checkArgument('failures', failures, COUNT_RULE, asked)
+    checkOptions(options, ABORTABLE_RULES, asked, arguments[2])
     await this.#driver.backOff(failures, options.signal)
   }
 
@@ -192,13 +198,14 @@ export class ZkClient {
     options: znodes.CreateOptions & Compound & Abortable = NO_OPTIONS,
   ): Promise<znodes.Created> {
     const asked = { operation: 'create', path }
-    checkOptions(options, RULES.create, asked, arguments[3])
-    const { type, write } = znodes.creation(data, options, asked)
+    checkOptions(options, OPTION_RULES.create, asked, arguments[3])
+    const { type, write } = znodes.buildCreateRequest(data, options, asked)
     // The path of a sequential znode may end in a slash, because the server appends a number. So
     // validate the path with '0' appended.
     const full = this.#chroot.full('create', path, options.sequential ? '0' : '')
-    if (options.parents || options.protected) return await createWith(this, path, data, options)
-    return await ask(
+    if (options.parents || options.protected)
+      return await createWithOptions(this, path, data, options)
+    return await sendRequest(
       this.#driver,
       {
         ...asked,
@@ -217,14 +224,14 @@ export class ZkClient {
     data: znodes.Data,
     options: UpsertOptions = NO_OPTIONS,
   ): Promise<Stat> {
-    checkOptions(options, RULES.upsert, { operation: 'createOrSet', path }, arguments[3])
+    checkOptions(options, OPTION_RULES.upsert, { operation: 'createOrSet', path }, arguments[3])
     return await createOrSet(this, path, data, options)
   }
 
   async delete(path: string, options: DeleteOptions = NO_OPTIONS): Promise<void> {
     const asked = { operation: 'delete', path }
-    checkOptions(options, RULES.delete, asked, arguments[2])
-    const version = znodes.versionOf(options.version, asked)
+    checkOptions(options, OPTION_RULES.delete, asked, arguments[2])
+    const version = znodes.checkedVersion(options.version, asked)
     const fields = { path: this.#chroot.full('delete', path), version }
     if (options.recursive) await deleteTree(this, path, { version, signal: options.signal })
     else await this.#ask('delete', path, fields, options)
@@ -232,11 +239,11 @@ export class ZkClient {
 
   async setData(path: string, data: znodes.Data, options: Versioned = NO_OPTIONS): Promise<Stat> {
     const asked = { operation: 'setData', path }
-    checkOptions(options, RULES.versioned, asked, arguments[3])
+    checkOptions(options, OPTION_RULES.versioned, asked, arguments[3])
     const fields = {
       path: this.#chroot.full('setData', path),
-      data: znodes.bytesOf(data, asked),
-      version: znodes.versionOf(options.version, asked),
+      data: znodes.encodeZnodeData(data, asked),
+      version: znodes.checkedVersion(options.version, asked),
     }
     return await this.#ask('setData', path, fields, options)
   }
@@ -244,8 +251,8 @@ export class ZkClient {
   /** Like `setData`, but stores the value as JSON. */
   async setJson(path: string, value: unknown, options: Versioned = NO_OPTIONS): Promise<Stat> {
     const asked = { operation: 'setJson', path }
-    checkNoMore(arguments[3], asked)
-    return await this.setData(path, znodes.jsonOf(value, asked), options)
+    checkNoMoreArguments(arguments[3], asked)
+    return await this.setData(path, znodes.serializeJson(value, asked), options)
   }
 
   /**
@@ -259,10 +266,10 @@ export class ZkClient {
     options: UpsertOptions = NO_OPTIONS,
   ): Promise<znodes.ZnodeData> {
     const asked = { operation: 'update', path }
-    checkArgument('change', change, FUNCTION, asked)
-    checkOptions(options, RULES.upsert, asked, arguments[3])
-    const { data, stat } = await update(this, path, change, options)
-    return new znodes.ZnodeData(znodes.bytesOf(data, asked), stat)
+    checkArgument('change', change, FUNCTION_RULE, asked)
+    checkOptions(options, OPTION_RULES.upsert, asked, arguments[3])
+    const { data, stat } = await updateData(this, path, change, options)
+    return new znodes.ZnodeData(znodes.encodeZnodeData(data, asked), stat)
   }
 
   /**
@@ -275,11 +282,11 @@ export class ZkClient {
     options: UpsertOptions = NO_OPTIONS,
   ): Promise<T> {
     const asked = { operation: 'updateJson', path }
-    checkArgument('change', change, FUNCTION, asked)
-    checkNoMore(arguments[3], asked)
+    checkArgument('change', change, FUNCTION_RULE, asked)
+    checkNoMoreArguments(arguments[3], asked)
     const changeJson = async (current: znodes.ZnodeData | undefined): Promise<string> => {
-      const value = current === undefined ? undefined : znodes.parsed(current, asked)
-      return znodes.jsonOf(await change(value as T | undefined), asked)
+      const value = current === undefined ? undefined : znodes.parseZnodeJson(current, asked)
+      return znodes.serializeJson(await change(value as T | undefined), asked)
     }
     return (await this.update(path, changeJson, options)).json() as T
   }
@@ -291,11 +298,11 @@ export class ZkClient {
     options: Versioned = NO_OPTIONS,
   ): Promise<Stat> {
     const asked = { operation: 'setAcl', path }
-    checkOptions(options, RULES.versioned, asked, arguments[3])
+    checkOptions(options, OPTION_RULES.versioned, asked, arguments[3])
     const fields = {
       path: this.#chroot.full('setAcl', path),
-      acl: znodes.aclOf(acl, asked),
-      version: znodes.versionOf(options.version, asked),
+      acl: znodes.checkedAcl(acl, asked),
+      version: znodes.checkedVersion(options.version, asked),
     }
     return await this.#ask('setAcl', path, fields, options)
   }
@@ -308,16 +315,23 @@ export class ZkClient {
     ops: T,
     options: Abortable = NO_OPTIONS,
   ): Promise<multi.Results<T>> {
-    checkOptions(options, ABORTABLE, { operation: 'multi', path: undefined }, arguments[2])
-    const records = multi.recordsOf(ops, 'write', this.#chroot)
+    checkOptions(options, ABORTABLE_RULES, { operation: 'multi', path: undefined }, arguments[2])
+    const records = multi.multiRecordsOf(ops, 'write', this.#chroot)
     const answer = await this.#ask('multi', undefined, { ops: records }, options)
-    const results = await multi.withStats(answer, full => this.exists(this.#chroot.strip(full)))
-    return multi.resultsOf(ops, results, this.#chroot)
+    const results = await multi.fillInMissingStats(answer, full =>
+      this.exists(this.#chroot.strip(full)),
+    )
+    return multi.multiResultsOf(ops, results, this.#chroot)
   }
 
   /** Changes the members of the ensemble. Returns the new configuration. */
   async reconfig(change: Reconfiguration): Promise<znodes.ZnodeData> {
-    checkOptions(change, RULES.reconfig, { operation: 'reconfig', path: undefined }, arguments[1])
+    checkOptions(
+      change,
+      OPTION_RULES.reconfig,
+      { operation: 'reconfig', path: undefined },
+      arguments[1],
+    )
     const { joining, leaving, members, fromConfig } = change
     const fields = {
       joiningServers: joining?.join(',') ?? null,
@@ -336,14 +350,14 @@ export class ZkClient {
    * missing znode, the watch fires when the znode is created.
    */
   async exists(path: string, options: Watched = NO_OPTIONS): Promise<Stat | undefined> {
-    checkOptions(options, RULES.watched, { operation: 'exists', path }, arguments[2])
-    const { stat } = await askRead(this.#driver, this.#chroot, EXISTS, path, options)
+    checkOptions(options, OPTION_RULES.watched, { operation: 'exists', path }, arguments[2])
+    const { stat } = await sendRead(this.#driver, this.#chroot, EXISTS, path, options)
     return stat
   }
 
   async getData(path: string, options: Watched = NO_OPTIONS): Promise<znodes.ZnodeData> {
-    checkOptions(options, RULES.watched, { operation: 'getData', path }, arguments[2])
-    return await askRead(this.#driver, this.#chroot, GET_DATA, path, options)
+    checkOptions(options, OPTION_RULES.watched, { operation: 'getData', path }, arguments[2])
+    return await sendRead(this.#driver, this.#chroot, GET_DATA, path, options)
   }
 
   /**
@@ -352,20 +366,20 @@ export class ZkClient {
    */
   async getJson<T = unknown>(path: string, options: Watched = NO_OPTIONS): Promise<T | undefined> {
     const asked = { operation: 'getJson', path }
-    checkNoMore(arguments[2], asked)
-    return znodes.parsed(await this.getData(path, options), asked) as T | undefined
+    checkNoMoreArguments(arguments[2], asked)
+    return znodes.parseZnodeJson(await this.getData(path, options), asked) as T | undefined
   }
 
   async getChildren(path: string, options: Watched = NO_OPTIONS): Promise<Children> {
-    checkOptions(options, RULES.watched, { operation: 'getChildren', path }, arguments[2])
-    return await askRead(this.#driver, this.#chroot, GET_CHILDREN, path, options)
+    checkOptions(options, OPTION_RULES.watched, { operation: 'getChildren', path }, arguments[2])
+    return await sendRead(this.#driver, this.#chroot, GET_CHILDREN, path, options)
   }
 
   async getAcl(
     path: string,
     options: Abortable = NO_OPTIONS,
   ): Promise<{ readonly acl: readonly znodes.AclEntry[]; readonly stat: Stat }> {
-    checkOptions(options, ABORTABLE, { operation: 'getAcl', path }, arguments[2])
+    checkOptions(options, ABORTABLE_RULES, { operation: 'getAcl', path }, arguments[2])
     const fields = { path: this.#chroot.full('getAcl', path) }
     const { acl, stat } = await this.#ask('getAcl', path, fields, options)
     const entries = (acl ?? []).map(({ perms, scheme, id }) => {
@@ -376,7 +390,12 @@ export class ZkClient {
 
   /** Returns the number of znodes below this one, at any depth. */
   async getAllChildrenNumber(path: string, options: Abortable = NO_OPTIONS): Promise<number> {
-    checkOptions(options, ABORTABLE, { operation: 'getAllChildrenNumber', path }, arguments[2])
+    checkOptions(
+      options,
+      ABORTABLE_RULES,
+      { operation: 'getAllChildrenNumber', path },
+      arguments[2],
+    )
     const fields = { path: this.#chroot.full('getAllChildrenNumber', path) }
     return await this.#ask('getAllChildrenNumber', path, fields, options)
   }
@@ -386,7 +405,12 @@ export class ZkClient {
     prefix: string = '/',
     options: Abortable = NO_OPTIONS,
   ): Promise<readonly string[]> {
-    checkOptions(options, ABORTABLE, { operation: 'getEphemerals', path: prefix }, arguments[2])
+    checkOptions(
+      options,
+      ABORTABLE_RULES,
+      { operation: 'getEphemerals', path: prefix },
+      arguments[2],
+    )
     // A prefix such as `/app/` isn't a valid path by itself, so '0' is appended for the validation.
     // An empty prefix matches all paths.
     const fields = { path: this.#chroot.full('getEphemerals', prefix || '/', '0') }
@@ -402,8 +426,13 @@ export class ZkClient {
     ops: T,
     options: Abortable = NO_OPTIONS,
   ): Promise<multi.ReadResults<T>> {
-    checkOptions(options, ABORTABLE, { operation: 'multiRead', path: undefined }, arguments[2])
-    const records = multi.recordsOf(ops, 'read', this.#chroot)
+    checkOptions(
+      options,
+      ABORTABLE_RULES,
+      { operation: 'multiRead', path: undefined },
+      arguments[2],
+    )
+    const records = multi.multiRecordsOf(ops, 'read', this.#chroot)
     const results = await this.#ask('multiRead', undefined, { ops: records }, options)
     return multi.readResultsOf(ops, results, this.#chroot)
   }
@@ -413,7 +442,7 @@ export class ZkClient {
    * acknowledged to any client before this call.
    */
   async sync(path: string = '/', options: Abortable = NO_OPTIONS): Promise<void> {
-    checkOptions(options, ABORTABLE, { operation: 'sync', path }, arguments[2])
+    checkOptions(options, ABORTABLE_RULES, { operation: 'sync', path }, arguments[2])
     await this.#ask('sync', path, { path: this.#chroot.full('sync', path) }, options)
   }
 
@@ -422,12 +451,12 @@ export class ZkClient {
    * standalone server, the data is empty.
    */
   async getConfig(options: Watched = NO_OPTIONS): Promise<znodes.ZnodeData> {
-    checkNoMore(arguments[1], { operation: 'getConfig', path: undefined })
+    checkNoMoreArguments(arguments[1], { operation: 'getConfig', path: undefined })
     return await this.withChroot('').getData(CONFIG_PATH, options)
   }
 
   async whoAmI(options: Abortable = NO_OPTIONS): Promise<readonly Identity[]> {
-    checkOptions(options, ABORTABLE, { operation: 'whoAmI', path: undefined }, arguments[1])
+    checkOptions(options, ABORTABLE_RULES, { operation: 'whoAmI', path: undefined }, arguments[1])
     const infos = await this.#ask('whoAmI', undefined, {}, options)
     return infos.map(({ authScheme, user }) => ({ scheme: authScheme ?? '', user: user ?? '' }))
   }
@@ -438,7 +467,7 @@ export class ZkClient {
    */
   async addAuth(scheme: string, auth: string | Uint8Array): Promise<void> {
     const asked = { operation: 'addAuth', path: undefined }
-    checkNoMore(arguments[2], asked)
+    checkNoMoreArguments(arguments[2], asked)
     const info = authInfoOf(scheme, auth, asked)
     return new Promise((resolve, reject) => {
       this.#driver.addAuth(info, error => {
@@ -453,15 +482,15 @@ export class ZkClient {
    * after the header, and `read` parses the answer. The chroot is not applied, so use full paths.
    */
   async request<T>(request: Request<T>, options: Abortable = NO_OPTIONS): Promise<T> {
-    checkOptions(options, ABORTABLE, request, arguments[2])
-    return await ask(this.#driver, request, options.signal)
+    checkOptions(options, ABORTABLE_RULES, request, arguments[2])
+    return await sendRequest(this.#driver, request, options.signal)
   }
 
   // ------------------------------------------------------------------------------------ quotas
 
   /** Returns the limits and the current usage of a subtree, or undefined if it has no quota. */
   async getQuota(path: string): Promise<Quota | undefined> {
-    checkNoMore(arguments[1], { operation: 'getQuota', path })
+    checkNoMoreArguments(arguments[1], { operation: 'getQuota', path })
     return await getQuota(this.withChroot(''), this.#chroot.full('getQuota', path))
   }
 
@@ -470,12 +499,12 @@ export class ZkClient {
    * configured with `enforceQuota=true`.
    */
   async setQuota(path: string, limits: QuotaLimits): Promise<void> {
-    checkNoMore(arguments[2], { operation: 'setQuota', path })
+    checkNoMoreArguments(arguments[2], { operation: 'setQuota', path })
     await setQuota(this.withChroot(''), this.#chroot.full('setQuota', path), limits)
   }
 
   async deleteQuota(path: string): Promise<void> {
-    checkNoMore(arguments[1], { operation: 'deleteQuota', path })
+    checkNoMoreArguments(arguments[1], { operation: 'deleteQuota', path })
     await deleteQuota(this.withChroot(''), this.#chroot.full('deleteQuota', path))
   }
 
@@ -486,7 +515,7 @@ export class ZkClient {
    * the events with `for await`, or pass a callback as the option `watch`.
    */
   async addWatch(path: string, options: WatchOptions = NO_OPTIONS): Promise<Watch> {
-    checkOptions(options, RULES.watch, { operation: 'addWatch', path }, arguments[2])
+    checkOptions(options, OPTION_RULES.watch, { operation: 'addWatch', path }, arguments[2])
     return await this.#watching.open(path, options)
   }
 
@@ -499,7 +528,7 @@ export class ZkClient {
     type: WatchType,
     options: RemovalOptions = NO_OPTIONS,
   ): Promise<readonly WatchKind[]> {
-    checkOptions(options, RULES.removal, { operation: 'removeWatches', path }, arguments[3])
+    checkOptions(options, OPTION_RULES.removal, { operation: 'removeWatches', path }, arguments[3])
     return await this.#watching.remove(path, type, options)
   }
 
@@ -512,8 +541,8 @@ export class ZkClient {
     path: string,
     options: Abortable = NO_OPTIONS,
   ): AsyncGenerator<znodes.ZnodeData | undefined, void, undefined> {
-    checkOptions(options, ABORTABLE, { operation: 'follow', path }, arguments[2])
-    return follow(this, path, () => this.#watching.once(path), options.signal)
+    checkOptions(options, ABORTABLE_RULES, { operation: 'follow', path }, arguments[2])
+    return followZnodeData(this, path, () => this.#watching.once(path), options.signal)
   }
 
   #ask<N extends OperationName>(
@@ -522,6 +551,6 @@ export class ZkClient {
     fields: FieldsOf<N>,
     { signal }: Abortable,
   ): Promise<ResultOf<N>> {
-    return askFor(this.#driver, operation, path, fields, signal)
+    return sendOperation(this.#driver, operation, path, fields, signal)
   }
 }

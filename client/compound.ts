@@ -1,19 +1,19 @@
 /** Operations that need several requests. They are not atomic. */
 import { Perms } from '../lib/wire/opcodes.ts'
-import { nameOf, parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
+import { baseNameOf, parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import type { Signal } from './ask.ts'
 import { ChildNameReader, type Requester } from './child-list.ts'
-import { childOf } from './chroot.ts'
+import { childPathOf } from './chroot.ts'
 import {
-  hasCode,
+  hasErrorCode,
+  ignoreErrorCode,
   isRefusal,
   isRetryable,
-  orAbort,
-  persist,
-  Retry,
+  RetryBackoff,
   type RetryClient,
-  unless,
+  raceWithAbort,
+  retryTransient,
 } from './persist.ts'
 import { walkSubtree } from './walk.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
@@ -49,7 +49,7 @@ type Plain = CreateOptions & { readonly signal?: Signal | undefined }
 /**
  * Runs `request`. If `parent` is missing, creates it with its missing ancestors and tries again.
  */
-export async function below<T>(
+export async function retryWithParents<T>(
   zk: Znodes,
   parent: string,
   parents: Parents,
@@ -62,12 +62,12 @@ export async function below<T>(
       // Give up if the missing parent is the client's root, which is possible only with a chroot.
       // The client can't create its chroot znode, because that znode's parent lies outside the
       // chroot.
-      if (!hasCode(error, 'noNode') || parent === '' || parent === '/') throw error
+      if (!hasErrorCode(error, 'noNode') || parent === '' || parent === '/') throw error
       // Try to create the deepest missing parent first, and go up only if that fails. Starting at
       // the top could fail, because the client may have no permissions on the ancestors that
       // already exist.
       const create = (): Promise<unknown> => zk.create(parent, null, parents)
-      await unless('nodeExists', below(zk, parentOf(parent), parents, create))
+      await ignoreErrorCode('nodeExists', retryWithParents(zk, parentOf(parent), parents, create))
     }
   }
 }
@@ -83,17 +83,19 @@ export async function createProtected(
   create: (path: string) => Promise<Created>,
   signal: Signal | undefined,
 ): Promise<Created> {
-  const retry = new Retry(zk, signal)
+  const retry = new RetryBackoff(zk, signal)
   const parent = parentOf(path) || '/'
-  const prefix = `_c_${zk.uuid()}-${nameOf(path)}`
+  const prefix = `_c_${zk.uuid()}-${baseNameOf(path)}`
   for (;;) {
     try {
-      return await create(childOf(parent, prefix))
+      return await create(childPathOf(parent, prefix))
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
       // The create may have succeeded despite the error, so look for the znode. Look even if the
       // caller has aborted, because in that case the znode must be found in order to be deleted.
-      const found = isRefusal(error) ? undefined : await persist(zk, () => find(zk, parent, prefix))
+      const found = isRefusal(error)
+        ? undefined
+        : await retryTransient(zk, () => find(zk, parent, prefix))
       if (found !== undefined) return found
       await retry.after(error)
     }
@@ -104,20 +106,20 @@ async function find(zk: Znodes, parent: string, prefix: string): Promise<Created
   // Sync before searching, because the current server may lag behind the one that created the
   // znode, and would then not list it.
   await zk.sync(parent)
-  const names = (await unless('noNode', zk.getChildren(parent)))?.children ?? []
-  for (const path of names.filter(n => n.startsWith(prefix)).map(n => childOf(parent, n))) {
+  const names = (await ignoreErrorCode('noNode', zk.getChildren(parent)))?.children ?? []
+  for (const path of names.filter(n => n.startsWith(prefix)).map(n => childPathOf(parent, n))) {
     const stat = await zk.exists(path)
     if (stat === undefined) continue
     if (stat.ephemeralOwner === 0n || stat.ephemeralOwner === zk.session?.id) return { path, stat }
     // The znode is ephemeral, and belongs to an earlier session of this client. It would disappear
     // as soon as the servers end that session, so delete it instead of using it.
-    await unless('noNode', zk.delete(path))
+    await ignoreErrorCode('noNode', zk.delete(path))
   }
   return undefined
 }
 
 /** Implements `create` with the options `parents` and `protected`. */
-export async function createWith(
+export async function createWithOptions(
   zk: Znodes,
   path: string,
   data: Data,
@@ -128,14 +130,14 @@ export async function createWith(
   const acl = options.acl?.some(({ perms }) => perms & Perms.create) ? options.acl : undefined
   const create = (at: string, more: Pick<Plain, 'signal'>): Promise<Created> => {
     const request = (): Promise<Created> => zk.create(at, data, { ...options, ...more })
-    return parents ? below(zk, parentOf(at), { acl, ...more }, request) : request()
+    return parents ? retryWithParents(zk, parentOf(at), { acl, ...more }, request) : request()
   }
   if (!isProtected) return await create(path, { signal })
   if (signal?.aborted === true) throw signal.reason
   const created = createProtected(zk, path, at => create(at, {}), signal)
   // If the signal aborts, delete the znode as soon as it has been created. The caller never learns
   // the znode's name, and so can't delete it.
-  return await orAbort(created, signal, own => persist(zk, () => zk.delete(own.path)))
+  return await raceWithAbort(created, signal, own => retryTransient(zk, () => zk.delete(own.path)))
 }
 
 export interface Compound {
@@ -160,8 +162,8 @@ export async function createOrSet(
 ): Promise<Stat> {
   for (;;) {
     const stat =
-      (await unless('noNode', zk.setData(path, data, { signal: options.signal }))) ??
-      (await unless('nodeExists', zk.create(path, data, options)))?.stat
+      (await ignoreErrorCode('noNode', zk.setData(path, data, { signal: options.signal }))) ??
+      (await ignoreErrorCode('nodeExists', zk.create(path, data, options)))?.stat
     if (stat !== undefined) return stat
   }
 }
@@ -170,7 +172,7 @@ export async function createOrSet(
  * Implements `ZkClient.update`. Returns the data that was written, and the znode's stat after the
  * write.
  */
-export async function update(
+export async function updateData(
   zk: Znodes,
   path: string,
   change: (current: ZnodeData | undefined) => Data | Promise<Data>,
@@ -178,7 +180,7 @@ export async function update(
 ): Promise<{ readonly data: Data; readonly stat: Stat }> {
   const { signal } = options
   for (;;) {
-    const current = await unless('noNode', zk.getData(path, { signal }))
+    const current = await ignoreErrorCode('noNode', zk.getData(path, { signal }))
     const data = await change(current)
     try {
       if (current === undefined) return { data, stat: (await zk.create(path, data, options)).stat }
@@ -187,8 +189,8 @@ export async function update(
       // These errors mean that another client has changed the znode first. In that case, try again.
       const isLate =
         current === undefined
-          ? hasCode(error, 'nodeExists')
-          : hasCode(error, 'badVersion', 'noNode')
+          ? hasErrorCode(error, 'nodeExists')
+          : hasErrorCode(error, 'badVersion', 'noNode')
       if (!isLate) throw error
     }
   }
@@ -215,7 +217,7 @@ export async function deleteTree(zk: Znodes, path: string, options: Versioned): 
  */
 async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<boolean> {
   const isGone = (path: string): Promise<boolean> =>
-    isDeleted(unless('noNode', zk.delete(path, { signal })))
+    isDeleted(ignoreErrorCode('noNode', zk.delete(path, { signal })))
   let isEmpty = true
   await walkSubtree(top, {
     enter: async path => {
@@ -223,7 +225,7 @@ async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<bo
         return undefined
       return {
         state: null,
-        children: await unless('noNode', ChildNameReader.open(zk, path, signal)),
+        children: await ignoreErrorCode('noNode', ChildNameReader.open(zk, path, signal)),
       }
     },
     leave: async path => {
@@ -236,7 +238,7 @@ async function deleteBelow(zk: Znodes, top: string, signal?: Signal): Promise<bo
 /** Waits for a delete. Returns false if it failed because the znode has children. */
 async function isDeleted(request: Promise<unknown>): Promise<boolean> {
   return (
-    (await unless(
+    (await ignoreErrorCode(
       'notEmpty',
       request.then(() => true),
     )) === true

@@ -46,7 +46,7 @@ interface Touch {
   readonly reportedMs: number
 }
 
-export class Contact {
+export class LeaderContact {
   /**
    * The latest time at which the leader is known to have heard from the client. It may also have
    * heard from the client since then.

@@ -4,9 +4,9 @@ import { backoffMs } from '../lib/base/backoff.ts'
 import type { Alarm, Clock, Timers } from '../lib/base/ports.ts'
 import type { Call, PendingCall } from './calls.ts'
 import type { ZkError } from './errors.ts'
-import { Events } from './events.ts'
+import { ClientEventEmitter } from './events.ts'
 import type { AuthInfo, LoginPorts } from './login.ts'
-import { orAbort, type Signal } from './persist.ts'
+import { raceWithAbort, type Signal } from './persist.ts'
 import { Session, type SessionOptions, type SessionOutputs, type SessionState } from './session.ts'
 import type { Watch } from './watch.ts'
 import { Watches } from './watches.ts'
@@ -64,12 +64,12 @@ export interface ClientPorts extends LoginPorts {
 const BACK_OFF_FIRST_MS = 100
 const BACK_OFF_MAX_MS = 2000
 
-export class Driver implements SessionOutputs {
+export class SessionDriver implements SessionOutputs {
   readonly session: Session
   readonly watches: Watches = new Watches()
   /** Open watches. They end with the session. */
   readonly openWatches: Set<Watch> = new Set()
-  readonly events: Events = new Events()
+  readonly events: ClientEventEmitter = new ClientEventEmitter()
   readonly diagnostics: Diagnostics | undefined
   readonly #ports: ClientPorts
   #link: LinkEvents | undefined = undefined
@@ -116,7 +116,7 @@ export class Driver implements SessionOutputs {
     const alarm = timers.after(halfMs + random.int(halfMs), wake)
     const off = this.events.add('state', wake)
     try {
-      await orAbort(due, signal)
+      await raceWithAbort(due, signal)
     } finally {
       alarm.cancel()
       off()

@@ -22,7 +22,7 @@ const EVENTS: readonly ClientEvent[] = [
   'certain',
 ]
 
-export class Events {
+export class ClientEventEmitter {
   /** The listeners of each event. Each listener maps to true if it must be called only once. */
   readonly #listeners = new Map(EVENTS.map(event => [event, new Map<StateListener, boolean>()]))
 

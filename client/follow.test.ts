@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ZkError, type ZkErrorCode } from './errors.ts'
-import { follow } from './follow.ts'
+import { followZnodeData } from './follow.ts'
 import { Watch } from './watch.ts'
 import type { Watcher } from './watches.ts'
 import { ZnodeData } from './znodes.ts'
@@ -29,7 +29,7 @@ function clientThatFails(codes: ZkErrorCode[], text: string) {
 void test('what passes does not end the loop, and the latest value comes', async () => {
   const changes = new Watch(async () => {})
   const { client, watchers } = clientThatFails(['connectionLoss', 'requestTimeout'], 'x')
-  const values = follow(client, '/a', () => changes, undefined)
+  const values = followZnodeData(client, '/a', () => changes, undefined)
   assert.equal((await values.next()).value?.text, 'x')
   assert.equal(watchers.length, 3)
   const next = values.next()
@@ -39,11 +39,11 @@ void test('what passes does not end the loop, and the latest value comes', async
 
 void test('what does not pass ends it: a refusal, and the end of the client', async () => {
   const refused = clientThatFails(['noAuth'], '')
-  const values = follow(refused.client, '/a', () => new Watch(async () => {}), undefined)
+  const values = followZnodeData(refused.client, '/a', () => new Watch(async () => {}), undefined)
   await assert.rejects(values.next(), { code: 'noAuth' })
   const ended = clientThatFails([], 'x')
   const change = new Watch(async () => {})
-  const loop = follow(ended.client, '/a', () => change, undefined)
+  const loop = followZnodeData(ended.client, '/a', () => change, undefined)
   await loop.next()
   ended.client.getData = clientThatFails(['closing'], '').client.getData
   change.notify({ type: 'dataChanged', path: '/a', zxid: 1n })
@@ -51,7 +51,7 @@ void test('what does not pass ends it: a refusal, and the end of the client', as
   const changes = new Watch(async () => {})
   const expired = clientThatFails(['sessionExpired'], '')
   changes.end()
-  await assert.rejects(follow(expired.client, '/a', () => changes, undefined).next(), {
+  await assert.rejects(followZnodeData(expired.client, '/a', () => changes, undefined).next(), {
     code: 'sessionExpired',
   })
 })

@@ -1,7 +1,13 @@
 /** Follows a znode's content with one-shot watches, which every server supports. */
 import type { Signal } from './ask.ts'
 import { isWatchRefusal } from './errors.ts'
-import { hasCode, isRetryable, Retry, type RetryClient, unless } from './persist.ts'
+import {
+  hasErrorCode,
+  ignoreErrorCode,
+  isRetryable,
+  RetryBackoff,
+  type RetryClient,
+} from './persist.ts'
 import type { Watch } from './watch.ts'
 import type { Watcher } from './watches.ts'
 import type { ZnodeData } from './znodes.ts'
@@ -20,7 +26,7 @@ interface Options {
  * Yields the content of a znode after each change. `watch` must return a Watch that ends when the
  * client is closed or its session expires.
  */
-export async function* follow(
+export async function* followZnodeData(
   client: Readable,
   path: string,
   watch: () => Watch,
@@ -38,7 +44,7 @@ export async function* follow(
   let isBegun = false
   let last: ZnodeData | undefined
   try {
-    for (let retry = new Retry(client, signal), isPolled = false; ; ) {
+    for (let retry = new RetryBackoff(client, signal), isPolled = false; ; ) {
       let found: Found
       try {
         found = await read(client, path, options)
@@ -54,11 +60,11 @@ export async function* follow(
       isPolled = refusal !== undefined
       if (isPolled) await retry.after(refusal)
       else if ((await changes.next()).done === true) return
-      else retry = new Retry(client, signal)
+      else retry = new RetryBackoff(client, signal)
     }
   } catch (error) {
     // The loop ends without an error when the client closes, even in the middle of a read.
-    if (!isBegun || !hasCode(error, 'closing')) throw error
+    if (!isBegun || !hasErrorCode(error, 'closing')) throw error
   } finally {
     signal?.removeEventListener('abort', onAbort)
     await changes.close()
@@ -69,7 +75,8 @@ interface Found {
   /** The znode's content. Undefined if it does not exist. */
   readonly value: ZnodeData | undefined
   /**
-   * The error with which the server refused the watch, if it did. `follow` must then poll instead.
+   * The error with which the server refused the watch, if it did. `followZnodeData` must then poll
+   * instead.
    */
   readonly refusal?: unknown
 }
@@ -84,6 +91,9 @@ async function read(client: Readable, path: string, options: Options): Promise<F
     refusal = error
   }
   // The znode may have been deleted since `exists` answered. The watch will report that deletion.
-  const value = await unless('noNode', client.getData(path, { ...options, watch: undefined }))
+  const value = await ignoreErrorCode(
+    'noNode',
+    client.getData(path, { ...options, watch: undefined }),
+  )
   return { value, refusal }
 }

@@ -1,9 +1,9 @@
 /** The credentials of a client, which it must send again on each new connection. */
 import type { Hash, Random } from '../lib/base/ports.ts'
-import type { Opening } from '../lib/kerberos/sasl-gssapi.ts'
+import type { GssapiClientStart } from '../lib/kerberos/sasl-gssapi.ts'
 import type { RequestFrames } from '../lib/wire/client-frames.ts'
 import {
-  CLIENT_SERVICE,
+  CLIENT_SASL_SERVICE,
   DigestMd5Client,
   makeNonce,
   type SaslSide,
@@ -13,7 +13,7 @@ import { Xid } from '../lib/wire/opcodes.ts'
 import type { Reader } from '../lib/wire/reader.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
 import { type Asked, replyError, ZkError, type ZkErrorCode } from './errors.ts'
-import { bytesOf } from './znodes.ts'
+import { encodeZnodeData } from './znodes.ts'
 
 /** The arguments of addAuth. For `digest`, `auth` is the text `user:password`. */
 export interface AuthInfo {
@@ -33,7 +33,7 @@ export interface TicketSource {
    * Gets the first message of a login, which may require asking the KDC. `done` receives that
    * message, or the reason for a failure, and is always called asynchronously.
    */
-  open(done: (opening: Opening | string) => void): void
+  open(done: (opening: GssapiClientStart | string) => void): void
 }
 
 /** Thrown when the login fails on this connection but may succeed on the next one. */
@@ -44,7 +44,7 @@ export class LoginInterrupted extends Error {}
  * check, invalid credentials would cause an error on every new connection, long after the call.
  */
 export function authInfoOf(scheme: string, auth: string | Uint8Array, asked: Asked): AuthInfo {
-  if (typeof scheme === 'string') return { scheme, auth: bytesOf(auth, asked) ?? EMPTY }
+  if (typeof scheme === 'string') return { scheme, auth: encodeZnodeData(auth, asked) ?? EMPTY }
   throw new ZkError('badArguments', asked, { reason: 'the scheme must be a string' })
 }
 
@@ -76,7 +76,7 @@ export class Login {
   /** Identities sent on this connection and not answered yet. Answers arrive in order. */
   #unanswered: Entry[] = []
   #side: SaslSide | undefined = undefined
-  #opening: Opening | undefined = undefined
+  #opening: GssapiClientStart | undefined = undefined
   /** True once a server has accepted a ticket of this client. */
   #isProven = false
 
@@ -105,7 +105,7 @@ export class Login {
     }
     if (this.#sasl === undefined) return false
     const nonce = makeNonce(this.#random)
-    this.#side = new DigestMd5Client(this.#hash, CLIENT_SERVICE, this.#sasl, nonce)
+    this.#side = new DigestMd5Client(this.#hash, CLIENT_SASL_SERVICE, this.#sasl, nonce)
     sendToken(requests, EMPTY)
     return true
   }
@@ -116,7 +116,7 @@ export class Login {
    * throws LoginInterrupted, so that the client retries and its session survives an outage of the
    * KDC.
    */
-  ticketCame(opening: Opening | string, requests: RequestFrames): void {
+  ticketCame(opening: GssapiClientStart | string, requests: RequestFrames): void {
     if (typeof opening === 'string') {
       throw this.#isProven ? new LoginInterrupted(opening) : saslError(opening)
     }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { Chroot } from './chroot.ts'
-import { op, resultsOf } from './multi.ts'
+import { multiResultsOf, op } from './multi.ts'
 
 const ROOT = new Chroot('')
 
@@ -12,14 +12,14 @@ test('a multi fails with the operation that the server refused', () => {
   const results = [ErrorCode.ok, ErrorCode.noNode, ErrorCode.runtimeInconsistency].map(err => {
     return { type: OpCode.error, err }
   })
-  throws(() => resultsOf(ops, results, ROOT), { code: 'noNode', path: '/b', index: 1 })
+  throws(() => multiResultsOf(ops, results, ROOT), { code: 'noNode', path: '/b', index: 1 })
 })
 
 test('a result of another type is an error of the server', () => {
   const results = [{ type: OpCode.delete }]
-  throws(() => resultsOf([op.create('/a')], results, ROOT), {
+  throws(() => multiResultsOf([op.create('/a')], results, ROOT), {
     code: 'marshallingError',
     mayHaveHappened: true,
   })
-  deepEqual(resultsOf([op.delete('/a')], [{ type: OpCode.delete }], ROOT), [undefined])
+  deepEqual(multiResultsOf([op.delete('/a')], [{ type: OpCode.delete }], ROOT), [undefined])
 })

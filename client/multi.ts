@@ -6,19 +6,25 @@ import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import type { MultiOp, MultiResult } from '../lib/wire/records/proto.ts'
-import { checkArgument, checkNoMore, checkOptions, LIST, NO_OPTIONS } from './arguments.ts'
+import {
+  checkArgument,
+  checkNoMoreArguments,
+  checkOptions,
+  LIST_RULE,
+  NO_OPTIONS,
+} from './arguments.ts'
 import type { Chroot } from './chroot.ts'
 import { type Asked, replyError, ZkError } from './errors.ts'
 import {
-  bytesOf,
+  buildCreateRequest,
+  buildPathRequest,
   CREATE_RULES,
   type Created,
   type CreateOptions,
-  creation,
+  checkedVersion,
   type Data,
+  encodeZnodeData,
   type PathRequest,
-  requestAt,
-  versionOf,
   ZnodeData,
 } from './znodes.ts'
 
@@ -80,18 +86,18 @@ export const op: {
       const stat = result.type === OpCode.create2 ? result.stat : NO_STAT
       return { path: chroot.strip(result.path ?? ''), stat }
     }
-    return { ...asked, kind: 'write', suffix, ...creation(data, options, asked), read }
+    return { ...asked, kind: 'write', suffix, ...buildCreateRequest(data, options, asked), read }
   },
   delete: (path, version, ...[surplus]: unknown[]) => versioned('delete', path, version, surplus),
   setData: (path, data, given, ...[surplus]: unknown[]) => {
     const asked = { operation: 'setData', path }
-    checkNoMore(surplus, asked)
-    const bytes = bytesOf(data, asked)
-    const version = versionOf(given, asked)
+    checkNoMoreArguments(surplus, asked)
+    const bytes = encodeZnodeData(data, asked)
+    const version = checkedVersion(given, asked)
     return {
       ...asked,
       kind: 'write',
-      ...requestAt('setData', path => ({ path, data: bytes, version })),
+      ...buildPathRequest('setData', path => ({ path, data: bytes, version })),
       read: result => (result.type === OpCode.setData ? result.stat : unexpected(result)),
     }
   },
@@ -114,8 +120,12 @@ function reading(
   surplus: unknown,
 ): Omit<ReadOp<unknown>, 'read'> {
   const asked = { operation, path }
-  checkNoMore(surplus, asked)
-  return { ...asked, kind: 'read', ...requestAt(operation, path => ({ path, watch: false })) }
+  checkNoMoreArguments(surplus, asked)
+  return {
+    ...asked,
+    kind: 'read',
+    ...buildPathRequest(operation, path => ({ path, watch: false })),
+  }
 }
 
 function versioned(
@@ -125,9 +135,9 @@ function versioned(
   surplus: unknown,
 ): WriteOp<undefined> {
   const asked = { operation, path }
-  checkNoMore(surplus, asked)
-  const version = versionOf(given, asked)
-  const request = requestAt(operation, path => ({ path, version }))
+  checkNoMoreArguments(surplus, asked)
+  const version = checkedVersion(given, asked)
+  const request = buildPathRequest(operation, path => ({ path, version }))
   return { ...asked, kind: 'write', ...request, read: () => undefined }
 }
 
@@ -140,13 +150,13 @@ function unexpected(result: MultiResult): never {
  * Converts the operations to the records of one request. Throws ZkError if any operation doesn't
  * match the parameter `kind`, such as a read among the writes of a `multi`.
  */
-export function recordsOf(
+export function multiRecordsOf(
   ops: readonly Op<unknown>[],
   kind: Op<unknown>['kind'],
   chroot: Chroot,
 ): readonly MultiOp[] {
   const asked = { operation: kind === 'write' ? 'multi' : 'multiRead', path: undefined }
-  checkArgument('ops', ops, LIST, asked)
+  checkArgument('ops', ops, LIST_RULE, asked)
   return ops.map((each: Op<unknown> | undefined, index) => {
     if (each?.kind !== kind) {
       throw new ZkError('badArguments', asked, { reason: `operation ${index} is no ${kind} of op` })
@@ -158,7 +168,7 @@ export function recordsOf(
 }
 
 /** Returns the results of a multi. Throws MultiError if it failed. */
-export function resultsOf<const T extends readonly Op<unknown>[]>(
+export function multiResultsOf<const T extends readonly Op<unknown>[]>(
   ops: T,
   results: readonly MultiResult[],
   chroot: Chroot,
@@ -176,7 +186,7 @@ export function resultsOf<const T extends readonly Op<unknown>[]>(
  * that read fails, the result gets the placeholder `NO_STAT`. Throwing would be wrong, because the
  * multi itself has succeeded.
  */
-export async function withStats(
+export async function fillInMissingStats(
   results: readonly MultiResult[],
   statOf: (path: string) => Promise<Stat | undefined>,
 ): Promise<readonly MultiResult[]> {

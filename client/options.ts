@@ -1,6 +1,13 @@
 /** The options of the client's methods. */
 
-import { ABORTABLE, FLAG, FUNCTION, LATER, LIST, type Rules } from './arguments.ts'
+import {
+  ABORTABLE_RULES,
+  CHECKED_LATER,
+  FLAG_RULE,
+  FUNCTION_RULE,
+  LIST_RULE,
+  type OptionRules,
+} from './arguments.ts'
 import type { Signal } from './ask.ts'
 import type { Compound } from './compound.ts'
 import type { Watcher } from './watches.ts'
@@ -83,21 +90,33 @@ export interface Reconfiguration extends Abortable {
   readonly fromConfig?: bigint | undefined
 }
 
-const UPSERT: Rules = { mode: LATER, ttlMs: LATER, acl: LATER, parents: FLAG, ...ABORTABLE }
+const UPSERT: OptionRules = {
+  mode: CHECKED_LATER,
+  ttlMs: CHECKED_LATER,
+  acl: CHECKED_LATER,
+  parents: FLAG_RULE,
+  ...ABORTABLE_RULES,
+}
 
 /** The allowed keys of each options type, which are checked at run time for JavaScript callers. */
-export const RULES: Readonly<
+export const OPTION_RULES: Readonly<
   Record<
     'create' | 'upsert' | 'delete' | 'versioned' | 'watched' | 'watch' | 'removal' | 'reconfig',
-    Rules
+    OptionRules
   >
 > = {
-  create: { ...CREATE_RULES, parents: FLAG, protected: FLAG, ...ABORTABLE },
+  create: { ...CREATE_RULES, parents: FLAG_RULE, protected: FLAG_RULE, ...ABORTABLE_RULES },
   upsert: UPSERT,
-  delete: { version: LATER, recursive: FLAG, ...ABORTABLE },
-  versioned: { version: LATER, ...ABORTABLE },
-  watched: { watch: FUNCTION, ...ABORTABLE },
-  watch: { recursive: FLAG, watch: FUNCTION, ...ABORTABLE },
-  removal: { local: FLAG, watch: FUNCTION, ...ABORTABLE },
-  reconfig: { joining: LIST, leaving: LIST, members: LIST, fromConfig: LATER, ...ABORTABLE },
+  delete: { version: CHECKED_LATER, recursive: FLAG_RULE, ...ABORTABLE_RULES },
+  versioned: { version: CHECKED_LATER, ...ABORTABLE_RULES },
+  watched: { watch: FUNCTION_RULE, ...ABORTABLE_RULES },
+  watch: { recursive: FLAG_RULE, watch: FUNCTION_RULE, ...ABORTABLE_RULES },
+  removal: { local: FLAG_RULE, watch: FUNCTION_RULE, ...ABORTABLE_RULES },
+  reconfig: {
+    joining: LIST_RULE,
+    leaving: LIST_RULE,
+    members: LIST_RULE,
+    fromConfig: CHECKED_LATER,
+    ...ABORTABLE_RULES,
+  },
 }

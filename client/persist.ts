@@ -24,16 +24,19 @@ export const TRANSIENT_ERRORS: readonly ZkErrorCode[] = [
   'notReadOnly',
 ]
 
-export function hasCode(error: unknown, ...codes: readonly ZkErrorCode[]): error is ZkError {
+export function hasErrorCode(error: unknown, ...codes: readonly ZkErrorCode[]): error is ZkError {
   return error instanceof ZkError && codes.includes(error.code)
 }
 
 /** Returns the result of a request, or undefined if the request fails with this code. */
-export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise<T | undefined> {
+export async function ignoreErrorCode<T>(
+  code: ZkErrorCode,
+  request: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await request
   } catch (error) {
-    if (hasCode(error, code)) return undefined
+    if (hasErrorCode(error, code)) return undefined
     throw error
   }
 }
@@ -43,7 +46,7 @@ export async function unless<T>(code: ZkErrorCode, request: Promise<T>): Promise
  * retry too.
  */
 export function isRefusal(error: unknown): boolean {
-  return hasCode(error, 'notReadOnly', 'throttledOp', 'quotaExceeded')
+  return hasErrorCode(error, 'notReadOnly', 'throttledOp', 'quotaExceeded')
 }
 
 /**
@@ -51,7 +54,9 @@ export function isRefusal(error: unknown): boolean {
  * caller learns of it.
  */
 export function isRetryable(zk: Pick<RetryClient, 'isOver'>, error: unknown): boolean {
-  return (hasCode(error, ...TRANSIENT_ERRORS, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
+  return (
+    (hasErrorCode(error, ...TRANSIENT_ERRORS, 'throttledOp') || isWatchRefusal(error)) && !zk.isOver
+  )
 }
 
 export function throwIfAborted(signal: Signal | undefined): void {
@@ -59,7 +64,7 @@ export function throwIfAborted(signal: Signal | undefined): void {
 }
 
 /** Decides how long to wait between the attempts of one request. */
-export class Retry {
+export class RetryBackoff {
   readonly #zk: Pick<RetryClient, 'backOff'>
   readonly #signal: Signal | undefined
   #refusals = 0
@@ -76,7 +81,7 @@ export class Retry {
   async after(error: unknown): Promise<void> {
     // Pause only after a refusal or `sessionMoved`. After other errors, the retry waits for the
     // next connection, and reconnecting has its own back-off.
-    if (isRefusal(error) || hasCode(error, 'sessionMoved')) {
+    if (isRefusal(error) || hasErrorCode(error, 'sessionMoved')) {
       await this.#zk.backOff(++this.#refusals, { signal: this.#signal })
     }
     throwIfAborted(this.#signal)
@@ -87,32 +92,32 @@ export class Retry {
  * Repeats an idempotent request until it is answered. Aborting `signal` prevents further attempts,
  * but doesn't interrupt the current one.
  */
-export async function persist<T>(
+export async function retryTransient<T>(
   zk: RetryClient,
   request: () => Promise<T>,
   signal?: Signal,
 ): Promise<T> {
-  return await repeat(new Retry(zk, signal), request, error => isRetryable(zk, error))
+  return await repeat(new RetryBackoff(zk, signal), request, error => isRetryable(zk, error))
 }
 
 /**
- * Like `persist`, but also retries while a quota is exceeded. Recipes use it when they have to
- * create or update their znodes again, for example when a candidate rejoins an election.
+ * Like `retryTransient`, but also retries while a quota is exceeded. Recipes use it when they have
+ * to create or update their znodes again, for example when a candidate rejoins an election.
  */
-export async function restore<T>(
+export async function retryAlsoOverQuota<T>(
   zk: RetryClient,
   request: () => Promise<T>,
   signal?: Signal,
 ): Promise<T> {
   return await repeat(
-    new Retry(zk, signal),
+    new RetryBackoff(zk, signal),
     request,
     error => isRetryable(zk, error) || (isRefusal(error) && !zk.isOver),
   )
 }
 
 async function repeat<T>(
-  retry: Retry,
+  retry: RetryBackoff,
   request: () => Promise<T>,
   isRepeated: (error: unknown) => boolean,
 ): Promise<T> {
@@ -130,7 +135,7 @@ async function repeat<T>(
  * Waits for `work`, but rejects as soon as the signal aborts. The work itself keeps running after
  * an abort. If it succeeds later, its result is passed to `undo`.
  */
-export async function orAbort<T>(
+export async function raceWithAbort<T>(
   work: Promise<T>,
   signal: Signal | undefined,
   undo: (result: T) => unknown = () => {},

@@ -1,10 +1,16 @@
 /** Quotas are znodes below /zookeeper/quota. Servers read them and update the usage. */
-import { LIMITS_NAME, nameOf, parentOf, QUOTA_PATH, STATS_NAME } from '../lib/wire/paths.ts'
+import {
+  baseNameOf,
+  parentOf,
+  QUOTA_LIMITS_NAME,
+  QUOTA_PATH,
+  QUOTA_STATS_NAME,
+} from '../lib/wire/paths.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../lib/wire/quota-text.ts'
-import { checkOptions, LATER } from './arguments.ts'
+import { CHECKED_LATER, checkOptions } from './arguments.ts'
 import { ZkError } from './errors.ts'
 import { op, type WriteOp } from './multi.ts'
-import { hasCode, unless } from './persist.ts'
+import { hasErrorCode, ignoreErrorCode } from './persist.ts'
 import type { Data, ZnodeData } from './znodes.ts'
 
 export interface QuotaLimits {
@@ -43,8 +49,8 @@ interface Znodes {
 export async function getQuota(znodes: Znodes, path: string): Promise<Quota | undefined> {
   const top = topOf('getQuota', path)
   const [limits, usage] = await Promise.all([
-    unless('noNode', znodes.getData(`${top}/${LIMITS_NAME}`)),
-    unless('noNode', znodes.getData(`${top}/${STATS_NAME}`)),
+    ignoreErrorCode('noNode', znodes.getData(`${top}/${QUOTA_LIMITS_NAME}`)),
+    ignoreErrorCode('noNode', znodes.getData(`${top}/${QUOTA_STATS_NAME}`)),
   ])
   if (limits === undefined || usage === undefined) return undefined
   const { count, bytes } = numbersOf(usage, path)
@@ -53,7 +59,12 @@ export async function getQuota(znodes: Znodes, path: string): Promise<Quota | un
 
 export async function setQuota(znodes: Znodes, path: string, limits: QuotaLimits): Promise<void> {
   const top = topOf('setQuota', path)
-  const rules = { count: LATER, bytes: LATER, countHardLimit: LATER, byteHardLimit: LATER }
+  const rules = {
+    count: CHECKED_LATER,
+    bytes: CHECKED_LATER,
+    countHardLimit: CHECKED_LATER,
+    byteHardLimit: CHECKED_LATER,
+  }
   checkOptions(limits, rules, { operation: 'setQuota', path })
   if ((await znodes.exists(path)) === undefined) {
     throw new ZkError('noNode', { operation: 'setQuota', path })
@@ -65,33 +76,36 @@ export async function setQuota(znodes: Znodes, path: string, limits: QuotaLimits
   }
   const { count = -1, bytes = -1, countHardLimit = -1, byteHardLimit = -1 } = limits
   const text = printQuota({ count, bytes, countHardLimit, byteHardLimit })
-  const changed = await unless('noNode', znodes.setData(`${top}/${LIMITS_NAME}`, text))
+  const changed = await ignoreErrorCode(
+    'noNode',
+    znodes.setData(`${top}/${QUOTA_LIMITS_NAME}`, text),
+  )
   if (changed !== undefined) return
   for (let end = top.indexOf('/', QUOTA_PATH.length + 1); ; end = top.indexOf('/', end + 1)) {
-    await unless('nodeExists', znodes.create(end < 0 ? top : top.slice(0, end)))
+    await ignoreErrorCode('nodeExists', znodes.create(end < 0 ? top : top.slice(0, end)))
     if (end < 0) break
   }
   // The server computes the subtree's current usage as soon as both the limits znode and the stats
   // znode exist.
   await znodes.multi([
-    op.create(`${top}/${LIMITS_NAME}`, text),
-    op.create(`${top}/${STATS_NAME}`, text),
+    op.create(`${top}/${QUOTA_LIMITS_NAME}`, text),
+    op.create(`${top}/${QUOTA_STATS_NAME}`, text),
   ])
 }
 
 /** Does nothing if there is no quota. */
 export async function deleteQuota(znodes: Znodes, path: string): Promise<void> {
   const top = topOf('deleteQuota', path)
-  for (const name of [LIMITS_NAME, STATS_NAME]) {
-    await unless('noNode', znodes.delete(`${top}/${name}`))
+  for (const name of [QUOTA_LIMITS_NAME, QUOTA_STATS_NAME]) {
+    await ignoreErrorCode('noNode', znodes.delete(`${top}/${name}`))
   }
   // Delete the quota's znode and its empty ancestors. Stop at the first znode that contains other
   // quotas.
-  for (let at = top; at !== QUOTA_PATH && nameOf(at) !== ''; at = parentOf(at)) {
+  for (let at = top; at !== QUOTA_PATH && baseNameOf(at) !== ''; at = parentOf(at)) {
     try {
-      await unless('noNode', znodes.delete(at))
+      await ignoreErrorCode('noNode', znodes.delete(at))
     } catch (error) {
-      if (hasCode(error, 'notEmpty')) return
+      if (hasErrorCode(error, 'notEmpty')) return
       throw error
     }
   }

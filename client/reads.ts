@@ -3,11 +3,11 @@ import type { Reader } from '../lib/wire/reader.ts'
 import { readStat, type Stat } from '../lib/wire/records/data.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
 import type { Writer } from '../lib/wire/writer.ts'
-import { ask, type Request, type Signal } from './ask.ts'
+import { type Request, type Signal, sendRequest } from './ask.ts'
 import type { Chroot } from './chroot.ts'
-import type { Driver } from './driver.ts'
+import type { SessionDriver } from './driver.ts'
 import type { Watched } from './options.ts'
-import { tidy } from './watching.ts'
+import { removeUnusedServerWatches } from './watching.ts'
 import { ZnodeData } from './znodes.ts'
 
 export interface Children {
@@ -53,8 +53,8 @@ export const GET_CHILDREN: ReadMethod<Children> = {
 }
 
 /** Sends a read. `path` is the path as the caller gave it. Throws ZkError if it is invalid. */
-export function askRead<T extends Found>(
-  driver: Driver,
+export function sendRead<T extends Found>(
+  driver: SessionDriver,
   chroot: Chroot,
   what: ReadMethod<T>,
   path: string,
@@ -75,7 +75,7 @@ export function askRead<T extends Found>(
     read,
     readMissing,
   }
-  if (watch === undefined) return ask(driver, request, signal)
+  if (watch === undefined) return sendRequest(driver, request, signal)
   const add = (found: T): T => {
     const { stat } = found
     driver.watches.addOnce(stat === undefined ? 'exist' : kind, full, watch, chroot, stat)
@@ -90,18 +90,18 @@ export function askRead<T extends Found>(
 }
 
 async function askWatched<T>(
-  driver: Driver,
+  driver: SessionDriver,
   request: Request<T>,
   full: string,
   signal: Signal | undefined,
 ): Promise<T> {
   const done = driver.watches.expect(full)
   try {
-    return await ask(driver, request, signal)
+    return await sendRequest(driver, request, signal)
   } finally {
     done()
     // The server sets the watch even if the caller has aborted the request. So remove that watch
     // from the server, unless this client has another watcher that needs it.
-    if (signal?.aborted === true) void tidy(driver, full)
+    if (signal?.aborted === true) void removeUnusedServerWatches(driver, full)
   }
 }

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { TestRandom } from '../lib/base/testing/random.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode, Xid } from '../lib/wire/opcodes.ts'
-import { Attempts } from './attempts.ts'
-import { Contact } from './contact.ts'
+import { ConnectAttempts } from './attempts.ts'
+import { LeaderContact } from './contact.ts'
 import { Script, SESSION, TIMEOUT_MS } from './testing/script.ts'
 
 /** The longest time until a follower reports a request: half a tick, if a session has two. */
@@ -202,7 +202,7 @@ test('a session with a long timeout is pinged every ten seconds at least', () =>
 })
 
 test('a client dials at once only after a connection that has lasted, or for a move', () => {
-  const attempts = new Attempts(new TestRandom(1))
+  const attempts = new ConnectAttempts(new TestRandom(1))
   const waits = (upMs: number) => {
     attempts.up(0)
     return attempts.lost(upMs) > 0
@@ -214,7 +214,7 @@ test('a client dials at once only after a connection that has lasted, or for a m
 
 test('another server does not confirm what a lost one may never have reported', () => {
   for (const isLost of [false, true]) {
-    const contact = new Contact()
+    const contact = new LeaderContact()
     contact.accepted(0, 0)
     for (const nowMs of [100, 500]) {
       contact.asked(1, true, nowMs)

@@ -6,7 +6,7 @@ import { isCollected } from '../lib/base/io/testing/garbage.ts'
 import { TestRandom } from '../lib/base/testing/random.ts'
 import { GssapiClient } from '../lib/kerberos/sasl-gssapi.ts'
 import { PlainContext, ticketOf } from '../lib/kerberos/testing/plain-context.ts'
-import { CLIENT_SERVICE, DigestMd5Server, makeNonce } from '../lib/wire/digest-md5.ts'
+import { CLIENT_SASL_SERVICE, DigestMd5Server, makeNonce } from '../lib/wire/digest-md5.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode, Xid } from '../lib/wire/opcodes.ts'
 import { authRequest, saslToken } from '../lib/wire/records/proto.ts'
@@ -228,7 +228,7 @@ function logIn(password: string): Script {
   const script = new Script({ sasl: { user: 'bob', password: 'secret' } }, MD5)
   const passwords = new Map([['bob', password]])
   const nonce = makeNonce(new TestRandom(1))
-  const server = new DigestMd5Server(MD5, CLIENT_SERVICE, user => passwords.get(user), nonce)
+  const server = new DigestMd5Server(MD5, CLIENT_SASL_SERVICE, user => passwords.get(user), nonce)
   script.session.start(script.nowMs)
   script.open()
   script.accept()

@@ -3,15 +3,15 @@
  * out through `SessionOutputs`. The session survives its connections: servers keep it until they
  * have heard nothing from the client for the session timeout.
  */
-import type { Opening } from '../lib/kerberos/sasl-gssapi.ts'
+import type { GssapiClientStart } from '../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode, Xid } from '../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../lib/wire/reader.ts'
 import type { ConnectResponse } from '../lib/wire/records/proto.ts'
-import { Attempts } from './attempts.ts'
-import { type Call, Calls, type PendingCall } from './calls.ts'
+import { ConnectAttempts } from './attempts.ts'
+import { type Call, type PendingCall, PendingCalls } from './calls.ts'
 import { Connection } from './connection.ts'
-import { Contact } from './contact.ts'
+import { LeaderContact } from './contact.ts'
 import { ZkError, type ZkErrorCode } from './errors.ts'
 import { type AuthInfo, Login, LoginInterrupted, type LoginPorts, type SaslUser } from './login.ts'
 import type { Watches } from './watches.ts'
@@ -119,12 +119,12 @@ const PROBE: Call = {
 
 export class Session {
   readonly #options: SessionOptions
-  readonly #attempts: Attempts
+  readonly #attempts: ConnectAttempts
   readonly #watches: Watches
   readonly #outputs: SessionOutputs
   readonly #login: Login
-  readonly #calls = new Calls()
-  readonly #contact = new Contact()
+  readonly #calls = new PendingCalls()
+  readonly #contact = new LeaderContact()
   readonly #connection = new Connection({
     greeted: answer => this.#greeted(answer),
     stream: (xid, bodyBytes) => this.#calls.stream(xid, bodyBytes),
@@ -180,7 +180,7 @@ export class Session {
     outputs: SessionOutputs,
   ) {
     this.#options = options
-    this.#attempts = new Attempts(ports.random)
+    this.#attempts = new ConnectAttempts(ports.random)
     this.#watches = watches
     this.#outputs = outputs
     this.#login = new Login(options, ports)
@@ -270,7 +270,7 @@ export class Session {
    * Handles the result of `askForTicket`, and continues the Kerberos login. `opening` has the
    * login's first message. If it is a string, it says why no ticket could be obtained.
    */
-  ticketCame(opening: Opening | string, nowMs: number): void {
+  ticketCame(opening: GssapiClientStart | string, nowMs: number): void {
     this.#nowMs = nowMs
     try {
       this.#login.ticketCame(opening, this.#connection.requests)

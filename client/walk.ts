@@ -3,18 +3,18 @@
  * the paths that it is currently visiting, so the tree may have any width and depth.
  */
 import { ChildNameReader } from './child-list.ts'
-import { childOf } from './chroot.ts'
-import { hasCode } from './persist.ts'
+import { childPathOf } from './chroot.ts'
+import { hasErrorCode } from './persist.ts'
 
-export interface Entered<T> {
+export interface EnteredZnode<T> {
   /** The walker's own data about the znode, which is kept until the walk leaves the znode. */
   readonly state: T
   readonly children?: ChildNameReader | readonly string[] | undefined
 }
 
-export interface Walker<T> {
+export interface SubtreeVisitor<T> {
   /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
-  enter(path: string, parent: T | undefined): Promise<Entered<T> | undefined>
+  enter(path: string, parent: T | undefined): Promise<EnteredZnode<T> | undefined>
   /**
    * Called for each znode after all of its descendants have been left. If it returns a promise, the
    * walk waits for that promise.
@@ -55,7 +55,7 @@ class Place<T> {
    */
   readonly #text: string
 
-  constructor({ path, name, parent }: Next<T>, { state, children }: Entered<T>) {
+  constructor({ path, name, parent }: Next<T>, { state, children }: EnteredZnode<T>) {
     this.parent = parent
     this.state = state
     this.names = children instanceof ChildNameReader ? children : children?.values()
@@ -67,7 +67,7 @@ class Place<T> {
     const names = [this.#text]
     let above = this.parent!
     for (; !above.#text.startsWith('/'); above = above.parent!) names.push(above.#text)
-    return childOf(above.#text, names.reverse().join('/'))
+    return childPathOf(above.#text, names.reverse().join('/'))
   }
 }
 
@@ -78,7 +78,7 @@ interface Next<T> {
 }
 
 /** Walks the subtree at `top`. Rejects with the first error that the walker throws. */
-export async function walkSubtree<T>(top: string, walker: Walker<T>): Promise<void> {
+export async function walkSubtree<T>(top: string, walker: SubtreeVisitor<T>): Promise<void> {
   /** The znodes that still have unvisited children, with the deepest last. */
   const open: Place<T>[] = []
   let count = 0
@@ -101,18 +101,21 @@ export async function walkSubtree<T>(top: string, walker: Walker<T>): Promise<vo
   }
 }
 
-function hasChildren({ children = [] }: Entered<unknown>): boolean {
+function hasChildren({ children = [] }: EnteredZnode<unknown>): boolean {
   return (children instanceof ChildNameReader ? children.listBytes : children.length) > 0
 }
 
-async function nextBatch<T>(open: Place<T>[], walker: Walker<T>): Promise<readonly Next<T>[]> {
+async function nextBatch<T>(
+  open: Place<T>[],
+  walker: SubtreeVisitor<T>,
+): Promise<readonly Next<T>[]> {
   const batch: Next<T>[] = []
   let characters = 0
   for (let parent = open.at(-1); parent !== undefined; parent = open.at(-1)) {
     const { names, path } = parent
     for (let name = names?.next().value; name !== undefined; name = names?.next().value) {
       parent.pending++
-      batch.push({ path: childOf(path, name), name, parent })
+      batch.push({ path: childPathOf(path, name), name, parent })
       characters += path.length + name.length
       if (batch.length >= (walker.atOnce ?? AT_ONCE) || characters > BATCH_CHARACTERS) return batch
     }
@@ -138,13 +141,13 @@ async function readMore<T>(
     await list.readMore(path, freeBytes / 2)
     return true
   } catch (error) {
-    if (hasCode(error, 'noNode')) return false
+    if (hasErrorCode(error, 'noNode')) return false
     throw error
   }
 }
 
 /** Leaves the znode if all its children are finished, and then does the same for its ancestors. */
-async function leaveFinished<T>(first: Place<T>, walker: Walker<T>): Promise<void> {
+async function leaveFinished<T>(first: Place<T>, walker: SubtreeVisitor<T>): Promise<void> {
   let place: Place<T> | undefined = first
   for (; place?.pending === 0 && place.names === undefined; place = place.parent) {
     await walker.leave?.(place.path, place.state, place.parent?.state)

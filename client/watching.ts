@@ -1,9 +1,9 @@
 /** Adds and removes persistent watches, and the one-shot watches that `for await` loops use. */
 import { AddWatchMode, WatcherType } from '../lib/wire/opcodes.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
-import { ask, askFor, type Signal } from './ask.ts'
+import { type Signal, sendOperation, sendRequest } from './ask.ts'
 import type { Chroot } from './chroot.ts'
-import type { Driver } from './driver.ts'
+import type { SessionDriver } from './driver.ts'
 import { type Asked, ZkError } from './errors.ts'
 import type { RemovalOptions, WatchOptions } from './options.ts'
 import type { LastingKind, WatchType } from './server-watches.ts'
@@ -22,11 +22,11 @@ const REMOVED: Readonly<Record<WatchType, readonly [number, readonly WatchKind[]
 
 const MODES = { persistent: AddWatchMode.persistent, recursive: AddWatchMode.persistentRecursive }
 
-export class Watching {
-  readonly #driver: Driver
+export class WatchRegistrar {
+  readonly #driver: SessionDriver
   readonly #chroot: Chroot
 
-  constructor(driver: Driver, chroot: Chroot) {
+  constructor(driver: SessionDriver, chroot: Chroot) {
     this.#driver = driver
     this.#chroot = chroot
   }
@@ -36,7 +36,7 @@ export class Watching {
     const { watches } = this.#driver
     const kind = recursive ? 'recursive' : 'persistent'
     const watch = this.#watch(async () => {
-      if (watches.remove(kind, full, notify)) await tidy(this.#driver, full)
+      if (watches.remove(kind, full, notify)) await removeUnusedServerWatches(this.#driver, full)
     })
     const notify = given ?? watch.notify
     // Register the watcher before sending the request. Otherwise, closing another watch of this
@@ -56,7 +56,7 @@ export class Watching {
   async #add(kind: LastingKind, path: string, signal: Signal | undefined): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: MODES[kind] }
     const { type, write, read } = OPERATIONS.addWatch
-    await ask(
+    await sendRequest(
       this.#driver,
       {
         operation: 'addWatch',
@@ -81,7 +81,7 @@ export class Watching {
    */
   async #keepRecursive(path: string): Promise<void> {
     const fields = { path: this.#chroot.add(path), type: WatcherType.persistentRecursive }
-    const isKept = askFor(this.#driver, 'checkWatches', path, fields, undefined).then(
+    const isKept = sendOperation(this.#driver, 'checkWatches', path, fields, undefined).then(
       () => true,
       () => false,
     )
@@ -103,7 +103,8 @@ export class Watching {
     const { session, watches } = this.#driver
     // One watch on the server may serve several watcher functions in this client. If other watchers
     // may still need the server's watch, remove the matching functions only from the client's own
-    // list. `tidy` then removes the server's watch if no watcher is left for it.
+    // list. `removeUnusedServerWatches` then removes the server's watch if no watcher is left for
+    // it.
     const isShared = watch !== undefined || (type !== 'any' && watches.server.covers('data', full))
     if (!isShared) {
       const isLocal = local && session.state === 'connecting'
@@ -111,7 +112,7 @@ export class Watching {
       return this.#removeWatchers(full, type, undefined)
     }
     const kinds = this.#removeWatchers(full, type, watch)
-    if (kinds.length > 0) await tidy(this.#driver, full)
+    if (kinds.length > 0) await removeUnusedServerWatches(this.#driver, full)
     else if (watch === undefined) throw new ZkError('noWatcher', asked)
     return kinds
   }
@@ -132,7 +133,8 @@ export class Watching {
     const watch = this.#watch(async () => {
       // Remove the watch from the server in the background, so that leaving a `for await` loop
       // doesn't have to wait for the answer.
-      if (this.#removeWatchers(full, 'data', watch.notify).length > 0) void tidy(this.#driver, full)
+      if (this.#removeWatchers(full, 'data', watch.notify).length > 0)
+        void removeUnusedServerWatches(this.#driver, full)
     })
     return watch
   }
@@ -153,24 +155,27 @@ export class Watching {
  * Removes the server's watches at a full path if no watcher needs them. Never rejects: if the
  * removal fails, the client simply drops further events, since they have no watcher.
  */
-export async function tidy(driver: Driver, path: string): Promise<void> {
+export async function removeUnusedServerWatches(
+  driver: SessionDriver,
+  path: string,
+): Promise<void> {
   // Without a connection there is nothing to remove, because the next connection restores only the
   // watches that are still needed.
   if (driver.session.state === 'connecting' || driver.session.isOver) return
   const asked = { operation: 'removeWatches', path }
-  const types = driver.watches.unneeded(path, () => void tidy(driver, path))
+  const types = driver.watches.unneeded(path, () => void removeUnusedServerWatches(driver, path))
   await Promise.allSettled(types.map(type => removeFromServer(driver, asked, path, type)))
 }
 
 async function removeFromServer(
-  driver: Driver,
+  driver: SessionDriver,
   asked: Asked,
   path: string,
   watchType: WatchType,
   signal?: Signal,
 ): Promise<void> {
   const { type, write, read } = OPERATIONS.removeWatches
-  await ask(
+  await sendRequest(
     driver,
     {
       ...asked,

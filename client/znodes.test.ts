@@ -2,12 +2,13 @@
 import { equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { op } from './multi.ts'
-import { type AclEntry, type CreateOptions, creation, versionOf } from './znodes.ts'
+import { type AclEntry, buildCreateRequest, type CreateOptions, checkedVersion } from './znodes.ts'
 
 const ASKED = { operation: 'create', path: '/a' }
 
 test('options that mean nothing are refused, and valid ones are named', () => {
-  const create = (options: unknown) => () => creation(null, options as CreateOptions, ASKED)
+  const create = (options: unknown) => () =>
+    buildCreateRequest(null, options as CreateOptions, ASKED)
   throws(create({ mode: 'sequential' }), {
     message:
       'create /a: mode is sequential; expected persistent, ephemeral and container (badArguments)',
@@ -16,10 +17,10 @@ test('options that mean nothing are refused, and valid ones are named', () => {
 })
 
 test('a version that a server would take for another is refused', () => {
-  equal(versionOf(undefined, ASKED), -1)
-  equal(versionOf(7, ASKED), 7)
+  equal(checkedVersion(undefined, ASKED), -1)
+  equal(checkedVersion(7, ASKED), 7)
   for (const version of [1.5, Number.NaN, 2 ** 32 - 1, 'a', '', true] as number[]) {
-    throws(() => versionOf(version, ASKED), /version is .*; expected a whole number/)
+    throws(() => checkedVersion(version, ASKED), /version is .*; expected a whole number/)
     throws(() => op.check('/a', version), { operation: 'check', code: 'badArguments' })
   }
 })

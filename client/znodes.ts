@@ -4,7 +4,7 @@ import type { Stat } from '../lib/wire/records/data.ts'
 import { type FieldsOf, OPERATIONS, type OperationName } from '../lib/wire/records/operations.ts'
 import { decodeUtf8, plainUtf8Bytes } from '../lib/wire/utf8.ts'
 import type { Writer } from '../lib/wire/writer.ts'
-import { FLAG, LATER, type Rules } from './arguments.ts'
+import { CHECKED_LATER, FLAG_RULE, type OptionRules } from './arguments.ts'
 import { type Asked, ZkError } from './errors.ts'
 
 /**
@@ -46,7 +46,12 @@ export interface CreateOptions {
   readonly acl?: readonly AclEntry[] | undefined
 }
 
-export const CREATE_RULES: Rules = { mode: LATER, sequential: FLAG, ttlMs: LATER, acl: LATER }
+export const CREATE_RULES: OptionRules = {
+  mode: CHECKED_LATER,
+  sequential: FLAG_RULE,
+  ttlMs: CHECKED_LATER,
+  acl: CHECKED_LATER,
+}
 
 export interface Created {
   /** The path of the new znode, including the digits of a sequential znode. */
@@ -83,7 +88,7 @@ export class ZnodeData {
 }
 
 /** Serializes a value. Throws ZkError if JSON cannot express it. */
-export function jsonOf(value: unknown, asked: Asked): string {
+export function serializeJson(value: unknown, asked: Asked): string {
   let text: string | undefined
   try {
     text = JSON.stringify(value)
@@ -95,7 +100,7 @@ export function jsonOf(value: unknown, asked: Asked): string {
 }
 
 /** Like `ZnodeData.json`, but throws an error that names the request. */
-export function parsed(content: ZnodeData, asked: Asked): unknown {
+export function parseZnodeJson(content: ZnodeData, asked: Asked): unknown {
   try {
     return content.json()
   } catch (error) {
@@ -105,7 +110,7 @@ export function parsed(content: ZnodeData, asked: Asked): unknown {
 }
 
 /** Encodes data for a request. Throws ZkError if it is neither text nor bytes. */
-export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
+export function encodeZnodeData(data: Data, asked: Asked): Uint8Array | null {
   if (typeof data === 'string') return plainUtf8Bytes(data)
   // `instanceof` would not work, because test runners have their own copy of Uint8Array.
   if (data === null || (ArrayBuffer.isView(data) && data.BYTES_PER_ELEMENT === 1)) return data
@@ -118,7 +123,7 @@ export function bytesOf(data: Data, asked: Asked): Uint8Array | null {
  * Checks an ACL, and throws ZkError if it is malformed. Without this check, permissions given as a
  * string such as 'rw' would be sent as 0, which grants nothing.
  */
-export function aclOf(acl: readonly AclEntry[], asked: Asked): readonly AclEntry[] {
+export function checkedAcl(acl: readonly AclEntry[], asked: Asked): readonly AclEntry[] {
   const isEntry = (entry: AclEntry | undefined): boolean => Number.isInteger(Number(entry?.perms))
   if (Array.isArray(acl) && acl.every(isEntry)) return acl
   throw badOptions('acl is no list of { perms, scheme, id } with a sum of Perms', asked)
@@ -128,7 +133,7 @@ export function aclOf(acl: readonly AclEntry[], asked: Asked): readonly AclEntry
  * Returns the version to send, where -1 matches any version. Throws ZkError for a value that isn't
  * a 32-bit integer.
  */
-export function versionOf(version: number | undefined, asked: Asked): number {
+export function checkedVersion(version: number | undefined, asked: Asked): number {
   const given: unknown = version ?? -1
   const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : given
   if (typeof number === 'number' && number === (number | 0)) return number
@@ -142,7 +147,7 @@ export interface PathRequest {
   readonly write: (writer: Writer, path: string) => void
 }
 
-export function requestAt<N extends OperationName>(
+export function buildPathRequest<N extends OperationName>(
   operation: N,
   fieldsAt: (path: string) => FieldsOf<N>,
 ): PathRequest {
@@ -154,26 +159,26 @@ export function requestAt<N extends OperationName>(
  * Builds the request that creates a znode. The opcode depends on the kind of znode. Throws ZkError
  * if the options contradict each other.
  */
-export function creation(data: Data, options: CreateOptions, asked: Asked): PathRequest {
+export function buildCreateRequest(data: Data, options: CreateOptions, asked: Asked): PathRequest {
   const { mode = 'persistent', sequential = false, ttlMs, acl = OPEN } = options
-  const fields = { data: bytesOf(data, asked), acl: aclOf(acl, asked) }
+  const fields = { data: encodeZnodeData(data, asked), acl: checkedAcl(acl, asked) }
   if (ttlMs !== undefined) {
     if (mode !== 'persistent') throw badOptions(`a ${mode} znode has no ttlMs`, asked)
     if (!Number.isSafeInteger(ttlMs)) throw badOptions(`ttlMs is ${ttlMs}`, asked)
     const ttl = BigInt(ttlMs)
     const flags = sequential ? CreateMode.persistentSequentialWithTtl : CreateMode.persistentWithTtl
-    return requestAt('createTtl', path => ({ ...fields, path, flags, ttl }))
+    return buildPathRequest('createTtl', path => ({ ...fields, path, flags, ttl }))
   }
   if (mode === 'container') {
     if (sequential) throw badOptions('a container is not sequential', asked)
     const flags = CreateMode.container
-    return requestAt('createContainer', path => ({ ...fields, path, flags }))
+    return buildPathRequest('createContainer', path => ({ ...fields, path, flags }))
   }
   if (!Object.hasOwn(FLAGS, mode)) {
     throw badOptions(`mode is ${mode}; expected persistent, ephemeral and container`, asked)
   }
   const flags = FLAGS[mode][sequential ? 1 : 0]
-  return requestAt('create2', path => ({ ...fields, path, flags }))
+  return buildPathRequest('create2', path => ({ ...fields, path, flags }))
 }
 
 const FLAGS = {
@@ -186,6 +191,6 @@ function badOptions(reason: string, asked: Asked): ZkError {
 }
 
 /** Whether all clients have these permissions. */
-export function isOpenFor(acl: readonly AclEntry[], wanted: number): boolean {
+export function grantsToEveryone(acl: readonly AclEntry[], wanted: number): boolean {
   return acl.some(({ scheme, perms }) => scheme === 'world' && (perms & wanted) === wanted)
 }

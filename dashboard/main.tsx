@@ -1,6 +1,6 @@
 /** The page that members serve at `/dashboard/`. */
 import { render } from 'preact'
-import { moveWhenLost } from './browser/fallback.ts'
+import { redirectWhenMemberIsLost } from './browser/fallback.ts'
 import { LiveLink } from './browser/live-link.ts'
 import { PageSession } from './browser/zk.ts'
 import { requestMaxBytes } from './state/sizes.ts'
@@ -14,5 +14,5 @@ const session = new PageSession({
   requestMaxBytes: () => requestMaxBytes(link.live.value.members),
 })
 link.start()
-moveWhenLost(link.live)
+redirectWhenMemberIsLost(link.live)
 render(<App link={link} session={session} />, document.querySelector('#page')!)

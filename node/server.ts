@@ -3,49 +3,59 @@
  * network, clock and so on. The simulator builds the same member with simulated implementations.
  */
 
-import type { Audit } from '../lib/base/audit.ts'
+import type { AuditRecorder } from '../lib/base/audit.ts'
 import { type Metrics, makeMetrics } from '../lib/base/metrics.ts'
 import type { Clock, Crc32, EventLoop, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
 import type { ShedRequest } from '../lib/base/rebalance.ts'
-import { Slices } from '../lib/base/slices.ts'
-import type { Acceptor } from '../lib/kerberos/ports.ts'
+import { TimeSlicer } from '../lib/base/slices.ts'
+import type { GssAcceptor } from '../lib/kerberos/ports.ts'
 import { isLoopback, votersOf } from '../lib/wire/config-string.ts'
 import { hex, type Zxid } from '../lib/wire/ids.ts'
 import { handleFourLetterWord, isFourLetterWord, parseWhitelist } from './admin/four-letter.ts'
 import { connectGauges } from './admin/gauges.ts'
 import { MemberView, type SystemInfo } from './admin/member-view.ts'
 import type { PasswordOf } from './auth/sasl.ts'
-import type { SubtreesOf } from './auth/subtrees.ts'
+import type { AllowedSubtreesLookup } from './auth/subtrees.ts'
 import { X509 } from './auth/x509.ts'
 import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
 import { DiskTasks } from './member/disk-tasks.ts'
 import { Ensemble } from './member/ensemble.ts'
 import { FinalHandOver } from './member/final-hand-over.ts'
-import { fullVoters } from './member/full-voters.ts'
+import { neededVotersLowOnDisk } from './member/full-voters.ts'
 import { Housekeeping } from './member/housekeeping.ts'
 import { recordLostAcls } from './member/lost-acls.ts'
-import { type MemberDisk, openMemberDisk, stateOf } from './member/member-disk.ts'
-import { freshId, newDatabase, recoveryOptions, schemesOf, zabOptions } from './member/options.ts'
+import { durableStateOf, type MemberDisk, openMemberDisk } from './member/member-disk.ts'
+import {
+  buildAuthSchemes,
+  newDatabase,
+  randomEnsembleId,
+  recoveryOptions,
+  zabOptions,
+} from './member/options.ts'
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
 import { startOrRecover } from './member/recovery-marker.ts'
-import { readRestored, restore, withinMemory } from './member/restore.ts'
+import {
+  chunksWithinMemoryLimit,
+  installRestoredTree,
+  readRestoredSnapshot,
+} from './member/restore.ts'
 import { closeRestoredSessions } from './member/restored-sessions.ts'
 import { giveRootToUsers } from './member/root-users.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/standalone-branch.ts'
 import type { TreeLimitStore } from './member/voter-limits.ts'
-import { deliver } from './pipeline/commit.ts'
-import type { Connection, Listener, Remote, Transport } from './pipeline/connection.ts'
-import { Drain } from './pipeline/drain.ts'
-import { adoptSessions, RoleTasks } from './pipeline/expiry.ts'
+import { deliverUpTo } from './pipeline/commit.ts'
+import type { Connection, Listener, RemoteEndpoint, Transport } from './pipeline/connection.ts'
+import { ConnectionDrain } from './pipeline/drain.ts'
+import { adoptSessions, PeriodicRoleTasks } from './pipeline/expiry.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
-import type { Proposals } from './pipeline/ports.ts'
-import { Shedding } from './pipeline/shed.ts'
-import { STAGES } from './pipeline/stages.ts'
+import type { ProposalPort } from './pipeline/ports.ts'
+import { ClientShedding } from './pipeline/shed.ts'
+import { PIPELINE_STAGES } from './pipeline/stages.ts'
 import type { Compression, Disk } from './storage/disk.ts'
 import { type DataDirs, dataDirs } from './storage/file-names.ts'
 import { LogWriter } from './storage/log-writer.ts'
-import type { Recovered, RecoveryOptions } from './storage/recovery.ts'
+import type { RecoveredDatabase, RecoveryOptions } from './storage/recovery.ts'
 import { SnapshotKeeper } from './storage/snapshot-keeper.ts'
 import { ioError, type StorageError } from './storage/storage-error.ts'
 import type { Database } from './tree/database.ts'
@@ -65,7 +75,7 @@ export interface ServerPorts {
   /** A native CRC-32 function. For long values, it is faster than our JavaScript implementation. */
   readonly crc32?: Crc32
   readonly log: Log
-  readonly audit: Audit
+  readonly audit: AuditRecorder
   readonly system: SystemInfo
   /** Creates the network between members. It is called only if an ensemble is configured. */
   readonly network: (quorum: QuorumConfig, memory: NetworkMemory) => Network
@@ -81,9 +91,9 @@ export interface ServerPorts {
    * Looks up the subtrees to which a user is confined. It is set only if those subtrees can change
    * while the member runs.
    */
-  readonly subtreesOf?: SubtreesOf | undefined
+  readonly subtreesOf?: AllowedSubtreesLookup | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
-  readonly acceptor?: Acceptor | undefined
+  readonly acceptor?: GssAcceptor | undefined
   /**
    * Returns the current answer of the quorum oracle, and never rejects. It is called only if
    * `oraclePath` is set.
@@ -115,7 +125,7 @@ export class Server {
   readonly #ports: ServerPorts
   readonly #dirs: DataDirs
   #whitelist!: ReadonlySet<string>
-  readonly #roleTasks: RoleTasks
+  readonly #roleTasks: PeriodicRoleTasks
   readonly #housekeeping: Housekeeping
   /** The writer of the transaction log. It starts a new log file after a restore or a snapshot. */
   #log: LogWriter | undefined = undefined
@@ -145,7 +155,7 @@ export class Server {
     const member = config.quorum === undefined ? undefined : await openMemberDisk(timed, recent)
     const { recovered, lastLogged, lastProposed, onFirst }: StandaloneDisk =
       member === undefined
-        ? await openStandaloneDisk(timed, () => freshId(ports.random))
+        ? await openStandaloneDisk(timed, () => randomEnsembleId(ports.random))
         : { ...member, lastProposed: member.recovered.database.lastZxid }
     const { database, txnsReplayed } = recovered
     const loadedMs = clock.monotonicMs()
@@ -174,7 +184,7 @@ export class Server {
     ports: ServerPorts,
     recovery: RecoveryOptions,
     metrics: Metrics,
-    recovered: Recovered,
+    recovered: RecoveredDatabase,
     member: MemberDisk | undefined,
   ) {
     this.config = config
@@ -196,12 +206,13 @@ export class Server {
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
       reviewLeadership: disk => this.ensemble?.handOvers.review(disk) ?? false,
       hasOthers: () => this.#hasOtherVoters,
-      fullVoters: () => (this.ensemble === undefined ? [] : fullVoters(this.ensemble.describe())),
+      fullVoters: () =>
+        this.ensemble === undefined ? [] : neededVotersLowOnDisk(this.ensemble.describe()),
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
       excusedWriteMs: () => this.ensemble?.delayWatch.excusedWriteMs ?? 0,
     })
-    this.#roleTasks = new RoleTasks(this.pipeline, ports.timers)
+    this.#roleTasks = new PeriodicRoleTasks(this.pipeline, ports.timers)
     if (member !== undefined) this.#connectEnsemble(recovery, member)
     this.view = new MemberView(
       this.pipeline,
@@ -236,7 +247,7 @@ export class Server {
   }
 
   /** Handles a new connection. Returns undefined if it is refused. */
-  accept(transport: Transport, remote: Remote, listener: Listener): Connection | undefined {
+  accept(transport: Transport, remote: RemoteEndpoint, listener: Listener): Connection | undefined {
     const { pipeline } = this
     if (!pipeline.limits.connections.admits(listener, remote.address)) return undefined
     const connection = pipeline.accept(transport, remote, listener)
@@ -286,7 +297,7 @@ export class Server {
     this.#roleTasks.end()
     this.#housekeeping.stop()
     const { clock } = this.#ports
-    const drain = new Drain(this.pipeline, 'the member stops', clock.monotonicMs())
+    const drain = new ConnectionDrain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
       // A stopping member can be the leader although it accepts no more writes. This happens if its
       // hand-over of leadership is stuck, or if the others have just elected it. It then blocks the
@@ -303,7 +314,7 @@ export class Server {
   /** Closes a share of the connections (`AdminView.shedConnections`). */
   async #shed(request: ShedRequest): Promise<number | undefined> {
     const { clock, log } = this.#ports
-    const shedding = Shedding.begin(this.pipeline, request, clock.monotonicMs())
+    const shedding = ClientShedding.begin(this.pipeline, request, clock.monotonicMs())
     if (shedding === undefined) return undefined
     await this.#until(() => shedding.poll(clock.monotonicMs()), SHED_POLL_MS)
     log.info('connections shed', { ...request, connections: shedding.closedCount })
@@ -311,8 +322,8 @@ export class Server {
   }
 
   /**
-   * Replaces the database with the snapshot in `body` (see `restore`). In an ensemble, this rejects
-   * unless this member is the only voter.
+   * Replaces the database with the snapshot in `body` (see `installRestoredTree`). In an ensemble,
+   * this rejects unless this member is the only voter.
    */
   async #restore(body: AsyncIterable<Uint8Array>): Promise<Zxid> {
     const { pipeline, snapshots, ensemble } = this
@@ -320,8 +331,8 @@ export class Server {
     const { hashSeed, crc32 } = pipeline.database.tree.options
     const startedMs = clock.monotonicMs()
     const database = newDatabase(this.config, hashSeed, crc32)
-    const lastZxid = await readRestored(
-      withinMemory(body, database, pipeline),
+    const lastZxid = await readRestoredSnapshot(
+      chunksWithinMemoryLimit(body, database, pipeline),
       database,
       compression,
       log,
@@ -330,7 +341,7 @@ export class Server {
       // No proposal may be made during the restore.
       this.#roleTasks.end()
       try {
-        await restore(database, pipeline, snapshots, timers, () => this.#log?.roll())
+        await installRestoredTree(database, pipeline, snapshots, timers, () => this.#log?.roll())
       } catch (error) {
         this.#ports.onFatal(ioError(this.#dirs.snapshots, undefined, error))
         throw error
@@ -347,7 +358,7 @@ export class Server {
 
   // ---------------------------------------------------------------------------- putting together
 
-  #makeSnapshots(recovery: RecoveryOptions, recovered: Recovered): SnapshotKeeper {
+  #makeSnapshots(recovery: RecoveryOptions, recovered: RecoveredDatabase): SnapshotKeeper {
     const { config, metrics } = this
     return new SnapshotKeeper({
       ...recovery,
@@ -376,13 +387,13 @@ export class Server {
     })
   }
 
-  #makePipeline(database: Database, proposals: Proposals): Pipeline {
+  #makePipeline(database: Database, proposals: ProposalPort): Pipeline {
     const { clock, system, timers } = this.#ports
     return new Pipeline(
-      STAGES,
+      PIPELINE_STAGES,
       database,
       this.config,
-      schemesOf(this.config, this.#ports),
+      buildAuthSchemes(this.config, this.#ports),
       this.metrics,
       proposals,
       {
@@ -392,19 +403,19 @@ export class Server {
           isFourLetterWord(word)
             ? handleFourLetterWord(word, this.view, this.#whitelist, argument)
             : undefined,
-        slices: new Slices(clock, timers),
+        slices: new TimeSlicer(clock, timers),
         ...(this.ensemble === undefined ? {} : { ensemble: this.ensemble }),
       },
     )
   }
 
   /**
-   * Returns the `Proposals` implementation for a standalone server, which commits a transaction as
-   * soon as it is durable.
+   * Returns the `ProposalPort` implementation for a standalone server, which commits a transaction
+   * as soon as it is durable.
    */
-  #standalone(lastZxid: Zxid): Proposals {
+  #standalone(lastZxid: Zxid): ProposalPort {
     const log = this.#openLog(lastZxid, upTo => {
-      deliver(this.pipeline, upTo)
+      deliverUpTo(this.pipeline, upTo)
       this.#lastLogged?.advance(upTo)
     })
     return {
@@ -429,7 +440,7 @@ export class Server {
         ...zabOptions(this.config, quorum, member.recovered.isMarkedNew, random),
         historyMostBytes: bufferBytes,
       },
-      state: stateOf(member),
+      state: durableStateOf(member),
       observerMasterPort: quorum.observerMasterPort,
       mayHandOver: quorum.leader.autoHandOver,
       writingForMs: () => this.#log?.writingForMs ?? 0,
@@ -440,7 +451,7 @@ export class Server {
         const request = { ...round, exemptsOwners: moved !== 'all', closesBusy: true }
         if (moved !== 'none') void this.#shed(request)
       },
-      freshId: () => freshId(random),
+      freshId: () => randomEnsembleId(random),
       committed: quorum.membership,
       lastSeen: quorum.lastSeen ?? quorum.membership,
       network: network(quorum, {

@@ -9,7 +9,7 @@ import { type ApplicationPorts, reconcileApplications } from './applications/rec
 import { ApplicationIndex } from './cache/application-index.ts'
 import { Cache } from './cache/cache.ts'
 import { Lease } from './controller/lease.ts'
-import { Queue, type Result } from './controller/queue.ts'
+import { type ReconcileResult, WorkQueue } from './controller/queue.ts'
 import { type Controller, reconcile } from './controller/reconcile.ts'
 import { readEnvironment } from './io/environment.ts'
 import { GuardedClient } from './io/guarded-client.ts'
@@ -22,7 +22,7 @@ import { systemPki } from './io/pki.ts'
 import { TreeClient } from './io/tree-client.ts'
 import { watchAll } from './io/watches.ts'
 import { systemClock, systemHash, systemRandom, systemTimers } from './io/world.ts'
-import { OLD_ENSEMBLE } from './migration/io/old-ensemble-client.ts'
+import { OLD_ENSEMBLE_CLIENT } from './migration/io/old-ensemble-client.ts'
 import { StoredQueue } from './upgrades/stored-queue.ts'
 
 /**
@@ -80,7 +80,7 @@ const controller: Controller = {
   ports: {
     kube: client,
     ensemble: new MemberClient(),
-    old: OLD_ENSEMBLE,
+    old: OLD_ENSEMBLE_CLIENT,
     random: systemRandom,
     hash: systemHash,
     pki: systemPki,
@@ -137,7 +137,7 @@ const PACE = {
   isApiBusy: () => client.openCalls >= WORKERS_MAX,
 }
 
-const queue: Queue = new Queue({ ...PACE, work: reconcileCluster })
+const queue: WorkQueue = new WorkQueue({ ...PACE, work: reconcileCluster })
 
 const index = new ApplicationIndex(client, cache, systemClock)
 
@@ -151,7 +151,7 @@ const forApplications: ApplicationPorts = {
   loginFailures: controller.loginFailures,
 }
 
-const applications = new Queue({
+const applications = new WorkQueue({
   ...PACE,
   work: (name, expectsWork) => {
     const [namespace = '', cluster = ''] = name.split('/')
@@ -166,7 +166,7 @@ const applications = new Queue({
 
 const metrics: OperatorMetrics = new OperatorMetrics(() => queue.depth)
 
-async function reconcileCluster(name: string, expectsWork: boolean): Promise<Result> {
+async function reconcileCluster(name: string, expectsWork: boolean): Promise<ReconcileResult> {
   const [namespace = '', cluster = ''] = name.split('/')
   const startedMs = systemClock.monotonicMs()
   try {

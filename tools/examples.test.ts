@@ -7,7 +7,7 @@ import { API_VERSION } from '../lib/kubernetes/zk-cluster.ts'
 import type { Json, JsonObject } from '../operator/api/crd.ts'
 import { isObject } from '../operator/api/defaults.ts'
 import { parseQuantity } from '../operator/api/quantity.ts'
-import type { Resource, Schema } from '../operator/api/schema.ts'
+import type { ResourceDefinition, Schema } from '../operator/api/schema.ts'
 import { ZK_CLUSTER } from '../operator/api/zk-cluster.ts'
 import { ZK_NODE } from '../operator/api/zk-node.ts'
 import { ZK_OBSERVERS } from '../operator/api/zk-observers.ts'
@@ -57,7 +57,7 @@ function problems(schema: Schema, value: Json, path: string): string[] {
   }
 }
 
-const RESOURCES: readonly Resource[] = [ZK_CLUSTER, ZK_OBSERVERS, ZK_USER, ZK_NODE]
+const RESOURCES: readonly ResourceDefinition[] = [ZK_CLUSTER, ZK_OBSERVERS, ZK_USER, ZK_NODE]
 
 test('all fields and values of the examples are valid', () => {
   const files = globSync('manifests/examples/*.yaml', { cwd: inRepository('') })

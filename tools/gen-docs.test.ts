@@ -1,7 +1,7 @@
 import { equal, ok } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { KEYS } from '../node/config/keys.ts'
+import { CONFIG_KEYS } from '../node/config/keys.ts'
 import { CONFIGURATION_PATH, renderConfiguration } from './gen-docs.ts'
 
 test('docs/reference/configuration.md matches the table of keys; npm run generate rewrites it', () => {
@@ -10,8 +10,8 @@ test('docs/reference/configuration.md matches the table of keys; npm run generat
 
 test('every key begins a row or a line of a list', () => {
   const page = renderConfiguration()
-  ok(KEYS.length > 0)
+  ok(CONFIG_KEYS.length > 0)
   const firstCells = page.match(/^\| [^|]+|^`[^`]+`,?$/gm)?.join('') ?? ''
   const listed = [...firstCells.matchAll(/`(?:-D)?([^`=]+)[^`]*`/g)].map(([, name]) => name)
-  for (const { name } of KEYS) ok(listed.includes(name), name)
+  for (const { name } of CONFIG_KEYS) ok(listed.includes(name), name)
 })

@@ -2,10 +2,10 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { BITNAMI_GROUPS } from '../node/config/image/bitnami-zoo-cfg.ts'
-import { VARIABLES } from '../node/config/image/official.ts'
-import { type Key, type KeyType, keysOf } from '../node/config/key.ts'
+import { OFFICIAL_IMAGE_VARIABLES } from '../node/config/image/official.ts'
+import { type Key, type KeyType, keysInTable } from '../node/config/key.ts'
 import { UNUSED_KEYS } from '../node/config/keys/unused.ts'
-import { TABLES } from '../node/config/keys.ts'
+import { KEY_TABLES } from '../node/config/keys.ts'
 
 export const CONFIGURATION_PATH: string = fileURLToPath(
   new URL('../docs/reference/configuration.md', import.meta.url),
@@ -13,22 +13,27 @@ export const CONFIGURATION_PATH: string = fileURLToPath(
 
 /** Sections of the page, each with its tables. */
 const TOPICS: readonly (readonly [title: string, ...tables: object[]])[] = [
-  ['Directories and ticks', TABLES.basic],
-  ['Client connections', TABLES.clientPort, TABLES.client],
-  ['Sessions', TABLES.sessions],
-  ['Logs and snapshots', TABLES.storage],
-  ['Limits', TABLES.limits],
-  ['Throttling', TABLES.throttle],
-  ['Members', TABLES.membership],
-  ['Quorum', TABLES.quorum],
-  ['Security between members', TABLES.quorumTls, TABLES.quorumSasl, TABLES.quorumSections],
-  ['Authentication and authorisation', TABLES.auth],
-  ['Audit log', TABLES.audit],
-  ['TLS', TABLES.certReload, TABLES.tls, TABLES.memberTls],
-  ['AdminServer', TABLES.admin],
-  ['Dashboard', TABLES.dashboard],
-  ['Metrics', TABLES.metrics, TABLES.metricsTls],
-  ['Features', TABLES.features],
+  ['Directories and ticks', KEY_TABLES.basic],
+  ['Client connections', KEY_TABLES.clientPort, KEY_TABLES.client],
+  ['Sessions', KEY_TABLES.sessions],
+  ['Logs and snapshots', KEY_TABLES.storage],
+  ['Limits', KEY_TABLES.limits],
+  ['Throttling', KEY_TABLES.throttle],
+  ['Members', KEY_TABLES.membership],
+  ['Quorum', KEY_TABLES.quorum],
+  [
+    'Security between members',
+    KEY_TABLES.quorumTls,
+    KEY_TABLES.quorumSasl,
+    KEY_TABLES.quorumSections,
+  ],
+  ['Authentication and authorisation', KEY_TABLES.auth],
+  ['Audit log', KEY_TABLES.audit],
+  ['TLS', KEY_TABLES.certReload, KEY_TABLES.tls, KEY_TABLES.memberTls],
+  ['AdminServer', KEY_TABLES.admin],
+  ['Dashboard', KEY_TABLES.dashboard],
+  ['Metrics', KEY_TABLES.metrics, KEY_TABLES.metricsTls],
+  ['Features', KEY_TABLES.features],
 ]
 
 const HEAD = `# Configuration
@@ -66,7 +71,7 @@ export function renderConfiguration(): string {
         `## ${title}\n`,
         '| key | type | default | meaning |',
         '|---|---|---|---|',
-        ...renderKeys(tables.flatMap(keysOf), meanings),
+        ...renderKeys(tables.flatMap(keysInTable), meanings),
         '',
       ].join('\n'),
     )
@@ -87,7 +92,7 @@ export function renderConfiguration(): string {
 }
 
 function renderVariables(): string {
-  const rows = VARIABLES.map(
+  const rows = OFFICIAL_IMAGE_VARIABLES.map(
     ([name, otherwise, key]) => `| \`${name}\` | \`${otherwise}\` | \`${key}\` |`,
   )
   return [

@@ -1,6 +1,6 @@
 /** Converts source maps into the tables that `lib/base/io/source-lines.ts` reads. */
 import { SourceMap, type SourceMapPayload } from 'node:module'
-import { type Row, TABLE_SUFFIX } from '../lib/base/io/source-lines.ts'
+import { LINE_TABLE_SUFFIX, type LineTableRow } from '../lib/base/io/source-lines.ts'
 
 interface Output {
   readonly path: string
@@ -11,7 +11,7 @@ interface Output {
 export function lineTables(outputs: readonly Output[]): readonly (readonly [string, Buffer])[] {
   return outputs.flatMap(({ path, text }) => {
     const map = outputs.find(each => each.path === `${path}.map`)
-    return map === undefined ? [] : [[path + TABLE_SUFFIX, tableOf(text, map.text)] as const]
+    return map === undefined ? [] : [[path + LINE_TABLE_SUFFIX, tableOf(text, map.text)] as const]
   })
 }
 
@@ -19,7 +19,7 @@ function tableOf(script: string, mapText: string): Buffer {
   const payload = JSON.parse(mapText) as SourceMapPayload
   const map = new SourceMap(payload)
   const indexes = new Map(payload.sources.map((name, i) => [name, i]))
-  const rows: Row[] = []
+  const rows: LineTableRow[] = []
   for (const [line, text] of script.split('\n').entries()) {
     for (const { index } of text.matchAll(/[\w$#]+|\S/g)) {
       const entry = map.findEntry(line, index)

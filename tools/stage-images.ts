@@ -16,7 +16,7 @@ import {
 import { createRequire, isBuiltin } from 'node:module'
 import { dirname, join, relative, resolve } from 'node:path'
 import { buildSync } from 'esbuild'
-import { TABLE_SUFFIX } from '../lib/base/io/source-lines.ts'
+import { LINE_TABLE_SUFFIX } from '../lib/base/io/source-lines.ts'
 import { STAGED_DIGEST, sourceDigest } from './source-digest.ts'
 import { stageScript } from './stage-script.ts'
 import { stageStandIns } from './stage-stand-ins.ts'
@@ -183,7 +183,7 @@ function stage({ name, entry, packages, ...more }: Image): void {
     if (!packages.includes(found)) throw new Error(`${entry} imports ${found}: not for this image`)
   }
   const tables = [...reached.files]
-    .map(file => file + TABLE_SUFFIX)
+    .map(file => file + LINE_TABLE_SUFFIX)
     .filter(file => existsSync(file))
   for (const file of [...reached.files, ...tables]) copy(file, join(out, relative(ROOT, file)))
   for (const [name, file] of Object.entries(commands)) {

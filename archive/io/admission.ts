@@ -2,38 +2,48 @@
  * Decides whether an archiver may begin a new timeline, and records that timeline as the archive's
  * owner (archive.md "Ownership").
  */
-import { type Catalog, chainFrom, type Timeline, type Window } from '../catalog.ts'
-import { RESTORED_EPOCH_MIN, timelinesInLine } from '../descent.ts'
-import { unlessDamage } from '../errors.ts'
-import type { ReceivedTree } from '../follower.ts'
-import { keyOf, OWNERS } from '../names.ts'
 import {
-  type Claimant,
+  type ArchiveCatalog,
+  chainFromCopy,
+  type RestorableWindow,
+  type Timeline,
+} from '../catalog.ts'
+import { RESTORED_EPOCH_MIN, timelinesOfSameHistory } from '../descent.ts'
+import { rethrowUnlessDamage } from '../errors.ts'
+import type { ReceivedTree } from '../follower.ts'
+import { OWNERS_PREFIX, objectKeyOf } from '../names.ts'
+import {
   type EnsembleIdentity,
-  entryOf,
   hasIdentity,
-  hasOutlived,
-  isElsewhere,
-  placeAfter,
-  placeInstead,
+  hasNoAddressInCommon,
+  hasServedAfterRestore,
+  type OwnershipOptions,
+  placementAfterParent,
+  placementForTakeOver,
   refusalReason,
   refusalText,
   seemsWrittenBy,
   type TimelinePlacement,
+  timelineEntryOf,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
-import type { Store } from '../store.ts'
-import { type Evidence, successionOf } from '../succession.ts'
-import { NEWEST } from '../target.ts'
-import { topDeletions, type Witness, witnessOf, witnessSearch } from '../witness.ts'
-import { replayChain, walk } from './archive-history.ts'
+import type { ObjectStore } from '../store.ts'
+import { judgeSuccession, type SuccessionEvidence } from '../succession.ts'
+import { NEWEST_TARGET } from '../target.ts'
+import {
+  countDeletedRootChildren,
+  findWitnessTxn,
+  type WitnessTxn,
+  witnessSearch,
+} from '../witness.ts'
+import { replayChain, walkTransactions } from './archive-history.ts'
 import { readCopy, readManifest, writeHeader } from './objects.ts'
 import { pause } from './pauses.ts'
 import { readCatalog } from './read-catalog.ts'
 import type { TimelineWriter } from './timeline-writer.ts'
 
 /** An ensemble that needs a new timeline. */
-export interface Candidate extends EnsembleIdentity {
+export interface CandidateEnsemble extends EnsembleIdentity {
   /** The name of the new timeline. */
   readonly name: string
   readonly tree: ReceivedTree
@@ -66,18 +76,18 @@ export interface NotAdmitted {
   readonly isPermanent: boolean
 }
 
-export interface Admitted {
+export interface AdmittedTimeline {
   readonly placement: TimelinePlacement
   /** The catalog on which the decision is based. */
-  readonly catalog: Catalog
+  readonly catalog: ArchiveCatalog
 }
 
-interface Options extends Claimant {
-  readonly store: Store
+interface Options extends OwnershipOptions {
+  readonly store: ObjectStore
   readonly intervalMs: number
 }
 
-export const COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
+export const CLAIM_COLLISION: NotAdmitted = { refusal: undefined, isPermanent: false }
 
 /** The time allowed for one upload. */
 const UPLOAD_MS = 2000
@@ -100,22 +110,22 @@ const EMPTY_ZNODES_MAX = 10_000
  * Decides whether the candidate may begin a timeline, without writing anything. Rejects with
  * ArchiveError if the store fails.
  */
-export async function admit(
+export async function admitNewTimeline(
   options: Options,
-  candidate: Candidate,
-): Promise<Admitted | NotAdmitted> {
+  candidate: CandidateEnsemble,
+): Promise<AdmittedTimeline | NotAdmitted> {
   const catalog = await readCatalog(options.store)
-  const entry = entryOf(catalog, options, candidate)
+  const entry = timelineEntryOf(catalog, options, candidate)
   const starting = catalog.unfinished.filter(({ name }) => name !== candidate.name)
   if (entry.kind === 'refused') {
     const refusal = refusalText(catalog, entry.head, refusalReason(entry.head, options))
     return { refusal, isPermanent: true }
   }
-  if (!(await areSilent(options, catalog, starting))) return COLLISION
+  if (!(await areSilent(options, catalog, starting))) return CLAIM_COLLISION
   if (entry.kind === 'successor') return await admitAfter(options, candidate, catalog, entry.parent)
   if (entry.kind === 'first') return { catalog, placement: { cause: 'first', generation: 0 } }
   const own = await lastWrittenBy(options.store, catalog, candidate)
-  return { catalog, placement: placeInstead(catalog, entry.head, own) }
+  return { catalog, placement: placementForTakeOver(catalog, entry.head, own) }
 }
 
 /**
@@ -124,38 +134,39 @@ export async function admit(
  * timeline that contains the creation of the ensemble's oldest persistent znode.
  */
 async function lastWrittenBy(
-  store: Store,
-  { timelines }: Catalog,
-  candidate: Candidate,
+  store: ObjectStore,
+  { timelines }: ArchiveCatalog,
+  candidate: CandidateEnsemble,
 ): Promise<Timeline | undefined> {
   const likely = timelines.filter(
-    each => seemsWrittenBy(each, candidate) && !isElsewhere(each, candidate.members),
+    each => seemsWrittenBy(each, candidate) && !hasNoAddressInCommon(each, candidate.members),
   )
   for (const timeline of likely.toReversed()) {
     if (hasIdentity(timeline, candidate)) return timeline
-    if (await holdsWitness(store, [timeline], witnessOf(candidate.tree.database))) return timeline
+    if (await holdsWitness(store, [timeline], findWitnessTxn(candidate.tree.database)))
+      return timeline
   }
   return undefined
 }
 
 async function admitAfter(
   options: Options,
-  candidate: Candidate,
-  catalog: Catalog,
+  candidate: CandidateEnsemble,
+  catalog: ArchiveCatalog,
   parent: Timeline,
-): Promise<Admitted | NotAdmitted> {
+): Promise<AdmittedTimeline | NotAdmitted> {
   const refused = (reason: string, isPermanent: boolean): NotAdmitted => ({
     refusal: refusalText(catalog, parent, reason),
     isPermanent,
   })
-  const succession = successionOf(await evidenceOf(options.store, candidate, catalog, parent))
+  const succession = judgeSuccession(await evidenceOf(options.store, candidate, catalog, parent))
   switch (succession.kind) {
     case 'lacks-data':
       return refused('whose data this ensemble does not have', true)
     case 'outlived':
       return refused('which still served after this ensemble began', true)
     case 'collision':
-      return COLLISION
+      return CLAIM_COLLISION
     case 'follows-if-silent':
       if (await areSilent(options, catalog, [parent])) break
       // The archiver that owns the archive is still writing. Make the refusal permanent if this
@@ -166,32 +177,32 @@ async function admitAfter(
     case 'follows':
       break
   }
-  return { catalog, placement: placeAfter(catalog, parent, succession.isGap) }
+  return { catalog, placement: placementAfterParent(catalog, parent, succession.isGap) }
 }
 
 async function evidenceOf(
-  store: Store,
-  candidate: Candidate,
-  catalog: Catalog,
+  store: ObjectStore,
+  candidate: CandidateEnsemble,
+  catalog: ArchiveCatalog,
   parent: Timeline,
-): Promise<Evidence> {
+): Promise<SuccessionEvidence> {
   const { tree, former, contradicts } = candidate
-  const line = timelinesInLine(catalog.timelines, parent)
-  const descentOf = async (): Promise<Evidence['descent']> => {
+  const line = timelinesOfSameHistory(catalog.timelines, parent)
+  const descentOf = async (): Promise<SuccessionEvidence['descent']> => {
     if (hasIdentity(parent, candidate)) return 'identity'
-    if (await holdsWitness(store, line, witnessOf(tree.database))) return 'witness'
+    if (await holdsWitness(store, line, findWitnessTxn(tree.database))) return 'witness'
     return (await lacksData(store, line, candidate)) ? 'none' : 'no-data'
   }
   return {
     descent: await descentOf(),
     seemsWriter: seemsWrittenBy(parent, candidate),
-    isElsewhere: isElsewhere(parent, candidate.members),
+    isElsewhere: hasNoAddressInCommon(parent, candidate.members),
     hasAllTransactions:
       contradicts !== parent.name &&
       line.every(each => each.history !== parent.history || each.end <= tree.database.lastZxid),
     hasSeenEnd: former?.name === parent.name && parent.end <= former.tip.zxid,
     isParentNew: candidate.foundNone,
-    isOutlived: hasOutlived(parent, candidate, Date.now()),
+    isOutlived: hasServedAfterRestore(parent, candidate, Date.now()),
   }
 }
 
@@ -202,7 +213,7 @@ async function evidenceOf(
  */
 async function areSilent(
   { store, intervalMs }: Options,
-  before: Catalog,
+  before: ArchiveCatalog,
   timelines: readonly Timeline[],
 ): Promise<boolean> {
   if (timelines.length === 0) return true
@@ -213,13 +224,13 @@ async function areSilent(
   await pause(Math.max(...waits))
   return (await readCatalog(store)).timelines
     .filter(({ name }) => timelines.some(each => each.name === name))
-    .every(({ objects }) => objects.every(each => before.listed.has(keyOf(each))))
+    .every(({ objects }) => objects.every(each => before.listed.has(objectKeyOf(each))))
 }
 
 async function holdsWitness(
-  store: Store,
+  store: ObjectStore,
   line: readonly Timeline[],
-  witness: Witness | undefined,
+  witness: WitnessTxn | undefined,
 ): Promise<boolean> {
   for (const window of line.flatMap(({ windows }) => windows).toReversed()) {
     if (witness !== undefined && (await isInWindow(store, window, witness))) return true
@@ -233,22 +244,27 @@ async function holdsWitness(
  * covers the witness's zxid. If the witness isn't found there, we look in the first readable full
  * copy that was taken at or after that zxid.
  */
-async function isInWindow(store: Store, window: Window, witness: Witness): Promise<boolean> {
+async function isInWindow(
+  store: ObjectStore,
+  window: RestorableWindow,
+  witness: WitnessTxn,
+): Promise<boolean> {
   const at = witness.zxid
   let isFound = false
   const segment = window.segments.find(({ after, last }) => after < at && at <= last)
   if (segment !== undefined) {
-    await walk(store, segment.after, [segment], ({ zxid, timeMs }) => {
+    await walkTransactions(store, segment.after, [segment], ({ zxid, timeMs }) => {
       isFound = zxid === at && timeMs === witness.timeMs
       return !isFound
-    }).catch(unlessDamage)
+    }).catch(rethrowUnlessDamage)
   }
   const search = witnessSearch(witness, () => {
     isFound = true
   })
   const scope = { isWhole: false, loader: () => search }
   for (const copy of window.copies.filter(({ zxid }) => zxid >= at)) {
-    if (isFound || (await readCopy(store, copy, scope).catch(unlessDamage)) !== undefined) break
+    if (isFound || (await readCopy(store, copy, scope).catch(rethrowUnlessDamage)) !== undefined)
+      break
   }
   return isFound
 }
@@ -262,24 +278,30 @@ async function isInWindow(store: Store, window: Window, witness: Witness): Promi
  * because the Stat of the root still counts those deletions.
  */
 async function lacksData(
-  store: Store,
+  store: ObjectStore,
   line: readonly Timeline[],
-  candidate: Candidate,
+  candidate: CandidateEnsemble,
 ): Promise<boolean> {
   const window = line.flatMap(({ windows }) => windows).at(-1)
   const copy = window?.copies.at(-1)
   if (line.some(({ isEndLost, untilMs }) => isEndLost && untilMs > 0)) return true
   if (window === undefined || copy === undefined) return false
-  const manifest = await readManifest(store, copy).catch(unlessDamage)
+  const manifest = await readManifest(store, copy).catch(rethrowUnlessDamage)
   if (manifest === undefined || manifest.znodes > EMPTY_ZNODES_MAX) return true
-  const replay = await replayChain(store, chainFrom(window, copy), NEWEST).catch(unlessDamage)
-  if (replay === undefined || witnessOf(replay.database) !== undefined) return true
-  const deletions = topDeletions(replay.database)
+  const replay = await replayChain(store, chainFromCopy(window, copy), NEWEST_TARGET).catch(
+    rethrowUnlessDamage,
+  )
+  if (replay === undefined || findWitnessTxn(replay.database) !== undefined) return true
+  const deletions = countDeletedRootChildren(replay.database)
   const { database } = candidate.tree
   if (deletions === 0) return false
   const mayContinue =
     candidate.epoch > RESTORED_EPOCH_MIN || line.some(each => seemsWrittenBy(each, candidate))
-  return !mayContinue || database.lastZxid < window.last || topDeletions(database) < deletions
+  return (
+    !mayContinue ||
+    database.lastZxid < window.last ||
+    countDeletedRootChildren(database) < deletions
+  )
 }
 
 /**
@@ -289,14 +311,14 @@ async function lacksData(
  * other's record. We don't use a conditional write for this, because some stores ignore the
  * condition.
  */
-export async function claim(
-  store: Store,
-  catalog: Catalog,
+export async function claimArchive(
+  store: ObjectStore,
+  catalog: ArchiveCatalog,
   timeline: string,
   header: HeaderFields,
 ): Promise<boolean> {
   const named = { kind: 'owner', timeline } as const
   await writeHeader(store, named, { ...header, pending: true })
-  const owners = await store.list(OWNERS)
-  return owners.every(({ key }) => key === keyOf(named) || catalog.listed.has(key))
+  const owners = await store.list(OWNERS_PREFIX)
+  return owners.every(({ key }) => key === objectKeyOf(named) || catalog.listed.has(key))
 }

@@ -4,12 +4,12 @@ import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
-import { keyOf, type Named, snapshotOfCopy, timelineName } from '../names.ts'
-import { Scope } from '../scope.ts'
-import { NEWEST, type Target } from '../target.ts'
+import { type ArchiveObject, objectKeyOf, snapshotOfCopy, timelineName } from '../names.ts'
+import { TreeScope } from '../scope.ts'
+import { NEWEST_TARGET, type RestoreTarget } from '../target.ts'
 import { creations, minute, z } from '../testing/ledger.ts'
 import { ArchiveHistory } from './archive-history.ts'
-import { Health } from './health.ts'
+import { ArchiveHealth } from './health.ts'
 import { readCopy, writeCopy, writeHeader } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
 import {
@@ -31,7 +31,7 @@ async function archive(ledger = OURS) {
   const store = await backUp(new MemoryStore(), ledger)
   const warnings: string[] = []
   const history = new ArchiveHistory(store, {}, line => void warnings.push(line))
-  const health = new Health({ store, log: new RecordingLog() }, TIMELINE)
+  const health = new ArchiveHealth({ store, log: new RecordingLog() }, TIMELINE)
   const examine = async () => await health.examine(await readCatalog(store), z(9))
   return { store, warnings, history, health, examine }
 }
@@ -39,14 +39,14 @@ async function archive(ledger = OURS) {
 type Damage = (store: MemoryStore) => unknown
 
 const lose =
-  (named: Named): Damage =>
+  (named: ArchiveObject): Damage =>
   store =>
-    store.remove(keyOf(named))
+    store.remove(objectKeyOf(named))
 const rewrite =
-  (named: Named, change: (bytes: Buffer) => Uint8Array): Damage =>
+  (named: ArchiveObject, change: (bytes: Buffer) => Uint8Array): Damage =>
   store => {
     store.nowMs++
-    return store.write(keyOf(named), [change(store.objects.get(keyOf(named))!.content)])
+    return store.write(objectKeyOf(named), [change(store.objects.get(objectKeyOf(named))!.content)])
   }
 const replaced = (bytes: Buffer, text: string, by: string) =>
   Buffer.from(bytes.toString('latin1').replace(text, by), 'latin1')
@@ -58,7 +58,7 @@ const touchSnapshot = rewrite(SNAPSHOT, bytes => bytes.fill(1, 4, 5))
 test('each moment gives exactly the state that the ensemble had', async () => {
   const { history } = await archive()
   for (const n of [1, 2, 4, 5, 8]) {
-    const targets: Target[] = [
+    const targets: RestoreTarget[] = [
       { kind: 'zxid', zxid: z(n) },
       { kind: 'before', zxid: z(n + 1) },
       { kind: 'time', timeMs: minute(n) },
@@ -110,7 +110,7 @@ test('a damaged segment fails the restore, unless it is beyond the target', asyn
   for (const [damage, message] of cases) {
     const { history, store } = await archive()
     await damage(store)
-    await rejects(history.stateAt(NEWEST), { kind: 'damaged', message })
+    await rejects(history.stateAt(NEWEST_TARGET), { kind: 'damaged', message })
     await history.stateAt({ kind: 'zxid', zxid: z(4) })
   }
 })
@@ -121,7 +121,7 @@ test('an older copy stands in for a damaged one, with a warning', async () => {
     const { history, store, warnings } = await archive()
     await damage(store)
     await rejects(readCopy(store, copyAt(5)), { kind: 'damaged' })
-    equal((await history.stateAt(NEWEST)).database.lastZxid, z(9))
+    equal((await history.stateAt(NEWEST_TARGET)).database.lastZxid, z(9))
     match(warnings.join(), /an older full copy was used/)
   }
 })
@@ -134,7 +134,10 @@ test('the next check notices damage of a chain that was sound', async () => {
     [touchSnapshot, /SHA-256/],
     [edit('/n9', '/x9'), /SHA-256/],
     [rewrite(SNAPSHOT, bytes => bytes.subarray(0, 5)), /has 5 bytes/],
-    [store => Object.assign(store.objects.get(keyOf(LAST))!, { isCold: true }), /cold storage/],
+    [
+      store => Object.assign(store.objects.get(objectKeyOf(LAST))!, { isCold: true }),
+      /cold storage/,
+    ],
   ]
   for (const [damage, message] of cases) {
     const { store, health, examine } = await archive()
@@ -183,7 +186,7 @@ test('a state names the members of its successors, and a reader is told of each 
   await writeCopy(store, { ...copyAt(9), timeline }, OURS.treeAt(9))
   const { origin, database } = await history.stateAt(
     { kind: 'zxid', zxid: z(6) },
-    new Scope(['/n2'], 'znode'),
+    new TreeScope(['/n2'], 'znode'),
   )
   deepEqual([origin?.owner, origin?.members], [HEADER.owner, ['zk:2888', 'a:1', 'b:1']])
   deepEqual(
@@ -203,7 +206,7 @@ test('decay that no listing shows is found after a day', async t => {
   t.mock.method(performance, 'now', () => nowMs)
   const { store, examine } = await archive()
   await examine()
-  store.objects.get(keyOf(LAST))!.content.fill(0)
+  store.objects.get(objectKeyOf(LAST))!.content.fill(0)
   nowMs = 86_399_999
   await examine()
   nowMs++
@@ -213,7 +216,10 @@ test('decay that no listing shows is found after a day', async t => {
 test('an older chain with an unreadable object is no longer promised, and cold is no damage', async () => {
   for (const named of [copyAt(1), snapshotOfCopy(copyAt(1)), segmentAfter(3)]) {
     const { store, health, examine } = await archive()
-    Object.assign(store.objects.get(keyOf(named))!, { isCold: true, content: Buffer.alloc(1) })
+    Object.assign(store.objects.get(objectKeyOf(named))!, {
+      isCold: true,
+      content: Buffer.alloc(1),
+    })
     await examine()
     deepEqual([health.findings?.soundMs, health.findings?.olderDamage], [[minute(5)], undefined])
   }
@@ -240,6 +246,6 @@ test('the owner record counts, and the header stands in for one that is damaged'
     await writeHeader(store, record, { ...HEADER, owner: 'new', ...wrong })
     equal(await owner(), HEADER.owner)
   }
-  await store.write(keyOf(record), [Buffer.from('{')])
+  await store.write(objectKeyOf(record), [Buffer.from('{')])
   equal(await owner(), HEADER.owner)
 })

@@ -7,26 +7,38 @@ import { groupBy } from '../../lib/base/node-20.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import {
-  type Catalog,
-  type Chain,
-  chainFrom,
-  chainsTo,
-  timelineIn,
-  type Window,
+  type ArchiveCatalog,
+  chainFromCopy,
+  chainsToTarget,
+  findTimeline,
+  type RestorableWindow,
+  type RestoreChain,
 } from '../catalog.ts'
-import { newestTimeline, ownerText, type TimelineChoice, timelinesOf, windowOf } from '../choice.ts'
-import { succeeds, timelinesInLine } from '../descent.ts'
-import { ArchiveError, damaged, isDamage, unlessDamage } from '../errors.ts'
-import type { End, History, HistoryReader, Origin, PastState } from '../history.ts'
-import { type Copy, keyOf, type Segment, snapshotOfCopy } from '../names.ts'
-import { Replay, txnAt } from '../replay.ts'
-import { type Scope, WHOLE_TREE } from '../scope.ts'
+import {
+  matchingTimelines,
+  newestTimeline,
+  type TimelineChoice,
+  timelineOwnerText,
+  windowForTarget,
+} from '../choice.ts'
+import { continuesTimeline, timelinesOfSameHistory } from '../descent.ts'
+import { ArchiveError, damagedObjectError, isDamageError, rethrowUnlessDamage } from '../errors.ts'
+import type {
+  HistoryEnd,
+  HistoryReader,
+  OriginEnsemble,
+  PastState,
+  PastStateSource,
+} from '../history.ts'
+import { type FullCopy, type LogSegment, objectKeyOf, snapshotOfCopy } from '../names.ts'
+import { decodeTxnAt, TxnReplay } from '../replay.ts'
+import { type TreeScope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
-import { fullObjectName, type Store } from '../store.ts'
-import { NEWEST, type Target, timeText } from '../target.ts'
+import { fullObjectName, type ObjectStore } from '../store.ts'
+import { NEWEST_TARGET, type RestoreTarget, timeText } from '../target.ts'
 import {
   fetchSegment,
-  mayFollow,
+  matchesPredecessor,
   type ReadSegment,
   readCopy,
   readManifest,
@@ -47,7 +59,10 @@ const FETCHED_AHEAD_BYTES: number = 16 << 20
  * error is thrown only when the caller gets to that segment. A damaged segment after the target of
  * the restore therefore causes no failure.
  */
-async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerator<ReadSegment> {
+async function* segmentsOf(
+  store: ObjectStore,
+  all: readonly LogSegment[],
+): AsyncGenerator<ReadSegment> {
   const later = <T>(work: Promise<T>): Promise<T> => {
     work.catch(() => undefined)
     return work
@@ -77,10 +92,10 @@ async function* segmentsOf(store: Store, all: readonly Segment[]): AsyncGenerato
  * Calls `take` exactly once for each transaction that is newer than the zxid `after`. Stops if
  * `take` returns false.
  */
-export async function walk(
-  store: Store,
+export async function walkTransactions(
+  store: ObjectStore,
   after: Zxid,
-  segments: readonly Segment[],
+  segments: readonly LogSegment[],
   take: (txn: Txn, place: string) => boolean,
   afterSegment: (place: string) => void = () => {},
 ): Promise<void> {
@@ -88,14 +103,21 @@ export async function walk(
   let lastEntry: Uint8Array | undefined
   for await (const read of segmentsOf(store, segments)) {
     const { segment, log, place } = read
-    if (segment.after === reached && lastEntry !== undefined && !mayFollow(read, lastEntry)) {
-      throw damaged(place, `belongs to another history: it follows another ${hex(reached)}`)
+    if (
+      segment.after === reached &&
+      lastEntry !== undefined &&
+      !matchesPredecessor(read, lastEntry)
+    ) {
+      throw damagedObjectError(
+        place,
+        `belongs to another history: it follows another ${hex(reached)}`,
+      )
     }
     let goesOn = true
     let lastStart = 0
     let lastEnd = 0
     visitEntries(log, (start, end) => {
-      const txn = txnAt(log, start, end, place)
+      const txn = decodeTxnAt(log, start, end, place)
       if (txn.zxid <= reached) return true
       reached = txn.zxid
       lastStart = start
@@ -105,21 +127,23 @@ export async function walk(
     })
     afterSegment(place)
     if (!goesOn) return
-    if (reached !== segment.last) throw damaged(place, `ends at ${hex(reached)}`)
+    if (reached !== segment.last) throw damagedObjectError(place, `ends at ${hex(reached)}`)
     lastEntry = log.slice(lastStart, lastEnd)
   }
 }
 
 export async function replayChain(
-  store: Store,
-  chain: Chain,
-  target: Target,
-  scope: Scope = WHOLE_TREE,
-): Promise<Replay> {
-  const replay = new Replay(await readCopy(store, chain.copy, scope), target, scope)
+  store: ObjectStore,
+  chain: RestoreChain,
+  target: RestoreTarget,
+  scope: TreeScope = WHOLE_TREE,
+): Promise<TxnReplay> {
+  const replay = new TxnReplay(await readCopy(store, chain.copy, scope), target, scope)
   if (replay.isDone) return replay
   const take = (txn: Txn, place: string): boolean => replay.take(txn, place) && !replay.isDone
-  await walk(store, chain.copy.zxid, chain.segments, take, place => replay.compareDigest(place))
+  await walkTransactions(store, chain.copy.zxid, chain.segments, take, place =>
+    replay.compareDigest(place),
+  )
   return replay
 }
 
@@ -129,18 +153,23 @@ export async function replayChain(
  * must match that copy. Otherwise the restore continues to the last transaction of `window`.
  * Rejects with ArchiveError.
  */
-export async function verifyChain(store: Store, window: Window, copy: Copy): Promise<void> {
+export async function verifyChain(
+  store: ObjectStore,
+  window: RestorableWindow,
+  copy: FullCopy,
+): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
-  const target: Target = next === undefined ? NEWEST : { kind: 'zxid', zxid: next.zxid }
-  const { database } = await replayChain(store, chainFrom(window, copy), target)
+  const target: RestoreTarget =
+    next === undefined ? NEWEST_TARGET : { kind: 'zxid', zxid: next.zxid }
+  const { database } = await replayChain(store, chainFromCopy(window, copy), target)
   // Compare the restored tree with the digest in the manifest of the next full copy. If that
   // manifest is damaged, skip the comparison instead of failing. The chain that is being verified
   // can be restored without that manifest.
-  const manifest = next && (await readManifest(store, next).catch(unlessDamage))
+  const manifest = next && (await readManifest(store, next).catch(rethrowUnlessDamage))
   const digest = hex(database.tree.digest)
   if (next === undefined || manifest === undefined || manifest.digest === digest) return
   const what = `has the digest ${manifest.digest}; expected ${digest}, as the chain before it gives`
-  throw damaged(fullObjectName(store, keyOf(next)), what)
+  throw damagedObjectError(fullObjectName(store, objectKeyOf(next)), what)
 }
 
 /**
@@ -155,7 +184,7 @@ const STEP_BACK_TOLERATED_MS = 5000
  * clock may have been ahead at that transaction, and been set back afterwards. The restore would
  * then silently omit later transactions that happened before the requested time.
  */
-function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay): void {
+function checkClock({ copy, segments }: RestoreChain, { next, nextMs, timeMs }: TxnReplay): void {
   if (next === undefined) return
   const fromMs = timeMs || copy.timeMs
   const untilMs = nextMs - STEP_BACK_TOLERATED_MS
@@ -168,39 +197,43 @@ function checkClock({ copy, segments }: Chain, { next, nextMs, timeMs }: Replay)
   )
 }
 
-function originOf(catalog: Catalog, name: string): Origin | undefined {
-  const timeline = timelineIn(catalog, name)
+function originOf(catalog: ArchiveCatalog, name: string): OriginEnsemble | undefined {
+  const timeline = findTimeline(catalog, name)
   if (timeline === undefined) return undefined
   const members = catalog.timelines
-    .filter(each => each === timeline || succeeds(each, timeline))
+    .filter(each => each === timeline || continuesTimeline(each, timeline))
     .flatMap(({ header }) => header?.members?.split(',') ?? [])
-  const text = `timeline ${name} of ${ownerText(timeline)}`
+  const text = `timeline ${name} of ${timelineOwnerText(timeline)}`
   return { text, owner: timeline.header?.owner, members }
 }
 
-export class ArchiveHistory implements History {
-  readonly #store: Store
+export class ArchiveHistory implements PastStateSource {
+  readonly #store: ObjectStore
   readonly #choice: TimelineChoice
   readonly #warn: (message: string) => void
 
-  constructor(store: Store, choice: TimelineChoice, warn: (message: string) => void) {
+  constructor(store: ObjectStore, choice: TimelineChoice, warn: (message: string) => void) {
     this.#store = store
     this.#choice = choice
     this.#warn = warn
   }
 
-  async end(): Promise<End> {
-    const { last, untilMs } = windowOf(await readCatalog(this.#store), NEWEST, this.#choice)
+  async end(): Promise<HistoryEnd> {
+    const { last, untilMs } = windowForTarget(
+      await readCatalog(this.#store),
+      NEWEST_TARGET,
+      this.#choice,
+    )
     return { zxid: last, untilMs }
   }
 
-  async stateAt(target: Target, scope: Scope = WHOLE_TREE): Promise<PastState> {
+  async stateAt(target: RestoreTarget, scope: TreeScope = WHOLE_TREE): Promise<PastState> {
     const store = this.#store
     const catalog = await readCatalog(store)
-    const window = windowOf(catalog, target, this.#choice)
+    const window = windowForTarget(catalog, target, this.#choice)
     const origin = originOf(catalog, window.timeline)
     let first: ArchiveError | undefined
-    for (const chain of chainsTo(window, target)) {
+    for (const chain of chainsToTarget(window, target)) {
       try {
         const replay = await replayChain(store, chain, target, scope)
         replay.checkTarget()
@@ -209,13 +242,17 @@ export class ArchiveHistory implements History {
         const { database, timeMs } = replay
         return { database, timeMs: timeMs || chain.copy.timeMs, timeline: window.timeline, origin }
       } catch (error) {
-        if (!isDamage(error)) throw error
+        if (!isDamageError(error)) throw error
         first ??= error
         // Fall back to an older full copy only if the damaged object is part of this full copy. If
         // a segment is damaged, an older copy doesn't help, because its restore needs the same
         // segment.
         const { object } = error
-        if (![chain.copy, snapshotOfCopy(chain.copy)].some(each => object?.endsWith(keyOf(each))))
+        if (
+          ![chain.copy, snapshotOfCopy(chain.copy)].some(each =>
+            object?.endsWith(objectKeyOf(each)),
+          )
+        )
           break
       }
     }
@@ -225,8 +262,8 @@ export class ArchiveHistory implements History {
   /** Reads the transactions of the newest timeline and of its predecessors. */
   async read(reader: HistoryReader, sinceMs: number = 0): Promise<void> {
     const catalog = await readCatalog(this.#store)
-    const line = timelinesInLine(
-      timelinesOf(catalog, this.#choice),
+    const line = timelinesOfSameHistory(
+      matchingTimelines(catalog, this.#choice),
       newestTimeline(catalog, this.#choice),
     )
     for (const [history, timelines] of groupBy(line, each => each.history)) {
@@ -245,18 +282,18 @@ export class ArchiveHistory implements History {
    * archivers have recorded the same transactions in separate timelines.
    */
   async #readOnce(
-    windows: readonly Window[],
+    windows: readonly RestorableWindow[],
     reader: HistoryReader,
     sinceMs: number,
   ): Promise<void> {
     let reached: Zxid | undefined
     for (const window of windows.filter(({ untilMs }) => untilMs >= sinceMs)) {
-      const { copy, segments } = chainFrom(window, window.copies[0])
+      const { copy, segments } = chainFromCopy(window, window.copies[0])
       const at = segments.findIndex(({ timeMs }) => timeMs >= sinceMs)
       const start = at < 0 ? window.last : (segments[at - 1]?.last ?? copy.zxid)
       const after = reached !== undefined && reached >= start ? reached : start
       if (after !== reached) reader.begin(after)
-      await walk(
+      await walkTransactions(
         this.#store,
         after,
         segments.filter(({ last }) => last > after),

@@ -8,32 +8,32 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import type { ZkClient } from '../../client/io/index.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { zxid } from '../../lib/wire/ids.ts'
-import type { Window } from '../catalog.ts'
+import type { RestorableWindow } from '../catalog.ts'
 import { ArchiveError } from '../errors.ts'
-import { keyOf, type Named, OWNERS, snapshotOfCopy } from '../names.ts'
-import { NEWEST, type Target } from '../target.ts'
+import { type ArchiveObject, OWNERS_PREFIX, objectKeyOf, snapshotOfCopy } from '../names.ts'
+import { NEWEST_TARGET, type RestoreTarget } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
 import { writeHeader } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
 import { type Running, Stage } from './testing/stage.ts'
 
 /** Writes the value, and waits until it is in a segment of its own. */
-async function write(client: ZkClient, running: Running, value: string): Promise<Target> {
+async function write(client: ZkClient, running: Running, value: string): Promise<RestoreTarget> {
   const { mzxid } = await client.setData('/', value)
   await running.reaches(mzxid)
   return { kind: 'zxid', zxid: zxid(mzxid) }
 }
 
-async function valueAt({ history }: Stage, target: Target): Promise<string> {
+async function valueAt({ history }: Stage, target: RestoreTarget): Promise<string> {
   const { tree } = (await history.stateAt(target)).database
   return Buffer.from(tree.data(tree.find('/')) ?? []).toString()
 }
 
-async function newestWindow({ store }: Stage): Promise<Window> {
+async function newestWindow({ store }: Stage): Promise<RestorableWindow> {
   return (await readCatalog(store)).timelines.at(-1)!.windows.at(-1)!
 }
 
-const fileOf = ({ folder }: Stage, named: Named): string => join(folder, keyOf(named))
+const fileOf = ({ folder }: Stage, named: ArchiveObject): string => join(folder, objectKeyOf(named))
 
 test('a damaged, missing or foreign object is named, and no state comes from half a chain', async () => {
   await using stage = new Stage()
@@ -50,7 +50,7 @@ test('a damaged, missing or foreign object is named, and no state comes from hal
     const bytes = readFileSync(file)
     const changed = change(Buffer.from(bytes))
     if (changed instanceof Uint8Array) writeFileSync(file, changed)
-    await rejects(stage.history.stateAt(NEWEST), (error: Error) => {
+    await rejects(stage.history.stateAt(NEWEST_TARGET), (error: Error) => {
       match(error.message, text)
       ok(
         error.message.includes(
@@ -61,7 +61,7 @@ test('a damaged, missing or foreign object is named, and no state comes from hal
     })
     if (file === middle || file === last) equal(await valueAt(stage, one), 'one')
     writeFileSync(file, bytes)
-    equal(await valueAt(stage, NEWEST), 'three')
+    equal(await valueAt(stage, NEWEST_TARGET), 'three')
   }
   const edited = (from: string, to: string) => (bytes: Buffer) =>
     gzipSync(Buffer.from(gunzipSync(bytes).toString('latin1').replace(from, to), 'latin1'))
@@ -98,7 +98,7 @@ test('an older copy stands in for a damaged one, and the archiver replaces a bro
   await write(served.client, running, 'two')
   await running.stop()
   writeFileSync(fileOf(stage, snapshotOfCopy((await newestWindow(stage)).copies[1]!)), 'rubbish')
-  equal(await valueAt(stage, NEWEST), 'two')
+  equal(await valueAt(stage, NEWEST_TARGET), 'two')
   match(stage.warnings.join(), /snapshot.gz: is damaged.*an older full copy was used/)
 
   const next = stage.archive(served)
@@ -125,7 +125,7 @@ test('a store that is down or forgets is shown, and gets every transaction later
   stage.store.fault = undefined
   await write(served.client, running, 'back')
   equal(running.archiver.status().timeline, timeline)
-  equal(await valueAt(stage, NEWEST), 'back')
+  equal(await valueAt(stage, NEWEST_TARGET), 'back')
 })
 
 test('a gap is recorded, closed by a full copy, and refused as a target', async () => {
@@ -142,7 +142,7 @@ test('a gap is recorded, closed by a full copy, and refused as a target', async 
   const { gapFrom = '', gapUntil = '', timeline } = next.archiver.status()
   notEqual(timeline, running.archiver.status().timeline)
   ok(Date.parse(gapFrom) <= mtime && mtime < Date.parse(gapUntil), `${gapFrom} ${gapUntil}`)
-  deepEqual([await valueAt(stage, early), await valueAt(stage, NEWEST)], ['early', 'late'])
+  deepEqual([await valueAt(stage, early), await valueAt(stage, NEWEST_TARGET)], ['early', 'late'])
   const window = /is outside the window: the archive holds .* to .*, and .* to /
   await rejects(valueAt(stage, { kind: 'zxid', zxid: zxid(mzxid) }), window)
   await rejects(valueAt(stage, { kind: 'time', timeMs: Date.parse(gapUntil) - 1 }), window)
@@ -161,13 +161,13 @@ test('another ensemble with the same zxids is refused until it takes the archive
     match(message, new RegExp(`belongs to apps/zk, .* --take-over ${timeline}`))
     await refused.stop()
   }
-  equal(await valueAt(stage, NEWEST), 'old')
+  equal(await valueAt(stage, NEWEST_TARGET), 'old')
 
   const taker = stage.archive(fresh, { takeOver: timeline, retentionMs: 1 })
   await write(fresh.client, taker, 'fresh')
   await owner.until(isRefused)
   await taker.copy()
-  equal(await valueAt(stage, NEWEST), 'fresh')
+  equal(await valueAt(stage, NEWEST_TARGET), 'fresh')
   await rejects(valueAt(stage, target), /several timelines hold 0x100000002/)
   // The option has acted, so a copy of the command line takes nothing.
   await stage.archive(old, { takeOver: timeline }).until(isRefused)
@@ -182,7 +182,7 @@ test('a timeline from before owner records continues, and gets its owner', async
   const { name: timeline, header } = (await readCatalog(stage.store)).timelines[0]!
   const { cause, began, ensemble } = header!
   await writeHeader(stage.store, { kind: 'header', timeline }, { cause, began, ensemble })
-  rmSync(join(stage.folder, OWNERS), { recursive: true })
+  rmSync(join(stage.folder, OWNERS_PREFIX), { recursive: true })
   await write(served.client, stage.archive(served, { owner: 'apps/zk' }), 'two')
   const { timelines } = await readCatalog(stage.store)
   deepEqual(
@@ -197,7 +197,7 @@ test('two archivers that start together write one timeline, through a change of 
   const first = stage.archive(served)
   const second = stage.archive(served, { intervalMs: 70 })
   const { timeline } = await first.reaches(0n)
-  const targets: [Target, string][] = []
+  const targets: [RestoreTarget, string][] = []
   for (let i = 0; i < 20; i++) {
     if (i === 10) {
       await served.ensemble.members.find(member => member.isLeader)?.stop()
@@ -232,7 +232,7 @@ test('retention keeps the last copy before the window, and a refusal is only a w
   await running.until(each => each.restorableFrom === each.lastCopyTime)
   await running.until(async () => (await newestWindow(stage)).copies.length === 1)
   await rejects(valueAt(stage, old), /outside the window/)
-  equal(await valueAt(stage, NEWEST), 'new')
+  equal(await valueAt(stage, NEWEST_TARGET), 'new')
 })
 
 test('copies follow the schedule, which has five fields in UTC', async () => {

@@ -1,14 +1,19 @@
 /**
- * The archiver runs the `Recorder`, which stores transactions, and the `Maintenance`, which makes
- * full copies and checks the store. It reports their combined status.
+ * The archiver runs the `TimelineRecorder`, which stores transactions, and the
+ * `ArchiveMaintenance`, which makes full copies and checks the store. It reports their combined
+ * status.
  */
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { timeText } from '../target.ts'
-import { Maintenance, type MaintenanceOptions, type MaintenanceReport } from './maintenance.ts'
-import { Outbox } from './outbox.ts'
+import {
+  ArchiveMaintenance,
+  type MaintenanceOptions,
+  type MaintenanceReport,
+} from './maintenance.ts'
+import { UploadQueue } from './outbox.ts'
 import { pause } from './pauses.ts'
-import { type Instant, Recorder, type RecorderOptions } from './recorder.ts'
+import { type Instant, type RecorderOptions, TimelineRecorder } from './recorder.ts'
 
 export type ArchiverOptions = RecorderOptions & MaintenanceOptions
 
@@ -26,16 +31,16 @@ const TOLERATED_MS = 10_000
 export class Archiver {
   readonly #options: ArchiverOptions
   readonly #ending: AbortController = new AbortController()
-  readonly #outbox: Outbox
-  readonly #recorder: Recorder
-  readonly #maintenance: Maintenance
+  readonly #outbox: UploadQueue
+  readonly #recorder: TimelineRecorder
+  readonly #maintenance: ArchiveMaintenance
   readonly #startedMs: number = performance.now()
 
   constructor(options: ArchiverOptions) {
     this.#options = options
-    this.#outbox = new Outbox(options.log, this.#ending.signal)
-    this.#recorder = new Recorder(options, this.#outbox)
-    this.#maintenance = new Maintenance(options, this.#recorder)
+    this.#outbox = new UploadQueue(options.log, this.#ending.signal)
+    this.#recorder = new TimelineRecorder(options, this.#outbox)
+    this.#maintenance = new ArchiveMaintenance(options, this.#recorder)
   }
 
   /**
@@ -65,7 +70,7 @@ export class Archiver {
     return isComplete
   }
 
-  /** Asks for a full copy of everything committed so far (`Maintenance.request`). */
+  /** Asks for a full copy of everything committed so far (`ArchiveMaintenance.request`). */
   requestCopy(name: string): void {
     this.#maintenance.request(name)
   }

@@ -1,9 +1,9 @@
 /** An archive in a container of Azure Blob Storage. */
 import { createHash, randomBytes } from 'node:crypto'
 import type { BlockBlobClient, ContainerClient } from '@azure/storage-blob'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, damaged, inColdStorage, storeFailure } from '../errors.ts'
-import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { ArchiveError, coldStorageError, damagedObjectError, storeFailure } from '../errors.ts'
+import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 import { azureLogin } from './azure-login.ts'
 import type { Environment } from './store-network.ts'
 import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
@@ -11,7 +11,7 @@ import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
 /** Azure allows 5,000, but parsing that much XML at once would delay our answers to the leader. */
 const PAGE_SIZE = 1000
 
-export class AzureStore implements Store {
+export class AzureStore implements ObjectStore {
   readonly location: string
   readonly #container: () => ContainerClient
   readonly #prefix: string
@@ -24,8 +24,8 @@ export class AzureStore implements Store {
   }
 
   /** Azure lists soft-deleted blobs, old versions and unfinished uploads only on request. */
-  async list(prefix: string, after?: string): Promise<readonly Listed[]> {
-    const objects: Listed[] = []
+  async list(prefix: string, after?: string): Promise<readonly ListedObject[]> {
+    const objects: ListedObject[] = []
     try {
       const listing = this.#container().listBlobsFlat({
         prefix: this.#prefix + prefix,
@@ -61,7 +61,7 @@ export class AzureStore implements Store {
   }
 
   /** A failed upload can't be aborted. Azure discards its blocks after a week. */
-  async write(key: string, chunks: Chunks): Promise<void> {
+  async write(key: string, chunks: ByteChunks): Promise<void> {
     const blocks: string[] = []
     const whole = createHash('md5')
     // Tools such as rclone check their copies against this checksum.
@@ -101,10 +101,10 @@ export class AzureStore implements Store {
     if (error instanceof ArchiveError) return error
     const object = fullObjectName(this, key)
     const { code, statusCode } = error as { code?: string; statusCode?: number }
-    if (code === 'BlobNotFound') return damaged(object, 'is missing')
-    if (code === 'BlobArchived' || code === 'BlobBeingRehydrated') return inColdStorage(object)
+    if (code === 'BlobNotFound') return damagedObjectError(object, 'is missing')
+    if (code === 'BlobArchived' || code === 'BlobBeingRehydrated') return coldStorageError(object)
     // Without the request's ID and time, the status stays the same while the failure does.
-    const message = messageOf(error).replace(/\s*RequestId:.*/s, '')
+    const message = errorMessageOf(error).replace(/\s*RequestId:.*/s, '')
     return storeFailure(object, code ?? statusCode?.toString(), message)
   }
 }

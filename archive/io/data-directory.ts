@@ -12,7 +12,7 @@ import { snapshotBytes } from '../snapshot-bytes.ts'
 import { timeText } from '../target.ts'
 
 /** A summary of a restore: the original state, and what was changed for the new ensemble. */
-export interface Restored {
+export interface RestoreSummary {
   readonly zxid: string
   readonly time: string | undefined
   readonly timeline: string | undefined
@@ -56,9 +56,9 @@ export function isInsideDataDir(folder: string): boolean {
  * details are stored in a file, which remains even if `version-2` is moved away. So this function
  * also checks that the data has reached the epoch of that restore.
  */
-export async function earlierRestore(dataDir: string): Promise<Restored | undefined> {
+export async function earlierRestore(dataDir: string): Promise<RestoreSummary | undefined> {
   const restored = await readFile(join(dataDir, RESTORED_FROM_FILE), 'utf8')
-    .then(text => JSON.parse(text) as Restored | null)
+    .then(text => JSON.parse(text) as RestoreSummary | null)
     .catch(() => null)
   if (restored === null) return undefined
   const zxids = (await readdir(join(dataDir, DATA))).flatMap(name => zxidOfName(name) ?? [])
@@ -75,7 +75,7 @@ export async function writeDataDirectory(
   dataDir: string,
   { database, timeMs, timeline }: PastState,
   { keepsSessions, myid }: Options,
-): Promise<Restored> {
+): Promise<RestoreSummary> {
   const { tree, lastZxid } = database
   const epoch = unseenEpoch(epochOf(lastZxid), Date.now())
   // Close all sessions. A client that kept its session wouldn't notice that its locks and caches

@@ -3,10 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rename, rm, rmdir, stat, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
-import { ArchiveError, damaged } from '../errors.ts'
-import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
+import { ArchiveError, damagedObjectError } from '../errors.ts'
+import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
 /** A temporary file that hasn't changed for this long is no longer being written. */
@@ -14,14 +14,14 @@ const ABANDONED_MS = 3_600_000
 const STATS_AT_ONCE = 64
 const LISTINGS_MAX = 2
 
-export class FolderStore implements Store {
+export class FolderStore implements ObjectStore {
   readonly location: string
 
   constructor(folder: string) {
     this.location = resolve(folder)
   }
 
-  async list(prefix: string, after: string = ''): Promise<readonly Listed[]> {
+  async list(prefix: string, after: string = ''): Promise<readonly ListedObject[]> {
     return await this.#call(prefix, async () => {
       for (let attempt = 1; ; attempt++) {
         const found = await this.#listOnce(prefix, after)
@@ -34,7 +34,7 @@ export class FolderStore implements Store {
     })
   }
 
-  async #listOnce(prefix: string, after: string): Promise<readonly (Listed | undefined)[]> {
+  async #listOnce(prefix: string, after: string): Promise<readonly (ListedObject | undefined)[]> {
     // Fail if the folder is missing, so that a volume that isn't mounted doesn't look like an empty
     // archive.
     await stat(this.location)
@@ -45,7 +45,7 @@ export class FolderStore implements Store {
       .map(entry => relative(this.location, join(entry.parentPath, entry.name)))
       .map(path => path.replaceAll(sep, '/'))
       .filter(key => key > after)
-    const objects: (Listed | undefined)[] = []
+    const objects: (ListedObject | undefined)[] = []
     for (let at = 0; at < keys.length; at += STATS_AT_ONCE) {
       const some = keys.slice(at, at + STATS_AT_ONCE).map(key => this.#describe(key))
       objects.push(...(await Promise.all(some)))
@@ -56,7 +56,7 @@ export class FolderStore implements Store {
   /**
    * Returns the size and modification time of a file, or undefined if the file no longer exists.
    */
-  async #describe(key: string): Promise<Listed | undefined> {
+  async #describe(key: string): Promise<ListedObject | undefined> {
     const found = await stat(this.#path(key)).catch(unlessMissing)
     return found && { key, bytes: found.size, writtenMs: Math.floor(found.mtimeMs), isCold: false }
   }
@@ -66,12 +66,12 @@ export class FolderStore implements Store {
       yield* createReadStream(this.#path(key), { highWaterMark: 1 << 20 })
     } catch (error) {
       throw isMissing(error)
-        ? damaged(fullObjectName(this, key), 'is missing')
+        ? damagedObjectError(fullObjectName(this, key), 'is missing')
         : this.#failure(key, error)
     }
   }
 
-  async write(key: string, chunks: Chunks): Promise<void> {
+  async write(key: string, chunks: ByteChunks): Promise<void> {
     const path = this.#path(key)
     const folder = dirname(path)
     const temporary = `${path}.${randomBytes(4).toString('hex')}.unfinished`
@@ -120,7 +120,7 @@ export class FolderStore implements Store {
     const isGone = isMissing(error) && (error as NodeJS.ErrnoException).path === this.location
     const message = isGone
       ? `${this.location}: no such folder; expected one that exists`
-      : `${fullObjectName(this, key)}: ${messageOf(error)}`
+      : `${fullObjectName(this, key)}: ${errorMessageOf(error)}`
     return new ArchiveError('store', message)
   }
 }

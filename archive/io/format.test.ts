@@ -6,14 +6,14 @@ import { test } from 'node:test'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import type { Log } from '../../lib/base/ports.ts'
 import { makeZxid } from '../../lib/wire/ids.ts'
-import { windowOf } from '../choice.ts'
-import { keyOf } from '../names.ts'
+import { windowForTarget } from '../choice.ts'
+import { objectKeyOf } from '../names.ts'
 import { newDatabase } from '../replay.ts'
-import { NEWEST } from '../target.ts'
+import { NEWEST_TARGET } from '../target.ts'
 import { ArchiveHistory, verifyChain } from './archive-history.ts'
 import { FolderStore } from './folder-store.ts'
 import { sha256 } from './objects.ts'
-import { Outbox } from './outbox.ts'
+import { UploadQueue } from './outbox.ts'
 import { readCatalog } from './read-catalog.ts'
 import { Stage } from './testing/stage.ts'
 import { TimelineWriter } from './timeline-writer.ts'
@@ -27,7 +27,7 @@ test('an archive of format 1 gives each of its states', async () => {
     const { tree } = (await history.stateAt({ kind: 'zxid', zxid: makeZxid(1, i + 2) })).database
     equal(Buffer.from(tree.data(tree.find('/app')) ?? []).toString(), value)
   }
-  const window = windowOf(await readCatalog(store), NEWEST)
+  const window = windowForTarget(await readCatalog(store), NEWEST_TARGET)
   equal(window.copies.length, 2)
   for (const copy of window.copies) await verifyChain(store, window, copy)
 })
@@ -35,8 +35,8 @@ test('an archive of format 1 gives each of its states', async () => {
 test("a wrong transaction with a right checksum is noticed by the leader's digest", async () => {
   await using stage = new Stage()
   cpSync(FORMAT_1, stage.folder, { recursive: true })
-  const { segments } = windowOf(await readCatalog(stage.store), NEWEST)
-  const file = join(stage.folder, keyOf(segments.at(-1)!))
+  const { segments } = windowForTarget(await readCatalog(stage.store), NEWEST_TARGET)
+  const file = join(stage.folder, objectKeyOf(segments.at(-1)!))
   const text = gunzipSync(readFileSync(file)).toString('latin1').replace('three', 'THREE')
   const sum = sha256(Buffer.from(text.slice(text.indexOf('\n') + 1), 'latin1'))
   writeFileSync(
@@ -44,7 +44,7 @@ test("a wrong transaction with a right checksum is noticed by the leader's diges
     gzipSync(Buffer.from(text.replace(/"sha256":"\w+"/, `"sha256":"${sum}"`), 'latin1')),
   )
   await rejects(
-    stage.history.stateAt(NEWEST),
+    stage.history.stateAt(NEWEST_TARGET),
     /segments\/.*: the tree at 0x100000004 has the digest/,
   )
 })
@@ -53,7 +53,7 @@ test('what a leader sends before it has a quorum never reaches the store', async
   await using stage = new Stage()
   const silent = (): void => {}
   const log: Log = { trace: silent, debug: silent, info: silent, warn: silent, error: silent }
-  const outbox = new Outbox(log, new AbortController().signal)
+  const outbox = new UploadQueue(log, new AbortController().signal)
   const [name, header] = ['20261125T140500Z-00000001', { cause: 'first', began: '' } as const]
   const tree = { database: newDatabase(), timeMs: 0 }
   const writer = TimelineWriter.begin(
@@ -70,7 +70,7 @@ test('what a leader sends before it has a quorum never reaches the store', async
     writer.endLink()
   }
   await outbox.drained()
-  const { segments } = windowOf(await readCatalog(stage.store), NEWEST)
+  const { segments } = windowForTarget(await readCatalog(stage.store), NEWEST_TARGET)
   deepEqual(
     segments.map(({ after, last }) => [after, last]),
     [[0n, makeZxid(2, 1)]],

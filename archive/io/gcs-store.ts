@@ -6,9 +6,9 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gaxios } from 'google-auth-library'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, damaged, storeFailure } from '../errors.ts'
-import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { ArchiveError, damagedObjectError, storeFailure } from '../errors.ts'
+import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 import { GcsLogin } from './gcs-login.ts'
 import { type AgentFor, agentsOf, type Environment } from './store-network.ts'
 import { inParts } from './upload-parts.ts'
@@ -25,7 +25,7 @@ interface Page {
   readonly items?: readonly { name: string; size?: string; timeCreated: string }[]
 }
 
-export class GcsStore implements Store {
+export class GcsStore implements ObjectStore {
   readonly location: string
   readonly #objects: string
   readonly #uploads: string
@@ -49,8 +49,8 @@ export class GcsStore implements Store {
   }
 
   /** Google lists soft-deleted objects and old versions only on request. */
-  async list(prefix: string, after?: string): Promise<readonly Listed[]> {
-    const objects: Listed[] = []
+  async list(prefix: string, after?: string): Promise<readonly ListedObject[]> {
+    const objects: ListedObject[] = []
     const query = {
       prefix: this.#prefix + prefix,
       maxResults: 1000,
@@ -89,13 +89,13 @@ export class GcsStore implements Store {
       const url = `${this.#urlOf(key)}?alt=media`
       yield* (await this.#send<AsyncIterable<Buffer>>({ url, responseType: 'stream' })).data
     } catch (error) {
-      if (isMissingObject(error)) throw damaged(fullObjectName(this, key), 'is missing')
+      if (isMissingObject(error)) throw damagedObjectError(fullObjectName(this, key), 'is missing')
       throw this.#failure(key, error)
     }
   }
 
   /** An unfinished upload is invisible and free of charge, and expires after a week. */
-  async write(key: string, chunks: Chunks): Promise<void> {
+  async write(key: string, chunks: ByteChunks): Promise<void> {
     const name = this.#prefix + key
     const whole = createHash('md5')
     let session: string | undefined
@@ -177,7 +177,7 @@ export class GcsStore implements Store {
     for (let attempt = 0; ; attempt++) {
       // The metadata server answers 404 for an unknown account, which is not a missing object.
       const login = await this.#login.headers().catch((cause: unknown) => {
-        throw new Error(`cannot log in: ${messageOf(cause)}`, { cause })
+        throw new Error(`cannot log in: ${errorMessageOf(cause)}`, { cause })
       })
       const headers = gaxios.Gaxios.mergeHeaders(login, request.headers)
       try {
@@ -202,7 +202,11 @@ export class GcsStore implements Store {
 
   #failure(key: string, error: unknown): ArchiveError {
     if (error instanceof ArchiveError) return error
-    return storeFailure(fullObjectName(this, key), statusOf(error)?.toString(), messageOf(error))
+    return storeFailure(
+      fullObjectName(this, key),
+      statusOf(error)?.toString(),
+      errorMessageOf(error),
+    )
   }
 }
 
@@ -212,5 +216,5 @@ function statusOf(error: unknown): number | undefined {
 
 /** Only the message tells a missing bucket from a missing object. */
 function isMissingObject(error: unknown): boolean {
-  return statusOf(error) === 404 && !/bucket does not exist/i.test(messageOf(error))
+  return statusOf(error) === 404 && !/bucket does not exist/i.test(errorMessageOf(error))
 }

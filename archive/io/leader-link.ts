@@ -5,7 +5,7 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import { encodeQuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { LinkSecurity } from '../../node/io/links/link-security.ts'
 import { QuorumReceiver } from '../../node/io/links/quorum-receiver.ts'
-import { ArchiveFollower, type ReceivedTree, type Tip } from '../follower.ts'
+import { ArchiveFollower, type ReceivedTree, type TimelineTip } from '../follower.ts'
 import { newDatabase } from '../replay.ts'
 
 /** How to reach an ensemble. */
@@ -22,12 +22,12 @@ export interface EnsembleAccess {
 
 export interface LeaderLinkEvents {
   transaction(zxid: Zxid, entry: Uint8Array): void
-  upToDate(link: Link, tree: ReceivedTree | undefined): void
+  upToDate(link: LeaderLink, tree: ReceivedTree | undefined): void
   /**
    * Called each time the messages received from the leader have been handled. It is not called
    * before UPTODATE, which shows that the leader has a quorum.
    */
-  heard(link: Link): void
+  heard(link: LeaderLink): void
 }
 
 /** What the archiver tells the leader when it connects as a learner. */
@@ -38,7 +38,7 @@ export interface LearnerRequest {
    * The last position that the archive already has. The leader should send the transactions after
    * it. If it is undefined, the archiver asks for the whole tree.
    */
-  readonly tip: Tip | undefined
+  readonly tip: TimelineTip | undefined
 }
 
 export function newServerId(): bigint {
@@ -49,7 +49,7 @@ export function newServerId(): bigint {
 const FIELD_MAX_BYTES: number = 256 << 20
 
 /** A connection to one quorum port. Only the leader accepts such a connection and answers. */
-export class Link {
+export class LeaderLink {
   readonly address: HostPort
   readonly follower: ArchiveFollower
   /** Resolves with the reason when the connection has ended. */
@@ -62,7 +62,7 @@ export class Link {
     { security, silentMs }: EnsembleAccess,
     { serverId, tip }: LearnerRequest,
     events: LeaderLinkEvents,
-    onAnswer: (link: Link) => void = () => {},
+    onAnswer: (link: LeaderLink) => void = () => {},
   ) {
     this.address = address
     const receiver = new QuorumReceiver(FIELD_MAX_BYTES, newDatabase)
@@ -130,11 +130,11 @@ export function findLeader(
   events: LeaderLinkEvents,
   onFailure: (reasons: string) => void,
   signal: AbortSignal,
-): Promise<Link | undefined> {
-  const dialled = new Map<string, Link>()
+): Promise<LeaderLink | undefined> {
+  const dialled = new Map<string, LeaderLink>()
   const reasons = new Map<string, string>()
   return new Promise(resolve => {
-    const finish = (leader?: Link): void => {
+    const finish = (leader?: LeaderLink): void => {
       clearInterval(alarm)
       signal.removeEventListener('abort', giveUp)
       for (const link of dialled.values()) if (link !== leader) link.close(new Error('not needed'))
@@ -148,7 +148,7 @@ export function findLeader(
       for (const address of ensemble.addresses()) {
         const name = printHostPort(address)
         if (dialled.has(name)) continue
-        const link = new Link(address, ensemble, learner, events, finish)
+        const link = new LeaderLink(address, ensemble, learner, events, finish)
         dialled.set(name, link)
         void link.ended.then(error => {
           if (!dialled.delete(name)) return
@@ -165,14 +165,14 @@ export function findLeader(
 }
 
 /** Fetches the whole tree over a second link to the same leader. */
-export async function treeOf(
-  { address, follower }: Link,
+export async function fetchTree(
+  { address, follower }: LeaderLink,
   ensemble: EnsembleAccess,
   serverId: bigint,
 ): Promise<ReceivedTree> {
   let taken: ReceivedTree | undefined
   const learner = { serverId, tip: undefined }
-  const second: Link = new Link(address, ensemble, learner, {
+  const second: LeaderLink = new LeaderLink(address, ensemble, learner, {
     transaction: () => {},
     heard: () => {},
     upToDate: (_link, tree) => {

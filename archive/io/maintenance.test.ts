@@ -6,19 +6,19 @@ import { test } from 'node:test'
 import type { Log } from '../../lib/base/ports.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import { ArchiveError } from '../errors.ts'
-import { type Copy, keyOf, snapshotOfCopy, timelineName } from '../names.ts'
+import { type FullCopy, objectKeyOf, snapshotOfCopy, timelineName } from '../names.ts'
 import { newDatabase } from '../replay.ts'
-import type { Store } from '../store.ts'
+import type { ObjectStore } from '../store.ts'
 import { timeText } from '../target.ts'
 import { creations, minute, z } from '../testing/ledger.ts'
 import { Archiver, type ArchiverOptions } from './archiver.ts'
-import { Maintenance, type MaintenanceReport } from './maintenance.ts'
-import { membersAt } from './members.ts'
+import { ArchiveMaintenance, type MaintenanceReport } from './maintenance.ts'
+import { plaintextMemberAccess } from './members.ts'
 import { writeCopy, writeHeader } from './objects.ts'
-import { Outbox } from './outbox.ts'
-import { Pruner } from './pruner.ts'
+import { UploadQueue } from './outbox.ts'
+import { ArchivePruner } from './pruner.ts'
 import { readCatalog } from './read-catalog.ts'
-import { Recorder, type RecorderReport } from './recorder.ts'
+import { type RecorderReport, TimelineRecorder } from './recorder.ts'
 import { RemoteClock } from './remote-clock.ts'
 import { backUp, copyAt, HEADER, MemoryStore, TIMELINE } from './testing/backup.ts'
 import { TimelineWriter } from './timeline-writer.ts'
@@ -29,7 +29,7 @@ const NOW_MS = Date.now()
 const [EARLIER, OWN] = [timelineName(0, 1), timelineName(0, 2)]
 const daysAgo = (days: number) => NOW_MS - days * DAY_MS
 
-function copyOf(days: number, timeline: string = OWN): Copy {
+function copyOf(days: number, timeline: string = OWN): FullCopy {
   return { kind: 'copy', timeline, zxid: zxid(1n), timeMs: daysAgo(days) }
 }
 
@@ -44,10 +44,10 @@ async function archiveOf(ages: readonly number[]): Promise<MemoryStore> {
 }
 
 /** Returns the ages of the copies that stay. */
-async function prune(store: Store, retentionDays: number, leaderMs: number = NOW_MS) {
+async function prune(store: ObjectStore, retentionDays: number, leaderMs: number = NOW_MS) {
   const leaderClock = new RemoteClock()
   leaderClock.see(leaderMs)
-  const pruner = new Pruner({ store, log: SILENT }, leaderClock)
+  const pruner = new ArchivePruner({ store, log: SILENT }, leaderClock)
   const catalog = await readCatalog(store)
   const own = catalog.timelines.at(-1)!
   await pruner.run(catalog, own, { history: own.history, retentionMs: retentionDays * DAY_MS })
@@ -70,7 +70,7 @@ test('a copy expires only if the clocks of leader, store and archiver all say so
 
 test('an expired copy stays if the next one is damaged', async () => {
   const store = await archiveOf([8, 6, 4, 0])
-  await store.write(keyOf(snapshotOfCopy(copyOf(4))), [Buffer.from('damaged')])
+  await store.write(objectKeyOf(snapshotOfCopy(copyOf(4))), [Buffer.from('damaged')])
   const { ages, warning = '' } = await prune(store, 3)
   deepEqual(ages, [6, 4, 0])
   match(warning, /expired objects stay: .* is damaged/)
@@ -108,11 +108,11 @@ test('after a restore, the earlier history stays for the longer of both retentio
 
 const OURS = creations('/n')
 
-function optionsFor(store: Store): ArchiverOptions {
+function optionsFor(store: ObjectStore): ArchiverOptions {
   return {
     store,
     log: SILENT,
-    ensemble: membersAt([]),
+    ensemble: plaintextMemberAccess([]),
     onMembers: () => {},
     owner: HEADER.owner,
     intervalMs: 1000,
@@ -128,13 +128,13 @@ async function maintained(t: TestContext) {
   const store = await backUp(new MemoryStore(), OURS)
   t.mock.method(Date, 'now', () => store.nowMs)
   t.mock.method(performance, 'now', () => store.nowMs)
-  const outbox = new Outbox(SILENT, t.signal)
+  const outbox = new UploadQueue(SILENT, t.signal)
   const writer = await TimelineWriter.resume(
     { store, outbox },
     (await readCatalog(store)).timelines[0]!,
     HEADER,
   )
-  const recorder = new Recorder(optionsFor(store), outbox)
+  const recorder = new TimelineRecorder(optionsFor(store), outbox)
   const leader = { isThere: true, fails: false, trees: 0 }
   t.mock.getter(recorder, 'timeline', () => writer)
   t.mock.getter(recorder, 'canCopy', () => leader.isThere)
@@ -143,7 +143,7 @@ async function maintained(t: TestContext) {
     if (leader.fails) throw new Error('no tree')
     return { database: OURS.treeAt(9), timeMs: store.nowMs }
   })
-  const maintenance = new Maintenance(optionsFor(store), recorder)
+  const maintenance = new ArchiveMaintenance(optionsFor(store), recorder)
   /** Does at most one check or copy. */
   const step = async (afterMs = 0) => {
     store.nowMs += afterMs
@@ -183,7 +183,7 @@ test('damage leads to a new copy at once, but an outage of the store does not', 
   })
   equal((await step(60_000)).failure?.reason, 'StoreFails')
   await step()
-  await store.remove(keyOf(snapshotOfCopy(copyAt(5))))
+  await store.remove(objectKeyOf(snapshotOfCopy(copyAt(5))))
   equal((await step(1000)).failure?.reason, 'VerificationFailed')
   const { failure, findings } = await step()
   deepEqual([failure, findings?.newest.zxid, leader.trees], [undefined, z(9), 1])
@@ -200,12 +200,12 @@ test('a check writes lost records again, and notices a loss, a fork and a take-o
   const { store, recorder, step } = await maintained(t)
   const leave = t.mock.method(recorder, 'leave').mock
   for (const kind of ['header', 'owner'] as const) {
-    const key = keyOf({ kind, timeline: TIMELINE })
+    const key = objectKeyOf({ kind, timeline: TIMELINE })
     await store.remove(key)
     await step(60_000)
     equal(store.objects.has(key), true, kind)
   }
-  await store.remove(keyOf(copyAt(1)))
+  await store.remove(objectKeyOf(copyAt(1)))
   const other = { ...HEADER, ensemble: '0xb', firstZxid: '0x1' }
   await writeHeader(store, { kind: 'owner', timeline: OWN }, other)
   const { loss = '', fork } = await step(60_000)
@@ -221,7 +221,7 @@ test('a check deletes what has expired', async t => {
   recorder.leaderClock.see(store.nowMs)
   await step(2 * DAY_MS)
   deepEqual(
-    [1, 5].map(n => store.objects.has(keyOf(copyAt(n)))),
+    [1, 5].map(n => store.objects.has(objectKeyOf(copyAt(n)))),
     [false, true],
   )
 })
@@ -238,8 +238,16 @@ test('the status names the most urgent fault, and promises no copy that has expi
   let facts: Facts = {}
   t.mock.method(performance, 'now', () => 0)
   t.mock.method(Date, 'now', () => NOW_MS)
-  t.mock.method(Maintenance.prototype, 'report', () => ({ findings, requests: {}, ...facts }))
-  t.mock.method(Recorder.prototype, 'report', () => ({ heard: ago(0), caughtUp: ago(0), ...facts }))
+  t.mock.method(ArchiveMaintenance.prototype, 'report', () => ({
+    findings,
+    requests: {},
+    ...facts,
+  }))
+  t.mock.method(TimelineRecorder.prototype, 'report', () => ({
+    heard: ago(0),
+    caughtUp: ago(0),
+    ...facts,
+  }))
   const statusWith = (given: Facts) => {
     facts = given
     return new Archiver(optionsFor(new MemoryStore())).status()
@@ -276,12 +284,12 @@ test('a pruner remembers damage and refusals until it is told to try again', asy
     const store = await archiveOf([6, 4, 0])
     const clock = new RemoteClock()
     clock.see(NOW_MS)
-    const pruner = new Pruner({ store, log: SILENT }, clock)
+    const pruner = new ArchivePruner({ store, log: SILENT }, clock)
     const catalog = await readCatalog(store)
     const own = catalog.timelines[0]!
     const keepsOldest = async () => {
       await pruner.run(catalog, own, { history: own.history, retentionMs: DAY_MS })
-      return store.objects.has(keyOf(copyOf(6)))
+      return store.objects.has(objectKeyOf(copyOf(6)))
     }
     t.mock.method(
       store,

@@ -1,37 +1,42 @@
 /** The archiver's background work: full copies, checks of the store, and retention. */
 import { Cron } from 'croner'
 import { Backoff } from '../../lib/base/backoff.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { ArchiverStatus, CopyStatus } from '../../lib/wire/archiver-status.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { type Catalog, CLOCK_SKEW_MS, timelineIn } from '../catalog.ts'
-import { isDamage } from '../errors.ts'
-import { type Copy, keyOf } from '../names.ts'
-import { type Claimant, type Fork, forkOf, mustLeave } from '../ownership.ts'
-import { lostBeginning } from '../retention.ts'
-import { hasTerms, RetentionAgreement } from '../retention-agreement.ts'
+import { type ArchiveCatalog, CLOCK_SKEW_MS, findTimeline } from '../catalog.ts'
+import { isDamageError } from '../errors.ts'
+import { type FullCopy, objectKeyOf } from '../names.ts'
+import {
+  findTimelineFork,
+  mustLeaveTimeline,
+  type OwnershipOptions,
+  type TimelineFork,
+} from '../ownership.ts'
+import { lostOldestBackupsText } from '../retention.ts'
+import { hasRetentionTerms, RetentionAgreement } from '../retention-agreement.ts'
 import { timeText } from '../target.ts'
-import { Health, type HealthFindings } from './health.ts'
+import { ArchiveHealth, type HealthFindings } from './health.ts'
 import { writeCopy } from './objects.ts'
 import { pause } from './pauses.ts'
-import { Pruner, type PrunerOptions } from './pruner.ts'
+import { ArchivePruner, type PrunerOptions } from './pruner.ts'
 import { readCatalog } from './read-catalog.ts'
-import type { Recorder } from './recorder.ts'
+import type { TimelineRecorder } from './recorder.ts'
 import type { TimelineWriter } from './timeline-writer.ts'
 
 /** Returns the time of the first scheduled full copy after `afterMs`. */
-export type Schedule = (afterMs: number) => number
+export type FullCopySchedule = (afterMs: number) => number
 
 /** Parses a cron expression with five fields, in UTC. Throws an Error that says what is wrong. */
-export function parseSchedule(text: string): Schedule {
+export function parseSchedule(text: string): FullCopySchedule {
   if (!/^\S+( +\S+){4}$|^@[a-z]+$/.test(text.trim())) throw new Error('it has not five fields')
   const cron = new Cron(text.trim(), { utcOffset: 0 })
   if (cron.nextRun() === null) throw new Error('that time never comes')
   return afterMs => cron.nextRun(new Date(afterMs))?.getTime() ?? Number.MAX_SAFE_INTEGER
 }
 
-export interface MaintenanceOptions extends PrunerOptions, Claimant {
-  readonly schedule: Schedule
+export interface MaintenanceOptions extends PrunerOptions, OwnershipOptions {
+  readonly schedule: FullCopySchedule
   readonly retentionMs: number
   /** Time between two checks of the store. */
   readonly checkMs: number
@@ -42,7 +47,7 @@ type Failure = Pick<ArchiverStatus, 'reason' | 'message'>
 export interface MaintenanceReport {
   readonly findings: HealthFindings | undefined
   readonly failure: Failure | undefined
-  readonly fork: Fork | undefined
+  readonly fork: TimelineFork | undefined
   /** A message that reports backups that were deleted before they expired, if there are any. */
   readonly loss: string | undefined
   readonly warning: string | undefined
@@ -53,7 +58,7 @@ export interface MaintenanceReport {
 /** The maintenance state of the timeline that `writer` writes. */
 interface TimelineState {
   readonly writer: TimelineWriter
-  readonly health: Health
+  readonly health: ArchiveHealth
   /**
    * The time of the last full copy. The next copy is scheduled from this time. It is undefined
    * until the store has been checked for the first time.
@@ -62,7 +67,7 @@ interface TimelineState {
   /** Why the last check failed, or undefined if it passed. */
   checkFailure?: Failure | undefined
   copyFailure?: Failure | undefined
-  fork?: Fork | undefined
+  fork?: TimelineFork | undefined
   loss?: string | undefined
   hasRecords?: boolean
 }
@@ -77,10 +82,10 @@ const REQUESTS_MAX = 100
 const LISTING_REQUESTS = 4
 const KEYS_PER_REQUEST = 1000
 
-export class Maintenance {
+export class ArchiveMaintenance {
   readonly #options: MaintenanceOptions
-  readonly #recorder: Recorder
-  readonly #pruner: Pruner
+  readonly #recorder: TimelineRecorder
+  readonly #pruner: ArchivePruner
   readonly #retention: RetentionAgreement
   readonly #requests = new Map<string, CopyStatus | null>()
   /**
@@ -93,10 +98,10 @@ export class Maintenance {
   /** The earliest time for each task, by the monotonic clock. */
   readonly #notBeforeMs = { copy: 0, check: 0, listing: 0 }
 
-  constructor(options: MaintenanceOptions, recorder: Recorder) {
+  constructor(options: MaintenanceOptions, recorder: TimelineRecorder) {
     this.#options = options
     this.#recorder = recorder
-    this.#pruner = new Pruner(options, recorder.leaderClock)
+    this.#pruner = new ArchivePruner(options, recorder.leaderClock)
     this.#retention = new RetentionAgreement(options.retentionMs, options.checkMs)
     this.#checkBackoff = new Backoff(1000, options.checkMs)
   }
@@ -131,7 +136,7 @@ export class Maintenance {
     for (; !signal.aborted; await pause(POLL_MS, signal)) {
       const writer = this.#recorder.timeline
       if (writer !== this.#state?.writer) {
-        this.#state = writer && { writer, health: new Health(this.#options, writer.name) }
+        this.#state = writer && { writer, health: new ArchiveHealth(this.#options, writer.name) }
         Object.assign(this.#notBeforeMs, { copy: 0, check: 0, listing: 0 })
       }
       const state = this.#state
@@ -169,8 +174,8 @@ export class Maintenance {
         return this.#copyBackoff.reset()
       }
     } catch (error) {
-      state.copyFailure = { reason: 'CopyFailed', message: messageOf(error) }
-      this.#options.log.error('a full copy failed', { error: messageOf(error) })
+      state.copyFailure = { reason: 'CopyFailed', message: errorMessageOf(error) }
+      this.#options.log.error('a full copy failed', { error: errorMessageOf(error) })
     }
     this.#notBeforeMs.copy = performance.now() + this.#copyBackoff.nextMs()
   }
@@ -179,7 +184,7 @@ export class Maintenance {
     const { store, log } = this.#options
     const { name: timeline } = state.writer
     const { database, timeMs } = await this.#recorder.takeTree(state.writer)
-    const copy: Copy = { kind: 'copy', timeline, zxid: database.lastZxid, timeMs }
+    const copy: FullCopy = { kind: 'copy', timeline, zxid: database.lastZxid, timeMs }
     const takenMs = Date.now()
     const { znodes, bytes } = await writeCopy(store, copy, database)
     state.copiedMs = takenMs
@@ -201,8 +206,8 @@ export class Maintenance {
       notBeforeMs.check = performance.now() + checkMs
     } catch (error) {
       const [reason, message] = [
-        isDamage(error) ? 'VerificationFailed' : 'StoreFails',
-        messageOf(error),
+        isDamageError(error) ? 'VerificationFailed' : 'StoreFails',
+        errorMessageOf(error),
       ] as const
       if (message !== state.checkFailure?.message)
         log.error('a verification failed', { error: message })
@@ -222,17 +227,17 @@ export class Maintenance {
     const catalog = await readCatalog(store)
     const requests = catalog.listed.size / KEYS_PER_REQUEST + catalog.timelines.length
     this.#notBeforeMs.listing = performance.now() + (checkMs * requests) / LISTING_REQUESTS
-    const own = timelineIn(catalog, writer.name)
-    if (mustLeave(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
-    state.fork = own && forkOf(catalog, own)
+    const own = findTimeline(catalog, writer.name)
+    if (mustLeaveTimeline(catalog, writer.name, this.#options)) return this.#recorder.leave(writer)
+    state.fork = own && findTimelineFork(catalog, own)
     const isRecorded = hasRecords(catalog, writer.name)
     const record = isRecorded ? own?.header : writer.stored?.header
     const terms = this.#retention.update(record, own, performance.now())
     if (this.#retention.isProposing) this.#notBeforeMs.listing = 0
     writer.setTerms(terms)
-    state.loss = own && lostBeginning(own, writer.stored?.header, Date.now())
+    state.loss = own && lostOldestBackupsText(own, writer.stored?.header, Date.now())
     try {
-      if (state.hasRecords !== true || !isRecorded || !hasTerms(record, terms)) {
+      if (state.hasRecords !== true || !isRecorded || !hasRetentionTerms(record, terms)) {
         await writer.writeRecords(catalog)
         this.#retention.onWritten()
       }
@@ -255,9 +260,10 @@ export class Maintenance {
     const { blocked } = this.#recorder
     const name = blocked?.parent?.timeline
     if (name === undefined) return
-    // Ignore errors here. If the store is failing, the write queue (`Outbox`) already reports that.
+    // Ignore errors here. If the store is failing, the write queue (`UploadQueue`) already reports
+    // that.
     const catalog = await readCatalog(store).catch(() => undefined)
-    const parent = catalog && timelineIn(catalog, name)
+    const parent = catalog && findTimeline(catalog, name)
     if (catalog && parent) {
       const terms = this.#retention.update(parent.header, parent, performance.now())
       await this.#pruner.run(catalog, parent, { ...terms, history: blocked?.history })
@@ -266,10 +272,10 @@ export class Maintenance {
   }
 }
 
-function hasRecords(catalog: Catalog, timeline: string): boolean {
+function hasRecords(catalog: ArchiveCatalog, timeline: string): boolean {
   const isListed = (kind: 'owner' | 'header'): boolean =>
-    catalog.listed.get(keyOf({ kind, timeline }))?.isCold === false
+    catalog.listed.get(objectKeyOf({ kind, timeline }))?.isCold === false
   return (
-    isListed('owner') && isListed('header') && timelineIn(catalog, timeline)?.header !== undefined
+    isListed('owner') && isListed('header') && findTimeline(catalog, timeline)?.header !== undefined
   )
 }

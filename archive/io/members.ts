@@ -13,15 +13,15 @@ import {
 } from '../../lib/wire/config-string.ts'
 import type { Config, QuorumSaslConfig } from '../../node/config/config.ts'
 import { systemPropertiesOf } from '../../node/config/jvm-flags.ts'
-import { ConfigError, Findings } from '../../node/config/problems.ts'
+import { ConfigError, ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { parseZooCfg } from '../../node/config/zoo-cfg.ts'
 import { systemTimers } from '../../node/io/clock.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import type { LinkKerberos } from '../../node/io/kerberos/member-tickets.ts'
-import { NO_AUTH, SaslAuth, withAuth } from '../../node/io/links/link-auth.ts'
+import { NO_AUTH, SaslAuth, withLinkAuth } from '../../node/io/links/link-auth.ts'
 import { PLAINTEXT } from '../../node/io/links/link-security.ts'
-import { environmentOf, readConfigFile } from '../../node/io/process/member-config.ts'
+import { environmentAsMap, readConfigFile } from '../../node/io/process/member-config.ts'
 import { ArchiveError } from '../errors.ts'
 import type { EnsembleAccess } from './leader-link.ts'
 
@@ -67,7 +67,7 @@ function learning(
  * Returns the connection settings for an ensemble whose members use neither TLS nor SASL with each
  * other.
  */
-export function membersAt(addresses: readonly HostPort[]): MemberAccess {
+export function plaintextMemberAccess(addresses: readonly HostPort[]): MemberAccess {
   return learning(() => addresses, { security: PLAINTEXT, silentMs: SILENT_MS })
 }
 
@@ -76,7 +76,7 @@ export function membersAt(addresses: readonly HostPort[]): MemberAccess {
  * lines are read again each time the archiver looks for the leader. Rejects with ConfigError or
  * ArchiveError.
  */
-export async function membersOf(
+export async function memberAccessFromZooCfg(
   zooCfg: string,
   env: NodeJS.ProcessEnv,
   log: Log,
@@ -124,7 +124,7 @@ export async function membersOf(
     return known
   }
   const silentMs = config.tickTimeMs * quorum.syncLimitTicks
-  return learning(given, { security: withAuth(links, auth), silentMs })
+  return learning(given, { security: withLinkAuth(links, auth), silentMs })
 }
 
 /** Sets up Kerberos for the quorum links only, because the archiver serves no clients. */
@@ -154,8 +154,8 @@ function configAt(zooCfg: string, env: NodeJS.ProcessEnv): Config {
       if (path.endsWith('/myid')) return id
       return existsSync(path) ? readText(path) : undefined
     }
-    const findings = new Findings()
-    const systemProperties = systemPropertiesOf(environmentOf(env), findings)
+    const findings = new ConfigFindings()
+    const systemProperties = systemPropertiesOf(environmentAsMap(env), findings)
     const input = { text: readText(zooCfg), path: resolve(zooCfg), systemProperties, readFile }
     return parseZooCfg(input, findings)
   }

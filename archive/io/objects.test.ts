@@ -16,15 +16,15 @@ import { test } from 'node:test'
 import { makeZxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
-import { headerOf } from '../../lib/wire/records/txn-identity.ts'
+import { txnHeaderOf } from '../../lib/wire/records/txn-identity.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { snapshotName } from '../../node/storage/file-names.ts'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
 import { create, Ledger, minute } from '../testing/ledger.ts'
 import { earlierRestore, hasData, isInsideDataDir, writeDataDirectory } from './data-directory.ts'
 import { FolderStore } from './folder-store.ts'
-import { membersOf } from './members.ts'
-import { mayFollow, sha256 } from './objects.ts'
+import { memberAccessFromZooCfg } from './members.ts'
+import { matchesPredecessor, sha256 } from './objects.ts'
 import { openStore } from './open-store.ts'
 import { readSnapshotObject } from './snapshot-object.ts'
 
@@ -36,9 +36,12 @@ function deletion(timeMs: bigint) {
 void test('a segment may follow another form of its predecessor, but no other transaction', () => {
   const withoutDigest = deletion(4n).subarray(0, -12)
   const older = { transactions: 1, sha256: '', afterSha256: sha256(withoutDigest) }
-  for (const fields of [older, { ...older, afterHeaderSha256: sha256(headerOf(withoutDigest)) }]) {
-    assert.ok(mayFollow(fields, deletion(4n)))
-    assert.ok(!mayFollow(fields, deletion(5n)))
+  for (const fields of [
+    older,
+    { ...older, afterHeaderSha256: sha256(txnHeaderOf(withoutDigest)) },
+  ]) {
+    assert.ok(matchesPredecessor(fields, deletion(4n)))
+    assert.ok(!matchesPredecessor(fields, deletion(5n)))
   }
 })
 
@@ -138,10 +141,10 @@ test('the quorum ports follow the dynamic configuration file, and outlast its re
   const [zooCfg, dynamic] = [join(folder.path, 'zoo.cfg'), join(folder.path, 'dynamic')]
   const base = `dataDir=${folder.path}\ntickTime=100\ninitLimit=7\nsyncLimit=3\nclientPort=13\n`
   writeFileSync(zooCfg, base)
-  await assert.rejects(membersOf(zooCfg, {}, new RecordingLog()), /standalone/)
+  await assert.rejects(memberAccessFromZooCfg(zooCfg, {}, new RecordingLog()), /standalone/)
   writeFileSync(zooCfg, `${base}dynamicConfigFile=${dynamic}\n`)
   writeFileSync(dynamic, 'server.1=a:11:12;13\nserver.2=b:21:22;23\n')
-  const { addresses, silentMs } = await membersOf(zooCfg, {}, new RecordingLog())
+  const { addresses, silentMs } = await memberAccessFromZooCfg(zooCfg, {}, new RecordingLog())
   const ports = () => addresses().map(({ port }) => port)
   assert.deepEqual([silentMs, ports()], [300, [11, 21]])
   writeFileSync(dynamic, 'server.3=c:31:32;33\n')

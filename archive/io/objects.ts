@@ -6,19 +6,19 @@ import { createHash } from 'node:crypto'
 import { pipeline, Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { headerOf, matchesAnyForm } from '../../lib/wire/records/txn-identity.ts'
+import { matchesAnyTxnForm, txnHeaderOf } from '../../lib/wire/records/txn-identity.ts'
 import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
-import { ArchiveError, damaged } from '../errors.ts'
+import { ArchiveError, damagedObjectError } from '../errors.ts'
 import {
-  type Copy,
-  type Header,
-  keyOf,
+  type FullCopy,
+  type LogSegment,
   type OwnerRecord,
-  type Segment,
+  objectKeyOf,
   snapshotOfCopy,
+  type TimelineHeader,
 } from '../names.ts'
 import {
   type CopyFields,
@@ -28,10 +28,10 @@ import {
   type SegmentFields,
 } from '../records.ts'
 import { newDatabase } from '../replay.ts'
-import { type Scope, WHOLE_TREE } from '../scope.ts'
+import { type TreeScope, WHOLE_TREE } from '../scope.ts'
 import type { SegmentLog } from '../segment-log.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
-import { type Chunks, fullObjectName, type Store } from '../store.ts'
+import { type ByteChunks, fullObjectName, type ObjectStore } from '../store.ts'
 
 /**
  * Use a low compression level, because higher levels take twice as long and save only a few
@@ -44,17 +44,21 @@ export function sha256(bytes: Uint8Array): string {
   return createHash('sha256').update(bytes).digest('hex')
 }
 
-async function readAll(store: Store, key: string): Promise<Buffer> {
+async function readAll(store: ObjectStore, key: string): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   for await (const chunk of store.read(key)) chunks.push(chunk)
   return Buffer.concat(chunks)
 }
 
 /** Writes an object and reads it back, because a store may acknowledge data that it hasn't kept. */
-export async function writeChecked(store: Store, key: string, bytes: Uint8Array): Promise<void> {
+export async function writeAndReadBack(
+  store: ObjectStore,
+  key: string,
+  bytes: Uint8Array,
+): Promise<void> {
   await store.write(key, [bytes])
   const found = await readAll(store, key).catch((error: unknown) => {
-    throw new ArchiveError('store', `${messageOf(error)}, just after the store confirmed it`)
+    throw new ArchiveError('store', `${errorMessageOf(error)}, just after the store confirmed it`)
   })
   if (found.equals(bytes)) return
   throw new ArchiveError('store', `${fullObjectName(store, key)}: the store has kept other bytes`)
@@ -66,27 +70,34 @@ export async function writeChecked(store: Store, key: string, bytes: Uint8Array)
  * content. If the store loses the write, the next listing of the store's objects reveals the loss.
  */
 export function writeHeader(
-  store: Store,
-  named: Header | OwnerRecord,
+  store: ObjectStore,
+  named: TimelineHeader | OwnerRecord,
   fields: HeaderFields,
 ): Promise<void> {
-  return store.write(keyOf(named), [encodeRecord(named, fields)])
+  return store.write(objectKeyOf(named), [encodeRecord(named, fields)])
 }
 
-export async function readHeader(store: Store, named: Header | OwnerRecord): Promise<HeaderFields> {
-  return parseRecord(named, await readAll(store, keyOf(named)), fullObjectName(store, keyOf(named)))
+export async function readHeader(
+  store: ObjectStore,
+  named: TimelineHeader | OwnerRecord,
+): Promise<HeaderFields> {
+  return parseRecord(
+    named,
+    await readAll(store, objectKeyOf(named)),
+    fullObjectName(store, objectKeyOf(named)),
+  )
 }
 
 /** Compresses a segment. `before` is the transaction that the segment follows, if it is known. */
 export function packSegment(
-  segment: Segment,
+  segment: LogSegment,
   log: SegmentLog,
   before: Uint8Array | undefined,
 ): Uint8Array {
   const sums = {
     sha256: sha256(log.bytes),
     afterSha256: before && sha256(before),
-    afterHeaderSha256: before && sha256(headerOf(before)),
+    afterHeaderSha256: before && sha256(txnHeaderOf(before)),
   }
   const record = encodeRecord(segment, { transactions: log.count, ...sums })
   // Copy the result, because a small one would keep zlib's whole output buffer alive.
@@ -98,33 +109,33 @@ export function packSegment(
  * transaction can be encoded in several ways, and two archivers of one timeline may have received
  * different encodings. So any encoding is accepted.
  */
-export function mayFollow(fields: SegmentFields, before: Uint8Array): boolean {
+export function matchesPredecessor(fields: SegmentFields, before: Uint8Array): boolean {
   const { afterHeaderSha256, afterSha256 } = fields
-  if (afterHeaderSha256 !== undefined && afterHeaderSha256 !== sha256(headerOf(before))) {
+  if (afterHeaderSha256 !== undefined && afterHeaderSha256 !== sha256(txnHeaderOf(before))) {
     return false
   }
   if (afterSha256 === undefined) return true
-  return matchesAnyForm(before, form => sha256(form) === afterSha256) !== false
+  return matchesAnyTxnForm(before, form => sha256(form) === afterSha256) !== false
 }
 
 export interface ReadSegment extends SegmentFields {
-  readonly segment: Segment
+  readonly segment: LogSegment
   readonly log: Uint8Array
   readonly place: string
 }
 
-export function fetchSegment(store: Store, segment: Segment): Promise<Uint8Array> {
-  return readAll(store, keyOf(segment))
+export function fetchSegment(store: ObjectStore, segment: LogSegment): Promise<Uint8Array> {
+  return readAll(store, objectKeyOf(segment))
 }
 
 export async function unpackSegment(
-  store: Store,
-  segment: Segment,
+  store: ObjectStore,
+  segment: LogSegment,
   packed: Uint8Array,
 ): Promise<ReadSegment> {
-  const place = fullObjectName(store, keyOf(segment))
+  const place = fullObjectName(store, objectKeyOf(segment))
   const bytes = await promisify(gunzip)(packed, GZIP).catch((error: unknown) => {
-    throw damaged(place, `cannot be unpacked: ${messageOf(error)}`)
+    throw damagedObjectError(place, `cannot be unpacked: ${errorMessageOf(error)}`)
   })
   const start = bytes.indexOf(NEWLINE) + 1
   const fields = parseRecord(segment, bytes.subarray(0, start), place)
@@ -134,11 +145,12 @@ export async function unpackSegment(
 }
 
 function checkSum(place: string, found: string, expected: string): void {
-  if (found !== expected) throw damaged(place, `has the SHA-256 ${found}; expected ${expected}`)
+  if (found !== expected)
+    throw damagedObjectError(place, `has the SHA-256 ${found}; expected ${expected}`)
 }
 
 /** Passes the chunks through, while `sum` computes their size and checksum. */
-function summed(chunks: Chunks) {
+function summed(chunks: ByteChunks) {
   const sum = { hash: createHash('sha256'), bytes: 0 }
   async function* passing(): AsyncGenerator<Uint8Array> {
     for await (const chunk of chunks) {
@@ -154,7 +166,7 @@ function summed(chunks: Chunks) {
  * Pipes the chunks through a stream. An error in the source or in the stream is thrown to the code
  * that reads the result.
  */
-function through(chunks: Chunks, transform: NodeJS.ReadWriteStream): AsyncIterable<Uint8Array> {
+function through(chunks: ByteChunks, transform: NodeJS.ReadWriteStream): AsyncIterable<Uint8Array> {
   const source = Readable.from(chunks, { objectMode: false })
   return pipeline(source, transform, () => undefined) as AsyncIterable<Uint8Array>
 }
@@ -162,34 +174,46 @@ function through(chunks: Chunks, transform: NodeJS.ReadWriteStream): AsyncIterab
 /**
  * Writes a full copy. The manifest is written last, because readers ignore a snapshot without one.
  */
-export async function writeCopy(store: Store, copy: Copy, database: Database): Promise<CopyFields> {
+export async function writeCopy(
+  store: ObjectStore,
+  copy: FullCopy,
+  database: Database,
+): Promise<CopyFields> {
   const { chunks, sum } = summed(through(snapshotBytes(database), createGzip(GZIP)))
-  await store.write(keyOf(snapshotOfCopy(copy)), chunks)
+  await store.write(objectKeyOf(snapshotOfCopy(copy)), chunks)
   const { digest, nodeCount: znodes } = database.tree
   const fields = { digest: hex(digest), znodes, bytes: sum.bytes, sha256: sum.hash.digest('hex') }
-  await writeChecked(store, keyOf(copy), encodeRecord(copy, fields))
+  await writeAndReadBack(store, objectKeyOf(copy), encodeRecord(copy, fields))
   return fields
 }
 
-export async function readManifest(store: Store, copy: Copy): Promise<CopyFields> {
-  return parseRecord(copy, await readAll(store, keyOf(copy)), fullObjectName(store, keyOf(copy)))
+export async function readManifest(store: ObjectStore, copy: FullCopy): Promise<CopyFields> {
+  return parseRecord(
+    copy,
+    await readAll(store, objectKeyOf(copy)),
+    fullObjectName(store, objectKeyOf(copy)),
+  )
 }
 
 /** Verifies a snapshot against the checksum in its manifest, without building its tree. */
-export async function checkSnapshot(store: Store, copy: Copy, manifest: CopyFields): Promise<void> {
-  const key = keyOf(snapshotOfCopy(copy))
+export async function checkSnapshot(
+  store: ObjectStore,
+  copy: FullCopy,
+  manifest: CopyFields,
+): Promise<void> {
+  const key = objectKeyOf(snapshotOfCopy(copy))
   const hash = createHash('sha256')
   for await (const chunk of store.read(key)) hash.update(chunk)
   checkSum(fullObjectName(store, key), hash.digest('hex'), manifest.sha256)
 }
 
 export async function readCopy(
-  store: Store,
-  copy: Copy,
-  scope: Pick<Scope, 'isWhole' | 'loader'> = WHOLE_TREE,
+  store: ObjectStore,
+  copy: FullCopy,
+  scope: Pick<TreeScope, 'isWhole' | 'loader'> = WHOLE_TREE,
 ): Promise<Database> {
   const manifest = await readManifest(store, copy)
-  const key = keyOf(snapshotOfCopy(copy))
+  const key = objectKeyOf(snapshotOfCopy(copy))
   const place = fullObjectName(store, key)
   const { chunks, sum } = summed(store.read(key))
   const database = newDatabase()
@@ -202,12 +226,14 @@ export async function readCopy(
   } catch (error) {
     // A damaged object can make the parser fail in any way, so every error of the parser counts as
     // damage.
-    throw error instanceof ArchiveError ? error : damaged(place, `is damaged: ${messageOf(error)}`)
+    throw error instanceof ArchiveError
+      ? error
+      : damagedObjectError(place, `is damaged: ${errorMessageOf(error)}`)
   }
   checkSum(place, sum.hash.digest('hex'), manifest.sha256)
   const digest = hex(database.tree.digest)
   if (scope.isWhole && digest !== manifest.digest) {
-    throw damaged(place, `has the digest ${digest}; expected ${manifest.digest}`)
+    throw damagedObjectError(place, `has the digest ${digest}; expected ${manifest.digest}`)
   }
   database.lastZxid = copy.zxid
   return database

@@ -1,6 +1,6 @@
 /** Chooses the store for a location. A vendor's library is loaded only for its own store. */
 import { ArchiveError } from '../errors.ts'
-import type { Store } from '../store.ts'
+import type { ObjectStore } from '../store.ts'
 import { FolderStore } from './folder-store.ts'
 import type { Environment } from './store-network.ts'
 
@@ -12,7 +12,7 @@ export function isUrl(location: string): boolean {
  * Opens a store without contacting it. Rejects with ArchiveError if the location or settings are
  * invalid.
  */
-export async function openStore(location: string, env: Environment): Promise<Store> {
+export async function openStore(location: string, env: Environment): Promise<ObjectStore> {
   if (!isUrl(location) && location !== '') return new FolderStore(location)
   const [, scheme = '', first = '', rest = ''] = /^(\w+):\/\/([^/]+)(.*)$/.exec(location) ?? []
   const path = rest.split('/').filter(Boolean)

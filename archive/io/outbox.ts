@@ -7,7 +7,7 @@ import type { Log } from '../../lib/base/ports.ts'
 import { ArchiveError } from '../errors.ts'
 import { pause } from './pauses.ts'
 
-export class Outbox {
+export class UploadQueue {
   #bytes = 0
   #failure: string | undefined = undefined
   readonly #log: Log

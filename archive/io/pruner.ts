@@ -4,19 +4,24 @@
  */
 
 import { Backoff } from '../../lib/base/backoff.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
-import { type Catalog, type Timeline } from '../catalog.ts'
-import { isDamage } from '../errors.ts'
-import { keyOf } from '../names.ts'
-import { type Base, type Expiry, expiryOf, promisedMs } from '../retention.ts'
-import type { Store } from '../store.ts'
+import { type ArchiveCatalog, type Timeline } from '../catalog.ts'
+import { isDamageError } from '../errors.ts'
+import { objectKeyOf } from '../names.ts'
+import {
+  type ExpiredObjects,
+  findExpiredObjects,
+  type OldestKeptCopy,
+  promisedRetentionMs,
+} from '../retention.ts'
+import type { ObjectStore } from '../store.ts'
 import { verifyChain } from './archive-history.ts'
-import { inGroups } from './read-catalog.ts'
+import { mapInBatches } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
 
 export interface PrunerOptions {
-  readonly store: Store
+  readonly store: ObjectStore
   readonly log: Log
 }
 
@@ -36,7 +41,7 @@ interface OwnWindow {
  */
 const REFUSED_PAUSE_MS = 3_600_000
 
-export class Pruner {
+export class ArchivePruner {
   readonly #options: PrunerOptions
   readonly #leaderClock: RemoteClock
   readonly #storeClock: RemoteClock = new RemoteClock()
@@ -67,20 +72,20 @@ export class Pruner {
   }
 
   /** Deletes expired objects. It never rejects, and reports a failure as `warning` instead. */
-  async run(catalog: Catalog, own: Timeline, window: OwnWindow): Promise<void> {
+  async run(catalog: ArchiveCatalog, own: Timeline, window: OwnWindow): Promise<void> {
     const { store, log } = this.#options
     this.#storeClock.see(own.writtenMs)
     if (performance.now() < this.#notBeforeMs) return
     try {
       const { rounds } = await this.#verifiedExpiry(catalog, own, window)
       const gone = new Set(rounds.flat())
-      for (const keys of rounds) await inGroups(keys, key => store.remove(key))
+      for (const keys of rounds) await mapInBatches(keys, key => store.remove(key))
       for (const key of gone) this.#damaged.delete(key)
       if (gone.size > 0) log.info('deleted expired objects', { count: gone.size })
       this.#failure = undefined
       this.#backoff.reset()
     } catch (error) {
-      this.#failure = messageOf(error)
+      this.#failure = errorMessageOf(error)
       this.#notBeforeMs = performance.now() + this.#backoff.nextMs()
       log.warn('expired objects stay', { error: this.#failure })
     }
@@ -101,30 +106,35 @@ export class Pruner {
   }
 
   async #verifiedExpiry(
-    catalog: Catalog,
+    catalog: ArchiveCatalog,
     own: Timeline,
     { history, retentionMs }: OwnWindow,
-  ): Promise<Expiry> {
+  ): Promise<ExpiredObjects> {
     const starts = new Map(
       catalog.timelines.map(each => {
-        const owedMs = each.history === history ? 0 : promisedMs(catalog, each, history)
+        const owedMs = each.history === history ? 0 : promisedRetentionMs(catalog, each, history)
         return [each, this.#sinceMs(Math.max(retentionMs, owedMs))]
       }),
     )
     const since = (timeline: Timeline): number => starts.get(timeline) ?? 0
     for (;;) {
-      const expiry = expiryOf(catalog, own, since, copy => !this.#damaged.has(keyOf(copy)))
+      const expiry = findExpiredObjects(
+        catalog,
+        own,
+        since,
+        copy => !this.#damaged.has(objectKeyOf(copy)),
+      )
       if (await this.#areSound(expiry.bases)) return expiry
     }
   }
 
-  async #areSound(bases: readonly Base[]): Promise<boolean> {
+  async #areSound(bases: readonly OldestKeptCopy[]): Promise<boolean> {
     for (const { window, copy } of bases) {
       try {
         await verifyChain(this.#options.store, window, copy)
       } catch (error) {
-        if (!isDamage(error)) throw error
-        this.#damaged.set(keyOf(copy), error.message)
+        if (!isDamageError(error)) throw error
+        this.#damaged.set(objectKeyOf(copy), error.message)
         return false
       }
     }

@@ -5,44 +5,50 @@
  */
 import { randomInt } from 'node:crypto'
 import { Backoff } from '../../lib/base/backoff.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, hex } from '../../lib/wire/ids.ts'
-import { timelineIn } from '../catalog.ts'
-import { unlessDamage } from '../errors.ts'
+import { findTimeline } from '../catalog.ts'
+import { rethrowUnlessDamage } from '../errors.ts'
 import { HistoryBreak, type ReceivedTree } from '../follower.ts'
-import { keyOf, OWNERS, timelineName } from '../names.ts'
+import { OWNERS_PREFIX, objectKeyOf, timelineName } from '../names.ts'
 import {
-  adopted,
-  type Claimant,
+  adoptedOwnerRecord,
   type EnsembleIdentity,
-  isElsewhere,
+  hasNoAddressInCommon,
+  type OwnershipOptions,
   ownTimeline,
   type TimelinePlacement,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
-import { firstTerms } from '../retention-agreement.ts'
-import { timeOf } from '../segment-log.ts'
-import type { Store } from '../store.ts'
+import { initialRetentionTerms } from '../retention-agreement.ts'
+import { entryTimeMs } from '../segment-log.ts'
+import type { ObjectStore } from '../store.ts'
 import { timeText } from '../target.ts'
-import { admit, type Candidate, COLLISION, claim, type NotAdmitted } from './admission.ts'
+import {
+  admitNewTimeline,
+  type CandidateEnsemble,
+  CLAIM_COLLISION,
+  claimArchive,
+  type NotAdmitted,
+} from './admission.ts'
 import {
   type EnsembleAccess,
+  fetchTree,
   findLeader,
+  type LeaderLink,
   type LeaderLinkEvents,
-  type Link,
   newServerId,
-  treeOf,
 } from './leader-link.ts'
-import type { Outbox } from './outbox.ts'
+import type { UploadQueue } from './outbox.ts'
 import { pause } from './pauses.ts'
-import { ownersVersion, readCatalog } from './read-catalog.ts'
+import { ownerRecordsFingerprint, readCatalog } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
 import { TimelineWriter } from './timeline-writer.ts'
 
-export interface RecorderOptions extends Claimant {
-  readonly store: Store
+export interface RecorderOptions extends OwnershipOptions {
+  readonly store: ObjectStore
   readonly ensemble: EnsembleAccess
   /**
    * Called with the ensemble's `server.N` lines each time the recorder has caught up with a leader.
@@ -86,10 +92,10 @@ const LAST_READS_MS = 200
  */
 const REFUSED_CHECKS = 60
 
-export class Recorder {
+export class TimelineRecorder {
   readonly leaderClock: RemoteClock = new RemoteClock()
   readonly #options: RecorderOptions
-  readonly #outbox: Outbox
+  readonly #outbox: UploadQueue
   /**
    * The server ids with which the archiver connects to the leader. All connections reuse these ids,
    * because Apache's leader keeps metrics for each id that it has ever seen. If each connection had
@@ -112,7 +118,7 @@ export class Recorder {
    * The current connection to the leader. It is set only after the recorder has caught up with that
    * leader.
    */
-  #link: Link | undefined = undefined
+  #link: LeaderLink | undefined = undefined
   #identity: EnsembleIdentity | undefined = undefined
   /**
    * Set if the leader's history doesn't continue the archived timeline. The field holds that
@@ -133,7 +139,7 @@ export class Recorder {
   #isFull = false
   #idleTicks = 0
 
-  constructor(options: RecorderOptions, outbox: Outbox) {
+  constructor(options: RecorderOptions, outbox: UploadQueue) {
     this.#options = options
     this.#outbox = outbox
   }
@@ -208,7 +214,7 @@ export class Recorder {
     return this.#options.ensemble.addresses().map(printHostPort).join()
   }
 
-  #identityOf({ follower: { ensemble, epoch } }: Link): EnsembleIdentity {
+  #identityOf({ follower: { ensemble, epoch } }: LeaderLink): EnsembleIdentity {
     return { ensemble, epoch, members: this.#members() }
   }
 
@@ -222,10 +228,10 @@ export class Recorder {
     const own = ownTimeline(await readCatalog(store), this.#options, this.#identity ?? members)
     this.#foundNone = own === undefined
     const broken = this.#broken?.writer
-    if (own === undefined || own.name === broken?.name || isElsewhere(own, members)) return
+    if (own === undefined || own.name === broken?.name || hasNoAddressInCommon(own, members)) return
     const place = { store, outbox: this.#outbox }
-    const header = adopted(own, this.#options)
-    this.#writer = await TimelineWriter.resume(place, own, header).catch(unlessDamage)
+    const header = adoptedOwnerRecord(own, this.#options)
+    this.#writer = await TimelineWriter.resume(place, own, header).catch(rethrowUnlessDamage)
     if (this.#writer === undefined)
       log.warn('the end of a timeline is damaged', { timeline: own.name })
     else this.leaderClock.see(this.#writer.stored?.transactionMs ?? 0)
@@ -255,8 +261,11 @@ export class Recorder {
     writer?.endLink()
     if (follower.isUpToDate && !this.#isFull && this.#heard) writer?.mark(this.#heard.wallMs)
     const leader = printHostPort(link.address)
-    this.#linkFailure = `the link to the leader ${leader} has ended: ${messageOf(error)}`
-    log[signal.aborted ? 'info' : 'warn']('the link has ended', { leader, why: messageOf(error) })
+    this.#linkFailure = `the link to the leader ${leader} has ended: ${errorMessageOf(error)}`
+    log[signal.aborted ? 'info' : 'warn']('the link has ended', {
+      leader,
+      why: errorMessageOf(error),
+    })
     if (!(error instanceof HistoryBreak)) return follower.isUpToDate
     this.#identity = this.#identityOf(link)
     this.#broken = writer && { writer, error }
@@ -268,7 +277,7 @@ export class Recorder {
     transaction: (zxid, entry) => {
       const writer = this.#writer
       if (this.#isFull || writer === undefined) return
-      this.leaderClock.see(timeOf(entry))
+      this.leaderClock.see(entryTimeMs(entry))
       if (!writer.add(zxid, entry)) return
       // If the upload buffer is full, stop receiving but keep what is buffered. The next connection
       // to the leader asks for the remaining transactions.
@@ -303,9 +312,9 @@ export class Recorder {
 
   /**
    * Begins a new timeline whose first full copy is `tree`. Later transactions wait in the upload
-   * queue (`Outbox`) until admission.ts has accepted the timeline.
+   * queue (`UploadQueue`) until admission.ts has accepted the timeline.
    */
-  #begin(link: Link, tree: ReceivedTree): void {
+  #begin(link: LeaderLink, tree: ReceivedTree): void {
     const identity = this.#identityOf(link)
     const writtenMs = Math.max(tree.timeMs, tree.database.lastWrite().timeMs)
     const timeMs = Math.max(Date.now(), writtenMs)
@@ -332,8 +341,10 @@ export class Recorder {
       // Another archiver has claimed the archive at the same time. Withdraw our claim by deleting
       // this timeline's owner record. If the delete fails, the leftover record only delays the next
       // attempt, because it is still marked as pending.
-      if (result === COLLISION) {
-        await place.store.remove(keyOf({ kind: 'owner', timeline: name })).catch(() => undefined)
+      if (result === CLAIM_COLLISION) {
+        await place.store
+          .remove(objectKeyOf({ kind: 'owner', timeline: name }))
+          .catch(() => undefined)
       }
       this.#writer = undefined
       this.#succession = undefined
@@ -343,15 +354,15 @@ export class Recorder {
     })
   }
 
-  async #enter(candidate: Candidate): Promise<HeaderFields | NotAdmitted> {
+  async #enter(candidate: CandidateEnsemble): Promise<HeaderFields | NotAdmitted> {
     const { store, owner, intervalMs, retentionMs, log } = this.#options
-    const admitted = await admit(this.#options, candidate)
+    const admitted = await admitNewTimeline(this.#options, candidate)
     if ('refusal' in admitted) return admitted
     const { placement, catalog } = admitted
     const { name, tree } = candidate
     const { cause, parent, follows } = placement
     this.#succession = follows && placement
-    const beforeGap = cause === 'gap' && parent ? timelineIn(catalog, parent.timeline) : undefined
+    const beforeGap = cause === 'gap' && parent ? findTimeline(catalog, parent.timeline) : undefined
     const header = {
       ...placement,
       // Timelines that record the same sequence of transactions share a history id. If this
@@ -365,9 +376,9 @@ export class Recorder {
       members: candidate.members,
       owner,
       intervalMs,
-      ...firstTerms(retentionMs, beforeGap?.header),
+      ...initialRetentionTerms(retentionMs, beforeGap?.header),
     }
-    if (!(await claim(store, catalog, name, header))) return COLLISION
+    if (!(await claimArchive(store, catalog, name, header))) return CLAIM_COLLISION
     const facts = { timeline: name, cause, zxid: header.firstZxid }
     if (cause === 'gap') log.warn('a gap ends', { ...facts, since: parent?.time })
     else log.info('begins a timeline', facts)
@@ -379,12 +390,13 @@ export class Recorder {
    * open during the wait. If the connection ends, the wait ends early, because another ensemble may
    * now be running at the same address.
    */
-  async #retryLater(link: Link, { isPermanent }: NotAdmitted): Promise<void> {
+  async #retryLater(link: LeaderLink, { isPermanent }: NotAdmitted): Promise<void> {
     const { store, checkMs } = this.#options
     const ending = new AbortController()
     const { signal } = ending
     void link.ended.then(() => ending.abort())
-    const version = (): Promise<string> => store.list(OWNERS).then(ownersVersion, () => '')
+    const version = (): Promise<string> =>
+      store.list(OWNERS_PREFIX).then(ownerRecordsFingerprint, () => '')
     const before = await version()
     // Add a random delay, so that two archivers that have collided don't try again at the same
     // moment.
@@ -423,7 +435,7 @@ export class Recorder {
       }
       throw new Error(this.#outbox.failure ?? this.#linkFailure ?? 'the leader has changed')
     }
-    const { database } = await treeOf(link, this.#options.ensemble, this.#serverIds.copies)
+    const { database } = await fetchTree(link, this.#options.ensemble, this.#serverIds.copies)
     await until(() => counterOf(database.lastZxid) === 0 || writer.reached >= database.lastZxid)
     // An Apache leader may have no transaction in its epoch yet. It then labels its tree with a
     // zxid that consists of that epoch and the counter 0. No transaction has that zxid, so use the

@@ -16,7 +16,7 @@ const CONNECT_MS = 5000
  * Builds the configuration of the S3 client. Requests to STS use the same proxy and CAs. Throws
  * ArchiveError for invalid settings.
  */
-export function configOf(env: Environment): S3ClientConfig {
+export function s3ClientConfig(env: Environment): S3ClientConfig {
   const endpoint = env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL']
   const region = env['AWS_REGION'] || env['AWS_DEFAULT_REGION']
   const ca = env['AWS_CA_BUNDLE']
@@ -61,7 +61,7 @@ function keysIn(folder: string) {
   }
 }
 
-export type Encryption = Pick<PutObjectRequest, 'ServerSideEncryption' | 'SSEKMSKeyId'>
+export type EncryptionHeaders = Pick<PutObjectRequest, 'ServerSideEncryption' | 'SSEKMSKeyId'>
 
 const METHODS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
 
@@ -69,7 +69,7 @@ const METHODS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
  * Returns the encryption headers for uploads. Reads need none. Throws ArchiveError for invalid
  * settings.
  */
-export function encryptionOf(env: Environment): Encryption {
+export function encryptionHeaders(env: Environment): EncryptionHeaders {
   const key = env['ZK_S3_KMS_KEY_ID'] || undefined
   const wanted = env['ZK_S3_ENCRYPTION'] || (key && 'aws:kms')
   if (wanted === undefined) return {}

@@ -21,7 +21,7 @@ import { after, beforeEach, type TestContext, test } from 'node:test'
 import { S3Client } from '@aws-sdk/client-s3'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { openStore } from './open-store.ts'
-import { configOf, encryptionOf } from './s3-settings.ts'
+import { encryptionHeaders, s3ClientConfig } from './s3-settings.ts'
 import type { Environment } from './store-network.ts'
 
 const SSE = 'x-amz-server-side-encryption'
@@ -216,11 +216,11 @@ test('the variables choose endpoint, region and encryption', () => {
     [{ ZK_S3_KMS_KEY_ID: 'k' }, { ServerSideEncryption: 'aws:kms', SSEKMSKeyId: 'k' }],
   ]
   for (const [env, expected] of cases)
-    partialDeepStrictEqual({ ...configOf(env), ...encryptionOf(env) }, expected)
+    partialDeepStrictEqual({ ...s3ClientConfig(env), ...encryptionHeaders(env) }, expected)
 })
 
 test('the keys of a mounted Secret are read again for each request', async () => {
-  const { credentials } = configOf({ ZK_S3_KEYS: folder })
+  const { credentials } = s3ClientConfig({ ZK_S3_KEYS: folder })
   ok(typeof credentials === 'function')
   for (const age of ['old', 'new']) {
     for (const [i, name] of ['ACCESS_KEY_ID', 'SECRET_ACCESS_KEY', 'SESSION_TOKEN'].entries())

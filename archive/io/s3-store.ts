@@ -11,31 +11,31 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, damaged, inColdStorage, storeFailure } from '../errors.ts'
-import { type Chunks, fullObjectName, type Listed, type Store } from '../store.ts'
-import { configOf, type Encryption, encryptionOf } from './s3-settings.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { ArchiveError, coldStorageError, damagedObjectError, storeFailure } from '../errors.ts'
+import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
+import { type EncryptionHeaders, encryptionHeaders, s3ClientConfig } from './s3-settings.ts'
 import { type Environment, SILENT_MS } from './store-network.ts'
 import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
 
-export class S3Store implements Store {
+export class S3Store implements ObjectStore {
   readonly location: string
   readonly #client: S3Client
   readonly #bucket: string
   readonly #prefix: string
-  readonly #encryption: Encryption
+  readonly #encryption: EncryptionHeaders
 
   /** `path` has no slash at either end. */
   constructor(bucket: string, path: string, env: Environment) {
     this.#bucket = bucket
     this.#prefix = path === '' ? '' : `${path}/`
     this.location = `s3://${bucket}/${path}`.replace(/\/$/, '')
-    this.#encryption = encryptionOf(env)
-    this.#client = new S3Client(configOf(env))
+    this.#encryption = encryptionHeaders(env)
+    this.#client = new S3Client(s3ClientConfig(env))
   }
 
-  async list(prefix: string, after?: string): Promise<readonly Listed[]> {
-    const objects: Listed[] = []
+  async list(prefix: string, after?: string): Promise<readonly ListedObject[]> {
+    const objects: ListedObject[] = []
     const StartAfter = after && this.#prefix + after
     const input = { Bucket: this.#bucket, Prefix: this.#prefix + prefix, StartAfter }
     let token: string | undefined
@@ -70,7 +70,7 @@ export class S3Store implements Store {
     }
   }
 
-  async write(key: string, chunks: Chunks): Promise<void> {
+  async write(key: string, chunks: ByteChunks): Promise<void> {
     const at = this.#at(key)
     const client = this.#client
     const parts: { PartNumber: number; ETag: string | undefined }[] = []
@@ -132,12 +132,12 @@ export class S3Store implements Store {
   #failure(key: string, error: unknown): ArchiveError {
     if (error instanceof ArchiveError) return error
     const { name, code } = error as NodeJS.ErrnoException
-    if (name === 'NoSuchKey') return damaged(fullObjectName(this, key), 'is missing')
-    if (name === 'InvalidObjectState') return inColdStorage(fullObjectName(this, key))
+    if (name === 'NoSuchKey') return damagedObjectError(fullObjectName(this, key), 'is missing')
+    if (name === 'InvalidObjectState') return coldStorageError(fullObjectName(this, key))
     return storeFailure(
       fullObjectName(this, key),
       name === 'Error' ? undefined : name,
-      messageOf(error) || code,
+      errorMessageOf(error) || code,
     )
   }
 }

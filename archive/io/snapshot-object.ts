@@ -3,16 +3,16 @@
  * download from its AdminServer.
  */
 
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
-import { unnamedSource } from '../../node/storage/snapshot.ts'
-import { ArchiveError, damaged } from '../errors.ts'
+import { unnamedSnapshotSource } from '../../node/storage/snapshot.ts'
+import { ArchiveError, damagedObjectError } from '../errors.ts'
 import type { PastState } from '../history.ts'
 import { loadSnapshot } from '../replay.ts'
-import { type Scope, WHOLE_TREE } from '../scope.ts'
-import { fullObjectName, type Store } from '../store.ts'
+import { type TreeScope, WHOLE_TREE } from '../scope.ts'
+import { fullObjectName, type ObjectStore } from '../store.ts'
 
 /**
  * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the tree
@@ -20,10 +20,10 @@ import { fullObjectName, type Store } from '../store.ts'
  * with the transaction log that follows it.
  */
 export async function readSnapshotObject(
-  store: Store,
+  store: ObjectStore,
   key: string,
   warn: (message: string) => void,
-  scope: Scope = WHOLE_TREE,
+  scope: TreeScope = WHOLE_TREE,
 ): Promise<PastState> {
   const place = fullObjectName(store, key)
   const chunks = store.read(key)[Symbol.asyncIterator]()
@@ -31,11 +31,11 @@ export async function readSnapshotObject(
     const chunk = await chunks.next()
     return chunk.done === true ? null : new Uint8Array(chunk.value)
   }
-  const { database, trailer } = await unnamedSource({ next }, zlibCompression)
+  const { database, trailer } = await unnamedSnapshotSource({ next }, zlibCompression)
     .then(source => loadSnapshot(source, scope))
     .catch((error: unknown) => {
       if (error instanceof ArchiveError) throw error
-      throw damaged(place, `is no whole snapshot: ${messageOf(error)}`)
+      throw damagedObjectError(place, `is no whole snapshot: ${errorMessageOf(error)}`)
     })
   const { digest, lastZxid } = trailer
   const { zxid: written, timeMs } = database.lastWrite()

@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { askHttp } from '../../lib/base/io/ask.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { freePorts } from '../../tools/free-ports.ts'
-import { NEWEST } from '../target.ts'
+import { NEWEST_TARGET } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
-import { membersAt } from './members.ts'
+import { plaintextMemberAccess } from './members.ts'
 import { readCatalog } from './read-catalog.ts'
 import { serveStatus } from './status-server.ts'
 import { Stage } from './testing/stage.ts'
@@ -56,7 +56,7 @@ test('a copy needs the token, and /health fails while the store does', async t =
   match((await get('/metrics')).text, /^zkcluster_backup_healthy 0$/m)
   stage.store.fault = undefined
   equal(await running.stop(), true)
-  equal((await stage.history.stateAt(NEWEST)).database.lastZxid, mzxid)
+  equal((await stage.history.stateAt(NEWEST_TARGET)).database.lastZxid, mzxid)
 })
 
 test('a restarted archiver continues its timeline, and takes the copy that is due', async () => {
@@ -84,7 +84,7 @@ test('a schedule has five fields, in UTC', () => {
 })
 
 test("the leader's members are added to the given ones, except for 0.0.0.0", () => {
-  const members = membersAt([{ host: 'given', port: 1 }])
+  const members = plaintextMemberAccess([{ host: 'given', port: 1 }])
   members.learn('server.1=0.0.0.0:2:3\nserver.2=new:4:5')
   deepEqual(members.addresses(), [
     { host: 'given', port: 1 },

@@ -14,18 +14,23 @@ import { SNAPSHOT_SIGNATURE } from '../../node/io/links/quorum-receiver.ts'
 import { RecordingLog } from '../../node/storage/testing/world.ts'
 import { TreeWriter } from '../../node/storage/tree-stream.ts'
 import { ArchiveError } from '../errors.ts'
-import { keyOf, timelineName } from '../names.ts'
-import { type Claimant, hasOutlived, isElsewhere, seemsWrittenBy } from '../ownership.ts'
+import { objectKeyOf, timelineName } from '../names.ts'
+import {
+  hasNoAddressInCommon,
+  hasServedAfterRestore,
+  type OwnershipOptions,
+  seemsWrittenBy,
+} from '../ownership.ts'
 import { newDatabase } from '../replay.ts'
-import { lostBeginning } from '../retention.ts'
+import { lostOldestBackupsText } from '../retention.ts'
 import { timeText } from '../target.ts'
 import { create, creations, Ledger, minute, z } from '../testing/ledger.ts'
-import { admit, type Candidate, claim } from './admission.ts'
-import { membersAt } from './members.ts'
-import { writeChecked, writeCopy, writeHeader } from './objects.ts'
-import { Outbox } from './outbox.ts'
+import { admitNewTimeline, type CandidateEnsemble, claimArchive } from './admission.ts'
+import { plaintextMemberAccess } from './members.ts'
+import { writeAndReadBack, writeCopy, writeHeader } from './objects.ts'
+import { UploadQueue } from './outbox.ts'
 import { readCatalog } from './read-catalog.ts'
-import { Recorder } from './recorder.ts'
+import { TimelineRecorder } from './recorder.ts'
 import {
   backUp,
   copyAt,
@@ -53,7 +58,7 @@ function skipPauses(t: TestContext, meanwhile: (ms: number) => unknown = () => {
 
 function begin(isAdmitted = true) {
   const store = new MemoryStore()
-  const outbox = new Outbox(new RecordingLog(), new AbortController().signal)
+  const outbox = new UploadQueue(new RecordingLog(), new AbortController().signal)
   const writer = TimelineWriter.begin({ store, outbox }, TIMELINE, '0xa', treeAt(1), async () =>
     isAdmitted ? HEADER : undefined,
   )
@@ -123,7 +128,7 @@ test('a restart continues after the last transaction, and only the newest mark s
     untilMs: minute(6),
     transactionMs: minute(3),
   })
-  await store.remove(keyOf(segmentAfter(1)))
+  await store.remove(objectKeyOf(segmentAfter(1)))
   equal(await resume(), undefined)
 })
 
@@ -147,14 +152,14 @@ test('other bytes are a failure of the store, and a fault of the program ends al
   const { store, outbox } = begin(false)
   await store.write('key', [Buffer.from('old')])
   const write = t.mock.method(store, 'write', async () => {})
-  await rejects(writeChecked(store, 'key', Buffer.from('new')), ArchiveError)
+  await rejects(writeAndReadBack(store, 'key', Buffer.from('new')), ArchiveError)
   outbox.add(0, () => Promise.reject(new TypeError('a bug')))
   outbox.add(0, () => store.write('next', []))
   await outbox.drained()
   deepEqual([outbox.fault.aborted, write.mock.callCount()], [true, 1])
 })
 
-const SAME: Candidate = {
+const SAME: CandidateEnsemble = {
   name: timelineName(minute(20), 2),
   ensemble: '0xa',
   members: 'zk:2888',
@@ -173,8 +178,12 @@ const STRANGER = {
   ),
 }
 
-async function verdict(store: MemoryStore, candidate: Partial<Candidate>, claimant: Claimant = {}) {
-  const result = await admit(
+async function verdict(
+  store: MemoryStore,
+  candidate: Partial<CandidateEnsemble>,
+  claimant: OwnershipOptions = {},
+) {
+  const result = await admitNewTimeline(
     { store, intervalMs: 1000, owner: HEADER.owner, ...claimant },
     { ...SAME, ...candidate },
   )
@@ -188,7 +197,7 @@ test('an archive admits its own ensemble and what descends from it', async t => 
   match(await verdict(new MemoryStore(), STRANGER), /^first 0/)
   const store = await backUp(new MemoryStore(), OURS)
   const successor = /^other-history 1, follows 1, replaces 0/
-  const cases: [string, Partial<Candidate>, RegExp, Claimant?][] = [
+  const cases: [string, Partial<CandidateEnsemble>, RegExp, OwnershipOptions?][] = [
     ['the same ensemble', {}, /^gap 1, follows 1, replaces 0/],
     ['Apache with the same data', { ensemble: undefined }, /^gap/],
     ['it went back', { tree: treeAt(8) }, successor],
@@ -221,8 +230,8 @@ test('of two claims that began with the same listing, the second fails', async (
   const store = await backUp(new MemoryStore(), OURS)
   const catalog = await readCatalog(store)
   const header = { ...HEADER, firstZxid: '0x1' }
-  equal(await claim(store, catalog, timelineName(0, 2), header), true)
-  equal(await claim(store, catalog, timelineName(0, 3), header), false)
+  equal(await claimArchive(store, catalog, timelineName(0, 2), header), true)
+  equal(await claimArchive(store, catalog, timelineName(0, 3), header), false)
   equal((await readCatalog(store)).unfinished.length, 2)
 })
 
@@ -233,12 +242,12 @@ test('epochs, addresses and times tell an ensemble from its copies', async () =>
   deepEqual([0, 1, 100, 101].map(isWriter), [false, true, true, false])
   const pair = { ...timeline, header: { ...HEADER, members: 'a:1,b:1' } }
   deepEqual(
-    ['b:1,c:1', 'b:11,c:1'].map(each => isElsewhere(pair, each)),
+    ['b:1,c:1', 'b:11,c:1'].map(each => hasNoAddressInCommon(pair, each)),
     [false, true],
   )
   const outlives = (byMs: number) => {
     const untilMs = epochTimeMs(RESTORED.epoch) + byMs
-    return hasOutlived(
+    return hasServedAfterRestore(
       { ...timeline, untilMs, writtenMs: untilMs + 9000 },
       { ...SAME, ...RESTORED },
       untilMs,
@@ -250,9 +259,9 @@ test('epochs, addresses and times tell an ensemble from its copies', async () =>
 test('a deleted copy is a loss until it would have expired', async () => {
   const store = await backUp(new MemoryStore(), OURS)
   const lossAt = async (n: number) =>
-    lostBeginning(await timelineOf(store), { ...HEADER, retentionMs: 600_000 }, minute(n))
+    lostOldestBackupsText(await timelineOf(store), { ...HEADER, retentionMs: 600_000 }, minute(n))
   equal(await lossAt(10), undefined)
-  await store.remove(keyOf(copyAt(1)))
+  await store.remove(objectKeyOf(copyAt(1)))
   ok(await lossAt(14))
   equal(await lossAt(15), undefined)
 })
@@ -260,12 +269,12 @@ test('a deleted copy is a loss until it would have expired', async () => {
 /** A recorder whose archive ends at transaction 7. The test plays a leader of Apache's. */
 async function recording(t: TestContext, host = 'zk') {
   const store = await backUp(new MemoryStore(), OURS)
-  await store.remove(keyOf(segmentAfter(7)))
+  await store.remove(objectKeyOf(segmentAfter(7)))
   skipPauses(t)
   t.mock.timers.enable({ apis: ['setInterval'] })
   const ending = new AbortController()
   const dials = new EventEmitter()
-  const members = membersAt([{ host, port: 2888 }])
+  const members = plaintextMemberAccess([{ host, port: 2888 }])
   let socket = new Socket()
   let sentZxid = 0n
   let epoch = 1
@@ -282,9 +291,9 @@ async function recording(t: TestContext, host = 'zk') {
     return socket
   }
   const log = new RecordingLog()
-  const outbox = new Outbox(log, t.signal)
+  const outbox = new UploadQueue(log, t.signal)
   const ensemble = { ...members, silentMs: 0, security: { ...members.security, open } }
-  const recorder = new Recorder(
+  const recorder = new TimelineRecorder(
     {
       store,
       log,
@@ -382,7 +391,7 @@ test('an archive without znodes is open to anyone, unless they were deleted or m
   match(await verdict(store, STRANGER), /^other-history/)
   await writeSegment(store, OURS, 5)
   match(await verdict(store, STRANGER), /^never/)
-  await store.remove(keyOf(segmentAfter(5)))
+  await store.remove(objectKeyOf(segmentAfter(5)))
   await writeSegment(store, emptied, 1)
   const restored = { ...RESTORED, tree: treeAt(3, emptied) }
   match(await verdict(store, restored), /^other-history/)
@@ -412,7 +421,7 @@ test('a restored ensemble is refused if the original has served since', async t 
 })
 
 test('an outbox counts the bytes of all writes that are not done', async t => {
-  const outbox = new Outbox(new RecordingLog(), t.signal)
+  const outbox = new UploadQueue(new RecordingLog(), t.signal)
   const seen: unknown[] = []
   for (const bytes of [1, 2, 0])
     outbox.add(bytes, async () => void seen.push(outbox.bytes, outbox.isEmpty))
@@ -473,18 +482,18 @@ test('a mark that is written twice stays', async () => {
 
 test('a timeline with a lost end is not continued, and what a shorter retention deleted is no loss', async t => {
   const store = await backUp(new MemoryStore(), OURS)
-  for (const named of [copyAt(1), segmentAfter(5)]) await store.remove(keyOf(named))
+  for (const named of [copyAt(1), segmentAfter(5)]) await store.remove(objectKeyOf(named))
   const timeline = await timelineOf(store)
   equal(
     await TimelineWriter.resume(
-      { store, outbox: new Outbox(new RecordingLog(), t.signal) },
+      { store, outbox: new UploadQueue(new RecordingLog(), t.signal) },
       timeline,
       HEADER,
     ),
     undefined,
   )
   equal(
-    lostBeginning(
+    lostOldestBackupsText(
       timeline,
       { ...HEADER, retentionMs: 600_000, keptFrom: timeText(minute(5)) },
       minute(10),

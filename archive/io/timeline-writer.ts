@@ -4,31 +4,31 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import type { Catalog, Timeline } from '../catalog.ts'
-import { unlessDamage } from '../errors.ts'
-import type { ReceivedTree, Tip } from '../follower.ts'
-import { keyOf, type Mark, type Segment } from '../names.ts'
+import type { ArchiveCatalog, Timeline } from '../catalog.ts'
+import { rethrowUnlessDamage } from '../errors.ts'
+import type { ReceivedTree, TimelineTip } from '../follower.ts'
+import { type IdleMark, type LogSegment, objectKeyOf } from '../names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
-import { txnAt } from '../replay.ts'
+import { decodeTxnAt } from '../replay.ts'
 import type { RetentionTerms } from '../retention-agreement.ts'
 import { SegmentLog, visitEntries } from '../segment-log.ts'
-import type { Store } from '../store.ts'
+import type { ObjectStore } from '../store.ts'
 import {
   fetchSegment,
   packSegment,
   readHeader,
   unpackSegment,
-  writeChecked,
+  writeAndReadBack,
   writeCopy,
   writeHeader,
 } from './objects.ts'
-import type { Outbox } from './outbox.ts'
+import type { UploadQueue } from './outbox.ts'
 
 /** The size at which a segment is sealed, before compression. */
 const SEGMENT_BYTES: number = 4 << 20
 
 /** What the store holds of the timeline. */
-export interface Stored {
+export interface StoredTimeline {
   readonly header: HeaderFields
   readonly untilMs: number
   readonly zxid: Zxid
@@ -37,21 +37,21 @@ export interface Stored {
 }
 
 interface Sealed {
-  readonly segment: Segment
+  readonly segment: LogSegment
   readonly bytes: Uint8Array
-  readonly tip: Tip
+  readonly tip: TimelineTip
 }
 
 interface Place {
-  readonly store: Store
-  readonly outbox: Outbox
+  readonly store: ObjectStore
+  readonly outbox: UploadQueue
 }
 
 export class TimelineWriter {
   readonly name: string
   readonly #place: Place
-  #stored: Stored | undefined
-  #tip: Tip
+  #stored: StoredTimeline | undefined
+  #tip: TimelineTip
   #log: SegmentLog
   /**
    * The finished segments that must not be uploaded yet. The leader that sent their transactions
@@ -60,9 +60,9 @@ export class TimelineWriter {
   #held: Sealed[] = []
   #isCommitted = false
   #isAbandoned = false
-  #mark: Mark | undefined = undefined
+  #mark: IdleMark | undefined = undefined
 
-  private constructor(place: Place, name: string, tip: Tip, stored?: Stored) {
+  private constructor(place: Place, name: string, tip: TimelineTip, stored?: StoredTimeline) {
     this.#place = place
     this.name = name
     this.#tip = tip
@@ -126,7 +126,7 @@ export class TimelineWriter {
    * The part of the timeline that has reached the store. Undefined until the first full copy of the
    * tree has been stored.
    */
-  get stored(): Stored | undefined {
+  get stored(): StoredTimeline | undefined {
     return this.#stored
   }
 
@@ -138,7 +138,7 @@ export class TimelineWriter {
    * The end of the timeline, counting only committed transactions in finished segments. Some of
    * those segments may still be waiting for upload.
    */
-  get tip(): Tip {
+  get tip(): TimelineTip {
     return this.#tip
   }
 
@@ -212,14 +212,16 @@ export class TimelineWriter {
    * Rewrites the owner record, which is a duplicate of the timeline's header. Also rewrites the
    * header itself if it is missing or damaged.
    */
-  async writeRecords({ listed }: Catalog): Promise<void> {
+  async writeRecords({ listed }: ArchiveCatalog): Promise<void> {
     const fields = this.#stored?.header
     if (fields === undefined) return
     const { store } = this.#place
     const header = { kind: 'header', timeline: this.name } as const
     // Read the header only if it appears in the list of the store's objects. Some stores answer 403
     // instead of 404 for a missing object, which would look like a failure of the store.
-    const found = listed.has(keyOf(header)) && (await readHeader(store, header).catch(unlessDamage))
+    const found =
+      listed.has(objectKeyOf(header)) &&
+      (await readHeader(store, header).catch(rethrowUnlessDamage))
     if (!found) await writeHeader(store, header, fields)
     await writeHeader(store, { kind: 'owner', timeline: this.name }, fields)
   }
@@ -234,7 +236,7 @@ export class TimelineWriter {
     invariant(segment.after === this.#tip.zxid, 'a segment continues its timeline')
     this.#tip = tip
     this.#write(bytes.length, async () => {
-      await writeChecked(this.#place.store, keyOf(segment), bytes)
+      await writeAndReadBack(this.#place.store, objectKeyOf(segment), bytes)
       this.#advance(segment.last, segment.timeMs, segment.timeMs)
     })
   }
@@ -245,16 +247,16 @@ export class TimelineWriter {
    */
   mark(timeMs: number): void {
     const { store } = this.#place
-    const mark: Mark = { kind: 'mark', timeline: this.name, zxid: this.tip.zxid, timeMs }
+    const mark: IdleMark = { kind: 'mark', timeline: this.name, zxid: this.tip.zxid, timeMs }
     this.#write(0, async () => {
-      await writeChecked(store, keyOf(mark), encodeRecord(mark, {}))
+      await writeAndReadBack(store, objectKeyOf(mark), encodeRecord(mark, {}))
       this.#advance(mark.zxid, timeMs, this.#stored?.transactionMs)
       const former = this.#mark
       this.#mark = mark
       // Delete the previous mark, which the new one replaces. A failure can be ignored here,
-      // because the code that deletes expired objects (`Pruner`) will report it.
-      if (former === undefined || keyOf(former) === keyOf(mark)) return
-      await store.remove(keyOf(former)).catch(() => undefined)
+      // because the code that deletes expired objects (`ArchivePruner`) will report it.
+      if (former === undefined || objectKeyOf(former) === objectKeyOf(mark)) return
+      await store.remove(objectKeyOf(former)).catch(() => undefined)
     })
   }
 
@@ -269,13 +271,13 @@ export class TimelineWriter {
   }
 }
 
-async function lastOf(store: Store, segment: Segment): Promise<Tip['last']> {
+async function lastOf(store: ObjectStore, segment: LogSegment): Promise<TimelineTip['last']> {
   const { log, place } = await unpackSegment(store, segment, await fetchSegment(store, segment))
-  let last: Tip['last']
+  let last: TimelineTip['last']
   let after = segment.after
   visitEntries(log, (start, end) => {
     last = { entry: log.subarray(start, end), after }
-    after = txnAt(log, start, end, place).zxid
+    after = decodeTxnAt(log, start, end, place).zxid
     return true
   })
   return last

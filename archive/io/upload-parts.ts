@@ -1,6 +1,6 @@
 /** Cuts an upload into parts, so that a large object is never in memory as a whole. */
 import { createHash } from 'node:crypto'
-import type { Chunks } from '../store.ts'
+import type { ByteChunks } from '../store.ts'
 
 /**
  * S3 allows 10,000 parts, so an object can have up to 80 GB. The size is fixed, because some stores
@@ -13,7 +13,7 @@ export function md5Of(part: Uint8Array): Buffer {
 }
 
 /** Regroups the chunks into one or more parts of PART_BYTES. Only the last part may be shorter. */
-export async function* inParts(chunks: Chunks): AsyncGenerator<Buffer> {
+export async function* inParts(chunks: ByteChunks): AsyncGenerator<Buffer> {
   let kept: Uint8Array[] = []
   let length = 0
   let isFirst = true

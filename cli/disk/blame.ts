@@ -7,7 +7,7 @@ import { isWithin } from '../../lib/wire/paths.ts'
 import type { SingleTxn, Txn } from '../../lib/wire/records/txn.ts'
 
 /** The parts of a transaction that have changed a znode. A failed multi has none. */
-export function changesOf({ body }: Txn): readonly SingleTxn[] {
+export function znodeChangesInTxn({ body }: Txn): readonly SingleTxn[] {
   const parts = body.type === OpCode.multi ? body.txns : [body]
   if (parts.some(({ type }) => type === OpCode.error)) return []
   return parts.filter(({ type }) => type !== OpCode.check && type !== OpCode.createSession)
@@ -22,9 +22,9 @@ function pathsOf(change: SingleTxn): readonly string[] {
  * Returns the changes that `txn` makes to the subtree at `top`, each as a separate transaction.
  * With `isExact`, only changes to `top` itself count.
  */
-export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn[] {
+export function subtreeChangesInTxn(txn: Txn, top: string, isExact: boolean): readonly Txn[] {
   const isIn = (path: string): boolean => (isExact ? path === top : isWithin(path, top))
-  return changesOf(txn).flatMap(change => {
+  return znodeChangesInTxn(txn).flatMap(change => {
     const paths = pathsOf(change).filter(isIn)
     if (paths.length === 0) return []
     return [{ ...txn, body: change.type === OpCode.closeSession ? { ...change, paths } : change }]
@@ -35,7 +35,9 @@ export function changesAt(txn: Txn, top: string, isExact: boolean): readonly Txn
  * Parses a line of an audit log or of the output of `cons`, and returns the session id and the
  * client that it names. `zk blame` needs this because a transaction records only the session id.
  */
-export function clientIn(line: string): readonly [session: string, client: string] | undefined {
+export function parseClientLine(
+  line: string,
+): readonly [session: string, client: string] | undefined {
   const [, address, id] = /^ \/(\S+):\d+\[\d+\]\(.*\bsid=(0x[0-9a-f]+)/.exec(line) ?? []
   if (id !== undefined && address !== undefined) return [hex(BigInt(id)), address]
   const field = (name: string): string | undefined =>

@@ -8,8 +8,8 @@ import { createRecord } from '../../lib/wire/records/create.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
 import { apacheSnapshotJson, apacheSnapshotLines, apacheTxnText } from './apache-text.ts'
-import { changesAt, clientIn } from './blame.ts'
-import { compareTrees, differenceText, exportOf } from './snapshot-znodes.ts'
+import { parseClientLine, subtreeChangesInTxn } from './blame.ts'
+import { compareTrees, differenceText, znodesForExport } from './snapshot-znodes.ts'
 import { txnJson, txnText } from './txn-text.ts'
 
 const acl = [{ perms: 1, id: { scheme: 'ip', id: '::1' } }]
@@ -91,7 +91,8 @@ test("each transaction is printed with its fields, in our format and in Apache's
 })
 
 test('blame counts neither checks nor failed multis, but the end of a session', () => {
-  const blamed = (body: TxnBody) => changesAt(txn(body), '/a', false).map(each => each.body)
+  const blamed = (body: TxnBody) =>
+    subtreeChangesInTxn(txn(body), '/a', false).map(each => each.body)
   deepEqual(blamed({ type: OpCode.multi, txns: [CHECK, DELETE] }), [DELETE])
   deepEqual(blamed({ type: OpCode.multi, txns: [DELETE, FAILURE] }), [])
   deepEqual(blamed({ type: OpCode.closeSession, paths: ['/ab', '/a/b'] }), [
@@ -107,7 +108,8 @@ test('the client of a session comes from an audit log or from cons', () => {
     'session=none\tip=::1': undefined,
     'user=zookeeper\toperation=serverStart': undefined,
   }
-  for (const [line, expected] of Object.entries(cases)) equal(clientIn(line)?.join(' '), expected)
+  for (const [line, expected] of Object.entries(cases))
+    equal(parseClientLine(line)?.join(' '), expected)
 })
 
 test('snapshots are compared by data, ACL and owner', () => {
@@ -135,7 +137,7 @@ test('the export of a snapshot has TTLs, counters and quotas, but no ephemeral o
     create('/zookeeper/quota/a'),
     create('/zookeeper/quota/a/zookeeper_limits', { data: bytes('count=-1,bytes=0') }),
   )
-  deepEqual([...exportOf(database, '/')].flat().slice(1), [
+  deepEqual([...znodesForExport(database, '/')].flat().slice(1), [
     {
       path: '/a',
       data: bytes('x'),
@@ -145,7 +147,8 @@ test('the export of a snapshot has TTLs, counters and quotas, but no ephemeral o
       quota: { bytes: 0 },
     },
   ])
-  for (const top of ['/a/live', '/none']) throws(() => [...exportOf(database, top)], /has no/)
+  for (const top of ['/a/live', '/none'])
+    throws(() => [...znodesForExport(database, top)], /has no/)
 })
 
 test("Apache's formats of a snapshot have the stat, the sessions and the nesting", () => {

@@ -1,6 +1,6 @@
 import { deepEqual, equal, fail } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { History } from '../../archive/history.ts'
+import type { PastStateSource } from '../../archive/history.ts'
 import { create, z } from '../../archive/testing/ledger.ts'
 import { sessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -8,7 +8,7 @@ import { findDeletions } from './deletions.ts'
 
 /** Steps such as `5 -/t/a 2`: at second 5, session 2 deletes /t/a. Their zxids count from 1. */
 function deletionsIn(steps: string, nowMs = 0) {
-  const read: History['read'] = async (reader, sinceMs = 0) => {
+  const read: PastStateSource['read'] = async (reader, sinceMs = 0) => {
     reader.begin(z(0))
     for (const [i, step] of steps.split(', ').entries()) {
       const [seconds, change = '', session = '1'] = step.split(' ')

@@ -1,17 +1,17 @@
 /** Finds the deletions of a subtree in a history. */
-import type { History } from '../../archive/history.ts'
+import type { PastStateSource } from '../../archive/history.ts'
 import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
-import { changesAt } from './blame.ts'
+import { subtreeChangesInTxn } from './blame.ts'
 
 /** A run of consecutive deletes by one session, such as `deleteall` makes. */
-export interface Deletion {
+export interface DeletionRun {
   readonly first: Zxid
   /**
    * The id of the archived history that contains the transaction `first`. The zxid alone can be
    * ambiguous, because an ensemble reuses zxids after its disks were reverted to an earlier state
-   * (see `Target`).
+   * (see `RestoreTarget`).
    */
   readonly history: string | undefined
   readonly firstMs: number
@@ -26,19 +26,19 @@ export interface ConcurrentWrite {
   readonly path: string
 }
 
-export interface Deletions {
+export interface DeletionRuns {
   /** The most recent deletion that removed the subtree's root znode. */
-  readonly ofTop: Deletion | undefined
+  readonly ofTop: DeletionRun | undefined
   /**
    * The deletions that came shortly before the deletion of the subtree's root (`ofTop`), oldest
    * first.
    */
-  readonly before: readonly Deletion[]
+  readonly before: readonly DeletionRun[]
   /**
    * The latest series of deletions since the subtree's root was deleted (`ofTop`). These deletions
    * removed znodes below the root, but not the root itself.
    */
-  readonly since: readonly Deletion[]
+  readonly since: readonly DeletionRun[]
   /** Paths that were deleted after `ofTop`. If there are very many, only some are kept. */
   readonly deletedSince: ReadonlySet<string>
   /**
@@ -53,8 +53,8 @@ export interface Deletions {
 }
 
 /**
- * Two deletes that are this far apart belong to different `Deletion`s, because a recursive delete
- * never pauses that long.
+ * Two deletes that are this far apart belong to different `DeletionRun`s, because a recursive
+ * delete never pauses that long.
  */
 const PAUSE_MS = 10_000
 /**
@@ -70,11 +70,11 @@ const SERIES_MAX = 10_000
 const HOUR_MS = 3_600_000
 
 export async function findDeletions(
-  history: History,
+  history: PastStateSource,
   top: string,
   nowMs: number,
-): Promise<Deletions> {
-  const search = async (sinceMs: number): Promise<Deletions> => {
+): Promise<DeletionRuns> {
+  const search = async (sinceMs: number): Promise<DeletionRuns> => {
     const finder = new DeletionFinder(top)
     await history.read(finder, sinceMs)
     return finder
@@ -95,15 +95,15 @@ export async function findDeletions(
   return await search(Number.NEGATIVE_INFINITY)
 }
 
-class DeletionFinder implements Deletions {
-  ofTop: Deletion | undefined = undefined
-  before: readonly Deletion[] = []
-  since: Deletion[] = []
+class DeletionFinder implements DeletionRuns {
+  ofTop: DeletionRun | undefined = undefined
+  before: readonly DeletionRun[] = []
+  since: DeletionRun[] = []
   writes: readonly ConcurrentWrite[] = []
   gaps: Zxid[] = []
   readonly deletedSince = new Set<string>()
   readonly #top: string
-  readonly #running = new Map<SessionId, Deletion>()
+  readonly #running = new Map<SessionId, DeletionRun>()
   #recentWrites: ConcurrentWrite[] = []
   #reached: Zxid | undefined = undefined
   #lastMs = 0
@@ -129,7 +129,7 @@ class DeletionFinder implements Deletions {
 
   take(txn: Txn): void {
     this.#reached = txn.zxid
-    const changes = changesAt(txn, this.#top, false)
+    const changes = subtreeChangesInTxn(txn, this.#top, false)
     if (txn.timeMs - this.#lastMs < PAUSE_MS) this.#noteWrites(changes)
     const paths = changes.flatMap(({ body }) =>
       body.type === OpCode.delete || body.type === OpCode.deleteContainer ? [body.path] : [],
@@ -167,7 +167,7 @@ class DeletionFinder implements Deletions {
     }
   }
 
-  #deletionOf({ clientId, zxid, timeMs }: Txn): Deletion {
+  #deletionOf({ clientId, zxid, timeMs }: Txn): DeletionRun {
     const known = this.#running.get(clientId)
     if (known !== undefined && timeMs - known.lastMs < PAUSE_MS) return known
     if (timeMs - this.#lastMs >= SERIES_PAUSE_MS) this.#endSeries()

@@ -1,7 +1,7 @@
 /** Reads one transaction log, under any file name, as far as it can be read. */
 
 import { type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { ANY_FIELD, Reader } from '../../lib/wire/reader.ts'
+import { Reader, UNLIMITED_FIELD_BYTES } from '../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../lib/wire/records/txn.ts'
 import type { Disk } from '../../node/storage/disk.ts'
 import { StorageError } from '../../node/storage/storage-error.ts'
@@ -75,6 +75,6 @@ export async function* logEntries(disk: Disk, path: string): AsyncGenerator<LogE
 }
 
 /** Decodes an entry. Throws JuteError if its bytes aren't a transaction. */
-export function txnOf({ bytes }: LogEntry): Txn {
-  return readTxn(new Reader(bytes, ANY_FIELD, true))
+export function decodeLogEntry({ bytes }: LogEntry): Txn {
+  return readTxn(new Reader(bytes, UNLIMITED_FIELD_BYTES, true))
 }

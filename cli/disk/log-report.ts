@@ -1,7 +1,7 @@
 /** Checks a transaction log: how much of it can be read, and whether transactions are missing. */
 
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
-import { follows } from '../../node/storage/recovery.ts'
+import { canFollowZxid } from '../../node/storage/recovery.ts'
 import type { LogEnd, LogEntry } from './log-entries.ts'
 
 /** The most problems that are listed. Further ones are only counted. */
@@ -62,7 +62,8 @@ export class LogCheck {
     this.#isUnsure = false
     // A member may write the same transaction to its log twice. So a zxid that isn't higher than
     // the last one doesn't count as a jump.
-    if (last !== undefined && zxid > last && !follows(last, zxid)) this.#jump(last, zxid, offset)
+    if (last !== undefined && zxid > last && !canFollowZxid(last, zxid))
+      this.#jump(last, zxid, offset)
     this.#first ??= zxid
     if (this.#last === undefined || zxid > this.#last) this.#last = zxid
   }
@@ -72,7 +73,9 @@ export class LogCheck {
    * the skipped transactions, as is the case after a restore.
    */
   #jump(last: Zxid, next: Zxid, offset: number): void {
-    const bridge = this.#snapshots.find(snapshot => snapshot > last && follows(snapshot, next))
+    const bridge = this.#snapshots.find(
+      snapshot => snapshot > last && canFollowZxid(snapshot, next),
+    )
     const what = `${hex(next)} follows ${hex(last)}`
     if (bridge !== undefined) {
       this.#notes.push(`${what}, because the log continues after snapshot ${hex(bridge)}`)
@@ -112,7 +115,7 @@ const ENDS: Readonly<Record<LogEnd['kind'], string>> = {
   damaged: '; what follows is damaged',
 }
 
-export function reportText(report: LogReport): string {
+export function formatLogReport(report: LogReport): string {
   const { file, transactions, first, last, sizeBytes, readableBytes, end, notes, problems } = report
   const range = first === undefined ? '' : `, ${first} to ${last}`
   const bytes = `readable to byte ${readableBytes} of ${sizeBytes}`

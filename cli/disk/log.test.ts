@@ -4,7 +4,7 @@ import { zxid } from '../../lib/wire/ids.ts'
 import { compareLogs } from './log-compare.ts'
 import type { LogEntry } from './log-entries.ts'
 import { LogCheck, type LogReport } from './log-report.ts'
-import { partAt, txnText } from './txn-text.ts'
+import { txnPartInSubtree, txnText } from './txn-text.ts'
 
 const EPOCH = 1n << 32n
 
@@ -77,13 +77,13 @@ test('a path selects changes of its znode and those below', () => {
   ]
   const multi = { type: 'multi', changes: [deletion, check] }
   for (const top of ['/a', '/a/', '/a/b']) {
-    assert.deepEqual(partAt(multi, top), { type: 'multi', changes: [deletion] })
+    assert.deepEqual(txnPartInSubtree(multi, top), { type: 'multi', changes: [deletion] })
   }
-  assert.deepEqual(partAt(multi, '/'), multi)
-  for (const top of ['/a/bc', '/b', '/a/b/c']) assert.equal(partAt(multi, top), undefined)
+  assert.deepEqual(txnPartInSubtree(multi, '/'), multi)
+  for (const top of ['/a/bc', '/b', '/a/b/c']) assert.equal(txnPartInSubtree(multi, top), undefined)
   const end = { type: 'closeSession', paths: ['/lock/1', '/other'] }
-  assert.deepEqual(partAt(end, '/lock'), { type: 'closeSession', paths: ['/lock/1'] })
-  assert.equal(partAt({ type: 'createSession' }, '/'), undefined)
+  assert.deepEqual(txnPartInSubtree(end, '/lock'), { type: 'closeSession', paths: ['/lock/1'] })
+  assert.equal(txnPartInSubtree({ type: 'createSession' }, '/'), undefined)
 })
 
 test('a comparison passes over repeated and damaged entries, but not over two beginnings', async () => {

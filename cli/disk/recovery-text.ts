@@ -3,13 +3,13 @@
  * data of one member.
  */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { lastWriteTime, named } from '../../node/zab/disks/disk-text.ts'
+import { lastWriteTime, memberListText } from '../../node/zab/disks/disk-text.ts'
 import { keepsSessions, stateToken } from '../../node/zab/disks/recovery.ts'
-import { contains } from '../../node/zab/disks/terms.ts'
-import { tableOf } from '../table.ts'
+import { historyContains } from '../../node/zab/disks/terms.ts'
+import { formatTable } from '../table.ts'
 
 export { apacheRefusal } from '../../node/zab/disks/recovery.ts'
 
@@ -38,10 +38,10 @@ export function isServing({ state }: ReportedDisk): boolean {
 }
 
 /** Returns the notices that `zk recover` shows in addition to its table of disks. */
-export function noticesOf(disks: readonly ReportedDisk[]): readonly string[] {
+export function recoveryNotices(disks: readonly ReportedDisk[]): readonly string[] {
   const waiting = disks.filter(({ state }) => state === 'chosen, no quorum')
   const folders = disks.flatMap(({ member, setAside = [] }) =>
-    setAside.map(folder => `Member ${member} has set data aside in ${shownName(folder)}.`),
+    setAside.map(folder => `Member ${member} has set data aside in ${escapeName(folder)}.`),
   )
   const wayBack =
     'That data is not in the table, and --member does not bring it back. To return to it: stop ' +
@@ -83,7 +83,7 @@ export function noQuorumText(member: PeerId, disks: readonly ReportedDisk[]): st
  * recover` shows these consequences to the user. If the fingerprint changes afterwards, what the
  * user saw is outdated.
  */
-export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]): string {
+export function consequencesFingerprint(member: PeerId, disks: readonly ReportedDisk[]): string {
   const chosen = disks.find(disk => disk.member === member)
   const marks = disks.map(disk => {
     // The fingerprint normally records whether `chosen` has all the changes that are on `disk`.
@@ -102,7 +102,7 @@ export function consequencesKey(member: PeerId, disks: readonly ReportedDisk[]):
 }
 
 /** Describes what clients will notice. `former` lists the voters before the recovery. */
-export function clientsText(
+export function describeEffectOnClients(
   chosen: ReportedDisk,
   disks: readonly ReportedDisk[],
   former: readonly PeerId[],
@@ -116,7 +116,7 @@ export function clientsText(
     lines.push('To keep the sessions, choose its leader instead, and leave out --voters.')
   if (chosen.state === 'no leader' && serving.length > 0) {
     lines.push(
-      `Another ensemble is still serving clients on ${named(serving)}, and will continue until member ${chosen.member} can reach it.`,
+      `Another ensemble is still serving clients on ${memberListText(serving)}, and will continue until member ${chosen.member} can reach it.`,
     )
   }
   return lines
@@ -136,7 +136,7 @@ export function diskJson({ member, state, report, setAside = [] }: ReportedDisk)
   }
 }
 
-export function disksText(disks: readonly ReportedDisk[]): readonly string[] {
+export function describeDisks(disks: readonly ReportedDisk[]): readonly string[] {
   const rows = disks.map(({ member, state, report }) => [
     String(member),
     state,
@@ -145,14 +145,14 @@ export function disksText(disks: readonly ReportedDisk[]): readonly string[] {
     lastWriteTime(report) ?? '-',
     report.ensembleId === 0n ? '-' : hex(report.ensembleId),
   ])
-  return tableOf([['MEMBER', 'STATE', 'ZNODES', 'ZXID', 'LAST WRITE', 'ENSEMBLE'], ...rows])
+  return formatTable([['MEMBER', 'STATE', 'ZNODES', 'ZXID', 'LAST WRITE', 'ENSEMBLE'], ...rows])
 }
 
 /**
  * Describes what each other disk would lose, in one sentence per disk. `members` holds the ids of
  * all configured members, so that those without a known disk are mentioned too.
  */
-export function lossesOf(
+export function describeDataLosses(
   chosen: ReportedDisk,
   disks: readonly ReportedDisk[],
   members: readonly PeerId[],
@@ -177,11 +177,11 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
   const { lastWrite, terms, znodes } = disk.report
   if (znodes === 0) return true
   if (areDifferent(chosen, disk)) return false
-  const isContained = contains(chosen.report.terms, terms, lastWrite)
-  // `contains` compares the ranges of transactions that the two disks have in each epoch (`terms`).
-  // These ranges don't cover data that was restored from a backup, so the result may be undefined.
-  // In that case, look at the newest transaction that both disks have. If it is at least as new as
-  // the last write on `disk`, then `chosen` has all changes of `disk`.
+  const isContained = historyContains(chosen.report.terms, terms, lastWrite)
+  // `historyContains` compares the ranges of transactions that the two disks have in each epoch
+  // (`terms`). These ranges don't cover data that was restored from a backup, so the result may be
+  // undefined. In that case, look at the newest transaction that both disks have. If it is at least
+  // as new as the last write on `disk`, then `chosen` has all changes of `disk`.
   return isContained === undefined && lastCommonZxid(chosen, disk) >= lastWrite ? true : isContained
 }
 
@@ -189,7 +189,9 @@ function isKeptBy(chosen: ReportedDisk, disk: ReportedDisk): boolean | undefined
 function lastCommonZxid({ report: a }: ReportedDisk, { report: b }: ReportedDisk): bigint {
   return [...a.terms, ...b.terms]
     .map(({ last }) => last)
-    .filter(zxid => contains(a.terms, b.terms, zxid) && contains(b.terms, a.terms, zxid))
+    .filter(
+      zxid => historyContains(a.terms, b.terms, zxid) && historyContains(b.terms, a.terms, zxid),
+    )
     .reduce((newest, zxid) => (zxid > newest ? zxid : newest), 0n)
 }
 
@@ -217,7 +219,7 @@ function lossOf(chosen: ReportedDisk, disk: ReportedDisk): string {
  * Warns that a detached volume or a backup may hold newer data than the disks that the members have
  * now.
  */
-export function backupText(chosen: ReportedDisk): readonly string[] {
+export function newerBackupWarning(chosen: ReportedDisk): readonly string[] {
   if (isServing(chosen) || chosen.report.last < 0n) return []
   return [
     'Acknowledged writes that are on none of these disks will be lost. If a volume was replaced, ' +
@@ -231,7 +233,7 @@ export function backupText(chosen: ReportedDisk): readonly string[] {
  * Describes the change of voters. `former` lists the voters before the recovery, and `reached` the
  * members that are known to be running.
  */
-export function votersText(
+export function describeVoterChange(
   voters: readonly PeerId[],
   former: readonly PeerId[],
   reached: readonly PeerId[],
@@ -248,7 +250,7 @@ export function votersText(
   if (unknown.length > 0) {
     const all = [...voters, ...dropped].sort((a, b) => a - b).join(',')
     lines.push(
-      `If Apache ZooKeeper runs on ${named(unknown)}: such members keep their former voters, and ` +
+      `If Apache ZooKeeper runs on ${memberListText(unknown)}: such members keep their former voters, and ` +
         'can form a second ensemble. Keep Apache members stopped until you have recovered again ' +
         `with --voters ${all}. Start zkcluster members before that second recovery.`,
     )

@@ -3,10 +3,10 @@
  * recovery.
  */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { named } from '../../node/zab/disks/disk-text.ts'
-import { isForeign } from '../../node/zab/disks/ensemble-id.ts'
+import { memberListText } from '../../node/zab/disks/disk-text.ts'
+import { isForeignEnsemble } from '../../node/zab/disks/ensemble-id.ts'
 import { standaloneText, twoLeadersText } from '../status.ts'
 import { isServing, type ReportedDisk } from './recovery-text.ts'
 
@@ -20,7 +20,7 @@ export interface ServerWithoutReport {
   readonly isApache: boolean
 }
 
-export interface Sides {
+export interface ReachedMembers {
   readonly disks: readonly ReportedDisk[]
   readonly servers: readonly ServerWithoutReport[]
 }
@@ -28,27 +28,28 @@ export interface Sides {
 const PAGE = '(docs/troubleshooting/split-brain.md)'
 
 /** Describes the split if these members serve as two ensembles, and otherwise returns undefined. */
-export function splitOf(sides: Sides): string | undefined {
+export function describeSplit(sides: ReachedMembers): string | undefined {
   const { disks, servers } = sides
   const witness = disks.find(({ split }) => split !== undefined)
   if (witness !== undefined)
-    return `Member ${witness.member} says: ${shownName(witness.split ?? '')}.`
+    return `Member ${witness.member} says: ${escapeName(witness.split ?? '')}.`
   if (disks.filter(isServing).every(disk => rivalsOf(disk, sides).length === 0)) return undefined
   const alone = servers.find(({ mode }) => mode === 'standalone')
-  if (alone !== undefined) return standaloneText(shownName(alone.address))
+  if (alone !== undefined) return standaloneText(escapeName(alone.address))
   const ids = disks.filter(isServing).map(({ report }) => report.ensembleId)
-  if (!ids.some(id => ids.some(other => isForeign(id, other)))) return twoLeadersText('Two members')
+  if (!ids.some(id => ids.some(other => isForeignEnsemble(id, other))))
+    return twoLeadersText('Two members')
   return `The members are split into two ensembles, with different leaders ${PAGE}.`
 }
 
 function servesApart(own: ReportedDisk, other: ReportedDisk): boolean {
   if (own.member === other.member || !isServing(other)) return false
   const bothLead = own.state === 'leads' && other.state === 'leads'
-  return bothLead || isForeign(own.report.ensembleId, other.report.ensembleId)
+  return bothLead || isForeignEnsemble(own.report.ensembleId, other.report.ensembleId)
 }
 
 /** Returns the names of the servers that serve clients in a different ensemble than `own`. */
-function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string[] {
+function rivalsOf(own: ReportedDisk, { disks, servers }: ReachedMembers): readonly string[] {
   const isRival = ({ id, isApache, mode }: ServerWithoutReport): boolean => {
     // Don't count a zkcluster leader with an unknown id as a second leader. It may be the member
     // that `own` describes, reached at another address.
@@ -59,12 +60,12 @@ function rivalsOf(own: ReportedDisk, { disks, servers }: Sides): readonly string
     ...disks.filter(disk => servesApart(own, disk)).map(({ member }) => `member ${member}`),
     ...servers
       .filter(isRival)
-      .map(({ id, address }) => (id === undefined ? shownName(address) : `member ${id}`)),
+      .map(({ id, address }) => (id === undefined ? escapeName(address) : `member ${id}`)),
   ]
 }
 
 /** What the user still has to do after a recovery. */
-export interface Remainder {
+export interface StepsAfterRecovery {
   readonly isSplit: boolean
   readonly text: string
 }
@@ -73,11 +74,11 @@ export interface Remainder {
  * Returns what the user still has to do after a recovery, or undefined if `zk` finds no remaining
  * problem. `chosen` is the disk report of the chosen member from before the recovery.
  */
-export function remainderOf(
+export function stepsAfterRecovery(
   chosen: ReportedDisk,
-  before: Sides,
-  now: Sides,
-): Remainder | undefined {
+  before: ReachedMembers,
+  now: ReachedMembers,
+): StepsAfterRecovery | undefined {
   const own = now.disks.find(({ member }) => member === chosen.member)
   const rivals = own === undefined ? [] : rivalsOf(own, now)
   const remedy = 'Check the network, and that the zoo.cfg of each member lists all members.'
@@ -88,7 +89,7 @@ export function remainderOf(
       `${remedy} Then start what you stopped, and run \`zk recover\` again ${PAGE}.`
     return { isSplit: true, text }
   }
-  const split = splitOf(now)
+  const split = describeSplit(now)
   if (split !== undefined) return { isSplit: true, text: split }
   const missing = before.disks
     .filter(disk => servesApart(chosen, disk))
@@ -97,7 +98,7 @@ export function remainderOf(
   if (missing.length === 0) return undefined
   return {
     isSplit: false,
-    text: `The ensemble is still waiting for ${named(missing)} to join. ${remedy}`,
+    text: `The ensemble is still waiting for ${memberListText(missing)} to join. ${remedy}`,
   }
 }
 
@@ -107,7 +108,7 @@ export function remainderOf(
  * recovery may have turned the chosen member's whole side into observers. In that case, all members
  * of that side are added.
  */
-export function votersWith(
+export function suggestVoters(
   chosen: ReportedDisk,
   disks: readonly ReportedDisk[],
   voters: readonly PeerId[],

@@ -2,7 +2,7 @@
 
 import { ArchiveError } from '../../archive/errors.ts'
 import { newDatabase } from '../../archive/replay.ts'
-import { type Scope, WHOLE_TREE } from '../../archive/scope.ts'
+import { type TreeScope, WHOLE_TREE } from '../../archive/scope.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import {
   LOST_ACL_REMEDY,
@@ -14,7 +14,7 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import type { ByteSource, Compression, Disk } from '../../node/storage/disk.ts'
 import { fileSource } from '../../node/storage/disk.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
-import { unnamedSource } from '../../node/storage/snapshot.ts'
+import { unnamedSnapshotSource } from '../../node/storage/snapshot.ts'
 import {
   SNAPSHOT_HEADER_BYTES,
   SnapshotParser,
@@ -50,7 +50,7 @@ export async function readSnapshotFile(
   disk: Disk,
   compression: Compression,
   path: string,
-  scope: Scope = WHOLE_TREE,
+  scope: TreeScope = WHOLE_TREE,
 ): Promise<SnapshotRead> {
   const database = newDatabase()
   const seen = { znodes: 0, bytes: SNAPSHOT_HEADER_BYTES + COUNT_BYTES }
@@ -58,7 +58,7 @@ export async function readSnapshotFile(
   let trailer: SnapshotTrailer | undefined
   let problem: string | undefined
   try {
-    const source = await unnamedSource(fileSource(disk, path), compression)
+    const source = await unnamedSnapshotSource(fileSource(disk, path), compression)
     trailer = await parse(source, parser)
   } catch (error) {
     if (error instanceof ArchiveError) throw error

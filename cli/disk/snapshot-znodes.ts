@@ -3,13 +3,13 @@
  * two snapshots.
  */
 
-import type { Znode } from '../../client/subtree/export-file.ts'
-import { isCopied } from '../../client/subtree/read.ts'
-import { sequenceOf } from '../../client/subtree/sequence.ts'
+import type { ExportedZnode } from '../../client/subtree/export-file.ts'
+import { isIncludedInCopy } from '../../client/subtree/read.ts'
+import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
 import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
 import { isSameBytes } from '../../lib/base/bytes.ts'
-import { shownName } from '../../lib/base/shown.ts'
-import { LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota } from '../../lib/wire/quota-text.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
@@ -54,24 +54,24 @@ function statOf({ tree }: Database, id: number): Stat {
   return { ...tree.stat(id), ephemeralOwner: tree.owner(id) }
 }
 
-export interface StoredJson extends DataJson {
+export interface StoredZnodeJson extends DataJson {
   readonly path: string
   readonly acl: readonly AclJson[]
   readonly stat: ReturnType<typeof statJson>
 }
 
-export function storedJson(database: Database, { id, path }: StoredZnode): StoredJson {
+export function storedZnodeJson(database: Database, { id, path }: StoredZnode): StoredZnodeJson {
   const data = dataJson(database.tree.data(id))
   return { path, ...data, acl: aclOf(database, id), stat: statJson(statOf(database, id)) }
 }
 
-export function storedText({ path, stat, acl, ...data }: StoredJson): string {
+export function storedZnodeText({ path, stat, acl, ...data }: StoredZnodeJson): string {
   const acls = acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(',')
   const words = [path, dataPreview(data), `version ${stat['dataVersion']}`, stat['mtime'], acls]
-  return shownName(words.filter(word => word !== '').join('  '))
+  return escapeName(words.filter(word => word !== '').join('  '))
 }
 
-function modeOf({ tree }: Database, id: number): Pick<Znode, 'mode' | 'ttlMs'> {
+function modeOf({ tree }: Database, id: number): Pick<ExportedZnode, 'mode' | 'ttlMs'> {
   const { columns } = tree
   const kind = tree.ownerKind(id)
   if (kind === OwnerKind.container) return { mode: 'container' }
@@ -79,8 +79,8 @@ function modeOf({ tree }: Database, id: number): Pick<Znode, 'mode' | 'ttlMs'> {
   return { ttlMs: ttlOf(columns.get(id, Field.owner), columns.get(id, Field.owner + 1)) }
 }
 
-function quotaOf({ tree }: Database, path: string): Znode['quota'] {
-  const id = tree.find(`${QUOTA_PATH}${path}/${LIMITS_NAME}`)
+function quotaOf({ tree }: Database, path: string): ExportedZnode['quota'] {
+  const id = tree.find(`${QUOTA_PATH}${path}/${QUOTA_LIMITS_NAME}`)
   const data = id === NOT_FOUND ? null : tree.data(id)
   const numbers = data === null ? undefined : parseQuota(decodeUtf8(data, 0, data.length))
   return numbers && Object.fromEntries(Object.entries(numbers).filter(([, limit]) => limit >= 0))
@@ -90,16 +90,19 @@ function quotaOf({ tree }: Database, path: string): Znode['quota'] {
  * Yields the znodes in the form that `zk import` reads. As in an export, ephemeral znodes and
  * /zookeeper are left out.
  */
-export function* exportOf(database: Database, top: string): Generator<readonly Znode[]> {
+export function* znodesForExport(
+  database: Database,
+  top: string,
+): Generator<readonly ExportedZnode[]> {
   const { tree } = database
   const first = tree.find(top)
   if (first === NOT_FOUND || tree.ownerKind(first) === OwnerKind.ephemeral) {
-    throw new CommandError(`The snapshot has no ${shownName(top)}, or it is ephemeral`)
+    throw new CommandError(`The snapshot has no ${escapeName(top)}, or it is ephemeral`)
   }
   for (const { id, path } of znodesBelow(database, top)) {
-    if (tree.ownerKind(id) === OwnerKind.ephemeral || !isCopied(path, top)) continue
+    if (tree.ownerKind(id) === OwnerKind.ephemeral || !isIncludedInCopy(path, top)) continue
     const acl = tree.acl(id).map(({ perms, id }) => ({ perms, ...id }))
-    const sequence = sequenceOf(tree.stat(id)) || undefined
+    const sequence = sequenceCounterOf(tree.stat(id)) || undefined
     const quota = quotaOf(database, path)
     yield [{ path, data: tree.data(id), acl, ...modeOf(database, id), sequence, quota }]
   }
@@ -138,7 +141,7 @@ export function* compareTrees(
 }
 
 export function differenceText({ path, what }: ZnodeDifference): string {
-  if (what === 'only in the first') return `- ${shownName(path)}`
-  if (what === 'only in the second') return `+ ${shownName(path)}`
-  return `~ ${shownName(path)}  ${what.join(', ')}`
+  if (what === 'only in the first') return `- ${escapeName(path)}`
+  if (what === 'only in the second') return `+ ${escapeName(path)}`
+  return `~ ${escapeName(path)}  ${what.join(', ')}`
 }

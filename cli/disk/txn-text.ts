@@ -2,7 +2,7 @@
 
 import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
 import type { AclEntry } from '../../client/znodes.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { errorName } from '../../lib/wire/errors.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
@@ -119,20 +119,20 @@ function changeText({ type, path, data, base64, ...change }: ChangeJson): string
     paths?.join(' '),
     error !== undefined && `${error} ${errorName(error)}`,
   ]
-  return shownName(words.filter(word => typeof word === 'string' && word !== '').join(' '))
+  return escapeName(words.filter(word => typeof word === 'string' && word !== '').join(' '))
 }
 
 /**
  * Returns the part of a transaction that affects `top` or a znode below it, or undefined if no part
  * does.
  */
-export function partAt<T extends ChangeJson>(change: T, top: string): T | undefined {
+export function txnPartInSubtree<T extends ChangeJson>(change: T, top: string): T | undefined {
   const below = top.endsWith('/') ? top : `${top}/`
   const isIn = (path: string): boolean => path === top || path.startsWith(below)
   const { path, paths, changes } = change
   if (path !== undefined) return isIn(path) ? change : undefined
   const ownPaths = paths?.filter(isIn) ?? []
   if (ownPaths.length > 0) return { ...change, paths: ownPaths }
-  const ownChanges = changes?.filter(each => partAt(each, top) !== undefined) ?? []
+  const ownChanges = changes?.filter(each => txnPartInSubtree(each, top) !== undefined) ?? []
   return ownChanges.length > 0 ? { ...change, changes: ownChanges } : undefined
 }

@@ -2,23 +2,23 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { judge, type MemberReplies, UNLOCATED } from '../status.ts'
+import { judgeEnsembleStatus, type MemberReplies, UNKNOWN_PORT_TEXT } from '../status.ts'
 import {
   checkBalance,
   checkCertificate,
   checkEnsemble,
   checkMembers,
-  type Examined,
-  serversOf,
+  type ExaminedMember,
+  summarizeServerSettings,
 } from './members.ts'
-import { type Finding, merged, reportText } from './report.ts'
+import { type DoctorFinding, formatDoctorReport, mergeReports } from './report.ts'
 import { ZnodeChecks } from './znodes.ts'
 
 const NOW_MS = 1_800_000_000_000
 const GIB: number = 2 ** 30
 const SERVING = { id: 1, server: 'zk1:2181', isVoter: true, srvr: 'Mode: leader\n' }
 
-function brief(findings: readonly Finding[]): string {
+function brief(findings: readonly DoctorFinding[]): string {
   return findings.map(({ level, text }) => `${level}: ${text}`).join('\n')
 }
 
@@ -43,8 +43,12 @@ function ofZnodes(...stats: readonly Partial<Stat>[]): string {
   return brief(checks.findings())
 }
 
-function ofMember(outlook: object, monitor: object = {}, ensemble = judge([SERVING])): string {
-  const member: Examined = {
+function ofMember(
+  outlook: object,
+  monitor: object = {},
+  ensemble = judgeEnsembleStatus([SERVING]),
+): string {
+  const member: ExaminedMember = {
     status: ensemble.members[0]!,
     admin: 'zk1:8080',
     monitor: { ...monitor },
@@ -144,14 +148,14 @@ test('a certificate is named in its last month, but not before its usual renewal
 test('a lost voter, in a text that escapes what others wrote', () => {
   const follower = { ...SERVING, id: 2, srvr: 'Mode: follower\n' }
   const gone = { id: 3, server: 'zk3:2181', isVoter: true, srvr: '', failure: '\x1b[2J' }
-  const text = reportText(checkEnsemble(judge([SERVING, follower, gone])))
+  const text = formatDoctorReport(checkEnsemble(judgeEnsembleStatus([SERVING, follower, gone])))
   assert.match(text, /^Problem: Member 3 does not serve \(not reachable: \\x1b\[2J\)\. If one more/)
   assert.match(text, /\n\nFound 1 problem and no warnings\.$/)
 })
 
 test('a shortage that the member reports is one problem, which names the holder', () => {
   const reason = 'the tree needs 1 B; session 0x7: its new watches are refused'
-  const ensemble = judge([{ ...SERVING, memory: { admin: 'zk1:8080', reason } }])
+  const ensemble = judgeEnsembleStatus([{ ...SERVING, memory: { admin: 'zk1:8080', reason } }])
   const outlook = {
     watches_bytes: 1,
     watches_max_bytes: 1,
@@ -159,15 +163,15 @@ test('a shortage that the member reports is one problem, which names the holder'
   }
   const monitor = { memory_used_bytes: 1, memory_refusal_bytes: 1 }
   assert.equal(ofMember(outlook, monitor, ensemble), '')
-  assert.match(reportText(checkEnsemble(ensemble)), /0x7.*zk du.*that session.*1 problem/s)
+  assert.match(formatDoctorReport(checkEnsemble(ensemble)), /0x7.*zk du.*that session.*1 problem/s)
   const memory = { admin: 'zk1:8080', reason: '9 connections have lowered the limit of the tree' }
-  assert.equal(ofMember(outlook, {}, judge([{ ...SERVING, memory }])), '')
+  assert.equal(ofMember(outlook, {}, judgeEnsembleStatus([{ ...SERVING, memory }])), '')
   assert.match(ofMember(outlook), /most watches \(0x7\)/)
 })
 
 test('each risky setting or count of a member is one finding', () => {
-  const sound: Examined = {
-    status: judge([SERVING]).members[0]!,
+  const sound: ExaminedMember = {
+    status: judgeEnsembleStatus([SERVING]).members[0]!,
     admin: '',
     monitor: {},
     properties: {},
@@ -179,7 +183,7 @@ test('each risky setting or count of a member is one finding', () => {
     monitor: { open_file_descriptor_count: open, max_file_descriptor_count: 100 },
   })
   const many = { session: '0x7', count: 100_000 }
-  const cases: [Partial<Examined>, string][] = [
+  const cases: [Partial<ExaminedMember>, string][] = [
     [files(84), ''],
     [files(85), 'descriptors'],
     [{ isPurging: false }, 'purging'],
@@ -201,7 +205,7 @@ test('each risky setting or count of a member is one finding', () => {
     ...sound,
     properties: { 'jute.maxbuffer': '500', 'zookeeper.enforceQuota': 'true' },
   }
-  assert.deepEqual(serversOf([sound, strict], undefined), {
+  assert.deepEqual(summarizeServerSettings([sound, strict], undefined), {
     maxBufferBytes: 500,
     maxBufferSource: 'members',
     enforcesQuota: false,
@@ -210,7 +214,7 @@ test('each risky setting or count of a member is one finding', () => {
 })
 
 test('no quorum and a split are problems', () => {
-  const sound = judge([SERVING])
+  const sound = judgeEnsembleStatus([SERVING])
   assert.match(brief(checkEnsemble({ ...sound, hasQuorum: false }).findings), /^problem: No quorum/)
   assert.match(brief(checkEnsemble({ ...sound, split: 'Split' }).findings), /^problem: Split/)
 })
@@ -221,7 +225,7 @@ const voter = (id: number, more: Partial<MemberReplies> = {}): MemberReplies => 
   srvr: 'Mode: follower\n',
   ...more,
 })
-const kindsOf = (findings: readonly Finding[]) =>
+const kindsOf = (findings: readonly DoctorFinding[]) =>
   findings.map(({ level, check }) => `${level} ${check}`).join()
 
 test('the state of one member is a problem only if writes or data are at risk', () => {
@@ -233,22 +237,25 @@ test('the state of one member is a problem only if writes or data are at risk', 
     [4, { srvr: '', refusal: { admin: '', reason: 'foreign' } }, 'problem quorum'],
     [1, { srvr: '', isVoter: false }, 'warning quorum'],
     [0, { srvr: '' }, 'problem quorum,problem quorum'],
-    [1, { srvr: '', failure: UNLOCATED }, ''],
+    [1, { srvr: '', failure: UNKNOWN_PORT_TEXT }, ''],
     [2, { disk: { ...disk, trouble: 'hung' } }, 'problem disk'],
     [2, { disk: { ...disk, setAside: ['/x'] } }, 'warning disk'],
   ]
   for (const [length, last, expected] of cases) {
-    const status = judge([...Array.from({ length }, (_, i) => voter(i)), voter(9, last)])
+    const status = judgeEnsembleStatus([
+      ...Array.from({ length }, (_, i) => voter(i)),
+      voter(9, last),
+    ])
     assert.equal(kindsOf(checkEnsemble(status).findings), expected, JSON.stringify([length, last]))
   }
   assert.match(
-    reportText(checkEnsemble(judge([SERVING], { gap: 'hidden' }))),
+    formatDoctorReport(checkEnsemble(judgeEnsembleStatus([SERVING], { gap: 'hidden' }))),
     /^Not checked: .*hidden/,
   )
 })
 
 test('a rebalancing is suggested only to an ensemble that is whole', () => {
-  const status = judge(
+  const status = judgeEnsembleStatus(
     [301, 1].map((count, i) => voter(i + 1, { srvr: `Mode: follower\nConnections: ${count}\n` })),
   )
   assert.match(brief(checkBalance(status).findings), /^warning: .*1 has 300 .*2 has 0,/)
@@ -259,8 +266,8 @@ test('a rebalancing is suggested only to an ensemble that is whole', () => {
 
 test('each member is checked, and what it does not report is named', () => {
   const outlook = { memory_growth: [{ seconds: 60, bytes_per_second: 0 }] }
-  const examined = (id: number): Examined => ({
-    status: judge([voter(id)]).members[0]!,
+  const examined = (id: number): ExaminedMember => ({
+    status: judgeEnsembleStatus([voter(id)]).members[0]!,
     admin: `zk${id}:9`,
     monitor: {},
     properties: {},
@@ -268,7 +275,7 @@ test('each member is checked, and what it does not report is named', () => {
     isPurging: true,
     certificate: { fromMs: 0, untilMs: 2 * NOW_MS },
   })
-  const cases: [Partial<Examined>, RegExp][] = [
+  const cases: [Partial<ExaminedMember>, RegExp][] = [
     [{}, /^Found no problems and no warnings/],
     [
       { monitor: undefined, outlook: undefined },
@@ -286,18 +293,18 @@ test('each member is checked, and what it does not report is named', () => {
   ]
   for (const [changes, expected] of cases)
     assert.match(
-      reportText(checkMembers([examined(1), { ...examined(2), ...changes }], NOW_MS)),
+      formatDoctorReport(checkMembers([examined(1), { ...examined(2), ...changes }], NOW_MS)),
       expected,
     )
   const silent = { ...examined(2), properties: undefined, outlook: undefined }
   const strict = { ...examined(1), properties: { 'zookeeper.enforceQuota': 'TRUE' } }
-  assert.deepEqual(serversOf([strict, silent], 7), {
+  assert.deepEqual(summarizeServerSettings([strict, silent], 7), {
     maxBufferBytes: 7,
     maxBufferSource: 'client',
     enforcesQuota: true,
     areOurs: false,
   })
-  assert.deepEqual(serversOf([silent], undefined), {
+  assert.deepEqual(summarizeServerSettings([silent], undefined), {
     maxBufferBytes: 0xfffff,
     maxBufferSource: 'default',
     enforcesQuota: undefined,
@@ -345,7 +352,7 @@ test('a size or a counter is a warning near its limit, and a problem beyond it',
 })
 
 test('a merged report loses nothing, and begins with the problems', () => {
-  const { findings, unchecked } = merged(
+  const { findings, unchecked } = mergeReports(
     (['warning', 'problem'] as const).map(level => ({
       findings: [{ level, check: 'disk', text: '', remedy: '' }],
       unchecked: [level],

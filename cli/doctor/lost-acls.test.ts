@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type AclEntry, OPEN } from '../../client/znodes.ts'
-import { LOST_ENTRY } from '../../lib/wire/lost-acl.ts'
+import { LOST_ACL_ENTRY } from '../../lib/wire/lost-acl.ts'
 import { checkReportedAcls, LostAclCheck } from './lost-acls.ts'
 
 function textsFor(acl: readonly AclEntry[]) {
@@ -12,7 +12,7 @@ function textsFor(acl: readonly AclEntry[]) {
 
 test('lost ACLs are named, and an earlier release gets a warning about its upgrade', () => {
   match(
-    textsFor([LOST_ENTRY]).join(),
+    textsFor([LOST_ACL_ENTRY]).join(),
     /12 znodes \(\/0, .*\/9 and 2 more\) is lost, so only the super/,
   )
   match(textsFor([]).join(), /every client full access.*before you upgrade/)
@@ -23,7 +23,7 @@ test('lost ACLs are named, and an earlier release gets a warning about its upgra
 })
 
 test('intact and repaired ACLs are no finding', () => {
-  for (const acl of [OPEN, [LOST_ENTRY, ...OPEN]]) deepEqual(textsFor(acl), [])
+  for (const acl of [OPEN, [LOST_ACL_ENTRY, ...OPEN]]) deepEqual(textsFor(acl), [])
   for (const reported of [undefined, null, { count: 0, paths: [] }]) {
     equal(checkReportedAcls(reported, 'member 2'), undefined)
   }

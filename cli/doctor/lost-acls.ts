@@ -1,20 +1,20 @@
 /** What `zk doctor` says about znodes that have lost their ACL. */
 import {
   isLostAcl,
+  LOST_ACL_PATHS_MAX,
   LOST_ACL_REMEDY,
-  LOST_NAMED_MAX,
   type LostAcls,
   lostAclsText,
   lostZnodesText,
 } from '../../lib/wire/lost-acl.ts'
 import type { SurveyedZnode } from '../survey.ts'
-import type { Finding } from './report.ts'
+import type { DoctorFinding } from './report.ts'
 
 /**
  * Checks the field `lost_acls` in a member's answer to the AdminServer command `outlook`, which
  * needs no login.
  */
-export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
+export function checkReportedAcls(reported: unknown, member: string): DoctorFinding | undefined {
   const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>
   if (count === 0 || !Array.isArray(paths)) return undefined
   const znodes = lostZnodesText({ count, paths: paths.map(String) })
@@ -32,10 +32,10 @@ export class LostAclCheck {
   znode({ acl, path }: Pick<SurveyedZnode, 'acl' | 'path'>): void {
     if (!isLostAcl(acl)) return
     this.#hasEmptyList ||= acl.length === 0
-    if (this.#lost.count++ < LOST_NAMED_MAX) this.#lost.paths.push(path)
+    if (this.#lost.count++ < LOST_ACL_PATHS_MAX) this.#lost.paths.push(path)
   }
 
-  findings(): readonly Finding[] {
+  findings(): readonly DoctorFinding[] {
     if (this.#lost.count === 0) return []
     if (!this.#hasEmptyList) return [finding(lostAclsText(this.#lost))]
     return [
@@ -47,6 +47,6 @@ export class LostAclCheck {
   }
 }
 
-function finding(text: string): Finding {
+function finding(text: string): DoctorFinding {
   return { level: 'problem', check: 'lost-acl', text, remedy: LOST_ACL_REMEDY }
 }

@@ -1,39 +1,48 @@
 /** The checks of `zk doctor` on the answers of the members. */
 
-import { DAY_MS, shownBytes, shownCount, shownTime } from '../../lib/base/amounts.ts'
+import { DAY_MS, formatBytes, formatCount, formatRoughTime } from '../../lib/base/amounts.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
-import type { Answer } from '../../lib/wire/admin-answers.ts'
-import { DELAY_REMEDIES, findingText, shouldHaveClients } from '../../lib/wire/slow-members.ts'
+import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
+import {
+  DELAY_REMEDIES,
+  describeDelayFinding,
+  shouldHaveClients,
+} from '../../lib/wire/slow-members.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
-  observerGaps,
-  shortageText,
-  UNLOCATED,
+  memoryShortageText,
+  UNKNOWN_PORT_TEXT,
+  uncheckedObservers,
 } from '../status.ts'
 import { checkReportedAcls } from './lost-acls.ts'
-import { type Check, type Finding, levelIn, type Report } from './report.ts'
-import type { Servers } from './znodes.ts'
+import {
+  type DoctorCheckName,
+  type DoctorFinding,
+  type DoctorReport,
+  levelForTimeLeft,
+} from './report.ts'
+import type { ServerSettings } from './znodes.ts'
 
 /** The validity period of a certificate, in milliseconds since 1970. */
-export interface Validity {
+export interface CertificateValidity {
   readonly fromMs: number
   readonly untilMs: number
 }
 
 /** A member's answers. A field is undefined if the member didn't give that answer. */
-export interface Examined {
+export interface ExaminedMember {
   readonly status: MemberStatus
   /** `host:port` of its AdminServer. */
   readonly admin: string
-  readonly monitor: Answer | undefined
-  readonly properties: Answer | undefined
+  readonly monitor: AdminAnswer | undefined
+  readonly properties: AdminAnswer | undefined
   /** The answer to `outlook`, which only zkcluster's members support. */
-  readonly outlook: Answer | undefined
+  readonly outlook: AdminAnswer | undefined
   readonly isPurging: boolean | undefined
   /** The validity period of the certificate that the member presented on its client port. */
-  readonly certificate: Validity | undefined
+  readonly certificate: CertificateValidity | undefined
 }
 
 const FORECAST_MAX_MS: number = 30 * DAY_MS
@@ -76,12 +85,16 @@ const MANY_CLIENTS = 'have lowered the limit'
  * Summarises the members' settings. `ownMaxBuffer` is the `jute.maxbuffer` of the clients, if the
  * user has given one. It is then used instead of the members' `jute.maxbuffer`.
  */
-export function serversOf(members: readonly Examined[], ownMaxBuffer: number | undefined): Servers {
+export function summarizeServerSettings(
+  members: readonly ExaminedMember[],
+  ownMaxBuffer: number | undefined,
+): ServerSettings {
   const reported = members.flatMap(({ properties }) =>
     properties === undefined ? [] : [properties],
   )
   const buffers = reported.map(each => Number(each['jute.maxbuffer']) || DEFAULT_MAX_BUFFER)
-  const isOn = (each: Answer): boolean => /^true$/i.test(String(each['zookeeper.enforceQuota']))
+  const isOn = (each: AdminAnswer): boolean =>
+    /^true$/i.test(String(each['zookeeper.enforceQuota']))
   const fallback = reported.length === 0 ? 'default' : 'members'
   return {
     maxBufferSource: ownMaxBuffer === undefined ? fallback : 'client',
@@ -102,8 +115,8 @@ export function checkEnsemble({
   gap,
   slow = [],
   split,
-}: EnsembleStatus): Report {
-  const findings: Finding[] = []
+}: EnsembleStatus): DoctorReport {
+  const findings: DoctorFinding[] = []
   const remedy =
     '`zk status` shows the members, and the log of a member says why it does not serve.'
   if (split !== undefined) {
@@ -123,7 +136,7 @@ export function checkEnsemble({
   for (const status of members) {
     const { isServing, isVoter, role, refusal, join } = status
     const name = capital(nameOf(status))
-    if (!isServing && role !== UNLOCATED) {
+    if (!isServing && role !== UNKNOWN_PORT_TEXT) {
       const isLast = isVoter && margin === 0
       // On a shared machine, the AdminServer that answered may belong to another member.
       const isOwn =
@@ -148,7 +161,7 @@ export function checkEnsemble({
   findings.push(...shortageFindings(members))
   for (const finding of slow) {
     const level = finding.kind === 'quorumPort' ? 'warning' : 'problem'
-    const text = findingText(finding)
+    const text = describeDelayFinding(finding)
     findings.push({ level, check: 'delays', text, remedy: DELAY_REMEDIES[finding.kind] })
   }
   if (voters === 2 && margin !== undefined) {
@@ -157,13 +170,13 @@ export function checkEnsemble({
     findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
   }
   const gaps = gap === undefined ? [] : [`the list of members; ${gap}.`]
-  return { findings, unchecked: [...gaps, ...observerGaps(members)] }
+  return { findings, unchecked: [...gaps, ...uncheckedObservers(members)] }
 }
 
-function diskFindings(status: MemberStatus): Finding[] {
+function diskFindings(status: MemberStatus): DoctorFinding[] {
   const { disk } = status
   const name = capital(nameOf(status))
-  const findings: Finding[] = []
+  const findings: DoctorFinding[] = []
   if (disk?.trouble !== undefined) {
     const text = `${name} has trouble with its disk: ${disk.trouble}.`
     findings.push({ level: 'problem', check: 'disk', text, remedy: 'Look at that disk now.' })
@@ -181,12 +194,12 @@ function diskFindings(status: MemberStatus): Finding[] {
   return findings
 }
 
-function shortageFindings(members: readonly MemberStatus[]): Finding[] {
-  const findings: Finding[] = []
+function shortageFindings(members: readonly MemberStatus[]): DoctorFinding[] {
+  const findings: DoctorFinding[] = []
   // Remove duplicates, because for members on one machine, `zk` may have asked the same AdminServer
   // several times.
   const shortages = members.flatMap(({ memory }) =>
-    memory === undefined ? [] : [shortageText(memory)],
+    memory === undefined ? [] : [memoryShortageText(memory)],
   )
   for (const text of new Set(shortages)) {
     const remedies = [
@@ -203,7 +216,12 @@ function shortageFindings(members: readonly MemberStatus[]): Finding[] {
 }
 
 /** Whether some members have far more clients than others. */
-export function checkBalance({ members, hasQuorum, slow = [], split }: EnsembleStatus): Report {
+export function checkBalance({
+  members,
+  hasQuorum,
+  slow = [],
+  split,
+}: EnsembleStatus): DoctorReport {
   const text = imbalanceText(
     members.flatMap(({ id, connections, unlisted }) =>
       // Subtract 1, because the count comes from `srvr`, and includes the connection that sent that
@@ -222,7 +240,7 @@ export function checkBalance({ members, hasQuorum, slow = [], split }: EnsembleS
   return { findings: [{ level: 'warning', check: 'balance', text, remedy }], unchecked: [] }
 }
 
-export function checkMembers(members: readonly Examined[], nowMs: number): Report {
+export function checkMembers(members: readonly ExaminedMember[], nowMs: number): DoctorReport {
   const findings = members.flatMap(member => {
     const name = nameOf(member.status)
     const { outlook = {} } = member
@@ -245,8 +263,8 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
     ].filter(each => each !== undefined)
   })
   const together = (
-    check: Check,
-    isSo: (member: Examined) => boolean,
+    check: DoctorCheckName,
+    isSo: (member: ExaminedMember) => boolean,
     text: (names: string) => string,
     remedy: string,
   ): void => {
@@ -270,7 +288,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
     findings.push({
       level: 'warning',
       check: 'ephemerals',
-      text: `Session ${owned.session} owns ${shownCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
+      text: `Session ${owned.session} owns ${formatCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
       remedy:
         'Find the client in the Sessions view of the dashboard or with /commands/connections, and check whether it needs that many. If you set session.maxEphemerals, choose more than any application needs, because further creates fail.',
     })
@@ -278,7 +296,7 @@ export function checkMembers(members: readonly Examined[], nowMs: number): Repor
   return { findings, unchecked: gapsOf(members.filter(({ status }) => status.isServing)) }
 }
 
-function gapsOf(members: readonly Examined[]): readonly string[] {
+function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
   const silent = members.filter(({ monitor }) => monitor === undefined)
   const foreign = members.filter(each => !silent.includes(each) && each.outlook === undefined)
   const unpurged = foreign.filter(({ isPurging }) => isPurging === undefined)
@@ -301,14 +319,14 @@ function gapsOf(members: readonly Examined[]): readonly string[] {
 }
 
 function checkMemory(
-  { monitor = {}, outlook, status }: Examined,
+  { monitor = {}, outlook, status }: ExaminedMember,
   name: string,
-): Finding | undefined {
+): DoctorFinding | undefined {
   if (status.memory?.reason.includes(FULL_TREE) === true) return undefined
   const usedBytes = Number(monitor['memory_used_bytes'])
   const maxBytes = Number(monitor['memory_refusal_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
-  const state = `The tree takes ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, writes that add data are refused.`
+  const state = `The tree takes ${formatBytes(usedBytes)} of the memory of ${name}. From ${formatBytes(maxBytes)} on, writes that add data are refused.`
   return checkCapacity(
     'memory',
     state,
@@ -319,7 +337,10 @@ function checkMemory(
   )
 }
 
-function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Finding | undefined {
+function checkWatchMemory(
+  { outlook = {}, status }: ExaminedMember,
+  name: string,
+): DoctorFinding | undefined {
   if ([FULL_WATCHES, MANY_CLIENTS].some(text => status.memory?.reason.includes(text)))
     return undefined
   const usedBytes = Number(outlook['watches_bytes'])
@@ -327,7 +348,7 @@ function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Fin
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const most = countOf(outlook['most_watches'])
   const holder = most === undefined ? '' : ` (${most.session})`
-  const state = `Watches take ${shownBytes(usedBytes)} of the memory of ${name}. From ${shownBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
+  const state = `Watches take ${formatBytes(usedBytes)} of the memory of ${name}. From ${formatBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
   return checkCapacity(
     'memory',
     state,
@@ -338,25 +359,28 @@ function checkWatchMemory({ outlook = {}, status }: Examined, name: string): Fin
   )
 }
 
-function checkClientMemory({ monitor = {} }: Examined, name: string): Finding | undefined {
+function checkClientMemory(
+  { monitor = {} }: ExaminedMember,
+  name: string,
+): DoctorFinding | undefined {
   const usedBytes = Number(monitor['memory_clients_bytes'])
   const maxBytes = Number(monitor['memory_clients_max_bytes'])
   if (!(usedBytes > 0 && maxBytes > 0)) return undefined
-  const state = `Connections, watches, requests and replies take ${shownBytes(usedBytes)} of the memory of ${name}. Above ${shownBytes(maxBytes)}, the client that holds most is disconnected.`
+  const state = `Connections, watches, requests and replies take ${formatBytes(usedBytes)} of the memory of ${name}. Above ${formatBytes(maxBytes)}, the client that holds most is disconnected.`
   const remedy =
     'The Sessions view of the dashboard shows who holds watches, and `zk top --by bytes` who transfers most. Or give the members more memory.'
   return checkCapacity('memory', state, remedy, usedBytes, maxBytes, undefined)
 }
 
 function checkDisk(
-  { outlook = {}, isPurging, status }: Examined,
+  { outlook = {}, isPurging, status }: ExaminedMember,
   name: string,
-): Finding | undefined {
+): DoctorFinding | undefined {
   const [sizeBytes = 0, freeBytes = 0, reserveBytes = 0] = ['size', 'free', 'reserve'].map(each => {
     return Number(outlook[`disk_${each}_bytes`])
   })
   if (!(sizeBytes > 0) || status.disk?.trouble !== undefined) return undefined
-  const state = `The disk of ${name} has ${shownBytes(freeBytes)} of ${shownBytes(sizeBytes)} free, and takes no writes below ${shownBytes(reserveBytes)}.`
+  const state = `The disk of ${name} has ${formatBytes(freeBytes)} of ${formatBytes(sizeBytes)} free, and takes no writes below ${formatBytes(reserveBytes)}.`
   const purge = isPurging === false ? 'set autopurge.purgeInterval=1' : 'remove unrelated files'
   const remedy = `Enlarge the volume, or ${purge}. Don't delete snapshots or transaction logs by hand, because the member needs them to start.`
   return checkCapacity(
@@ -370,13 +394,13 @@ function checkDisk(
 }
 
 function checkCapacity(
-  check: Check,
+  check: DoctorCheckName,
   state: string,
   remedy: string,
   usedBytes: number,
   maxBytes: number,
   growths: unknown,
-): Finding | undefined {
+): DoctorFinding | undefined {
   if (usedBytes >= maxBytes)
     return { level: 'problem', check, text: `${state} It is full.`, remedy }
   const [first] = growthsOf(growths)
@@ -388,23 +412,26 @@ function checkCapacity(
     return usedBytes < maxBytes * NEAR ? undefined : { level: 'warning', check, text, remedy }
   }
   const { spanMs, perMs, leftMs } = first
-  const pace = `${shownBytes(perMs * 3_600_000)} an hour, as in the last ${shownTime(spanMs)}`
+  const pace = `${formatBytes(perMs * 3_600_000)} an hour, as in the last ${formatRoughTime(spanMs)}`
   return {
-    level: spanMs < SUSTAINED_MS ? 'warning' : levelIn(leftMs),
+    level: spanMs < SUSTAINED_MS ? 'warning' : levelForTimeLeft(leftMs),
     check,
-    text: `${state} At ${pace}, it is full in ${shownTime(leftMs)}.`,
+    text: `${state} At ${pace}, it is full in ${formatRoughTime(leftMs)}.`,
     remedy,
   }
 }
 
 function growthsOf(value: unknown): readonly { readonly spanMs: number; readonly perMs: number }[] {
-  return (Array.isArray(value) ? (value as (Answer | null)[]) : []).map(each => ({
+  return (Array.isArray(value) ? (value as (AdminAnswer | null)[]) : []).map(each => ({
     spanMs: Number(each?.['seconds']) * 1000,
     perMs: Number(each?.['bytes_per_second']) / 1000,
   }))
 }
 
-function checkDescriptors({ monitor = {} }: Examined, name: string): Finding | undefined {
+function checkDescriptors(
+  { monitor = {} }: ExaminedMember,
+  name: string,
+): DoctorFinding | undefined {
   const [open = 0, max = 0] = ['open', 'max'].map(each =>
     Number(monitor[`${each}_file_descriptor_count`]),
   )
@@ -412,25 +439,28 @@ function checkDescriptors({ monitor = {} }: Examined, name: string): Finding | u
   return {
     level: 'warning',
     check: 'descriptors',
-    text: `${capital(name)} has ${shownCount(open)} of ${shownCount(max)} files and sockets open. Near the limit it refuses new clients.`,
+    text: `${capital(name)} has ${formatCount(open)} of ${formatCount(max)} files and sockets open. Near the limit it refuses new clients.`,
     remedy: 'Raise the limit (ulimit -n), or find the clients with many connections.',
   }
 }
 
-function checkWatches({ outlook, status }: Examined, name: string): Finding | undefined {
+function checkWatches(
+  { outlook, status }: ExaminedMember,
+  name: string,
+): DoctorFinding | undefined {
   if (status.memory?.reason.includes(FULL_WATCHES) === true) return undefined
   const most = countOf(outlook?.['most_watches'])
   if (most === undefined || most.count < MANY) return undefined
   return {
     level: 'warning',
     check: 'watches',
-    text: `Session ${most.session} has ${shownCount(most.count)} watches on ${name}. A client that leaks them fills the memory.`,
+    text: `Session ${most.session} has ${formatCount(most.count)} watches on ${name}. A client that leaks them fills the memory.`,
     remedy: WATCHES_REMEDY,
   }
 }
 
 function countOf(value: unknown): { readonly session: string; readonly count: number } | undefined {
-  const { session, count } = (value ?? {}) as Answer
+  const { session, count } = (value ?? {}) as AdminAnswer
   return typeof session === 'string' && typeof count === 'number' ? { session, count } : undefined
 }
 
@@ -440,15 +470,16 @@ function countOf(value: unknown): { readonly session: string; readonly count: nu
  */
 export function checkCertificate(
   subject: string,
-  { fromMs, untilMs }: Validity,
+  { fromMs, untilMs }: CertificateValidity,
   nowMs: number,
-): Finding | undefined {
+): DoctorFinding | undefined {
   const leftMs = untilMs - nowMs
   if (leftMs > Math.min(CERTIFICATE_MS, (untilMs - fromMs) * CERTIFICATE_PART)) return undefined
   const date = new Date(untilMs).toISOString().slice(0, 16).replace('T', ' ')
-  const when = leftMs > 0 ? `expires in ${shownTime(leftMs)}` : `expired ${shownTime(-leftMs)} ago`
+  const when =
+    leftMs > 0 ? `expires in ${formatRoughTime(leftMs)}` : `expired ${formatRoughTime(-leftMs)} ago`
   return {
-    level: levelIn(leftMs),
+    level: levelForTimeLeft(leftMs),
     check: 'certificate',
     text: `${subject} ${when}, at ${date} UTC. From then on, new connections with it fail.`,
     remedy: 'Renew it. If its file is new already, restart the program that uses it.',
@@ -459,7 +490,7 @@ function nameOf({ id, server }: MemberStatus): string {
   return id === undefined ? `the server ${server}` : `member ${id}`
 }
 
-function namesOf(members: readonly Examined[]): string {
+function namesOf(members: readonly ExaminedMember[]): string {
   const names = members.map(({ status }) => nameOf(status))
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
 }

@@ -1,8 +1,8 @@
 /** The findings of `zk doctor`, and how they are printed. */
 import { DAY_MS } from '../../lib/base/amounts.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 
-export type Check =
+export type DoctorCheckName =
   | 'quorum'
   | 'session'
   | 'child-list'
@@ -24,27 +24,27 @@ export type Check =
   | 'balance'
   | 'certificate'
 
-export interface Finding {
+export interface DoctorFinding {
   /** The severity. A `problem` causes failures now or within a week. */
   readonly level: 'problem' | 'warning'
-  readonly check: Check
+  readonly check: DoctorCheckName
   /** Describes the current state, and what will go wrong. */
   readonly text: string
   readonly remedy: string
 }
 
-export interface Report {
-  readonly findings: readonly Finding[]
+export interface DoctorReport {
+  readonly findings: readonly DoctorFinding[]
   /** What could not be checked, and why. */
   readonly unchecked: readonly string[]
 }
 
-export function levelIn(leftMs: number): Finding['level'] {
+export function levelForTimeLeft(leftMs: number): DoctorFinding['level'] {
   return leftMs < 7 * DAY_MS ? 'problem' : 'warning'
 }
 
 /** Merges several reports, with problems first. */
-export function merged(reports: readonly Report[]): Report {
+export function mergeReports(reports: readonly DoctorReport[]): DoctorReport {
   const findings = reports.flatMap(each => each.findings)
   return {
     findings: (['problem', 'warning'] as const).flatMap(level => {
@@ -54,17 +54,17 @@ export function merged(reports: readonly Report[]): Report {
   }
 }
 
-export function reportText({ findings, unchecked }: Report): string {
+export function formatDoctorReport({ findings, unchecked }: DoctorReport): string {
   const counts = (['problem', 'warning'] as const).map(level => {
     const { length } = findings.filter(each => each.level === level)
     return `${length === 0 ? 'no' : length} ${level}${length === 1 ? '' : 's'}`
   })
   const isClear = findings.every(({ level }) => level !== 'problem')
   const scope = isClear && unchecked.length > 0 ? ' in what was checked' : ''
-  const gaps = unchecked.map(text => `Not checked: ${shownName(text)}`)
+  const gaps = unchecked.map(text => `Not checked: ${escapeName(text)}`)
   return [
     ...findings.map(({ level, text, remedy }) => {
-      return `${level === 'problem' ? 'Problem' : 'Warning'}: ${shownName(text)}\n  ${shownName(remedy)}`
+      return `${level === 'problem' ? 'Problem' : 'Warning'}: ${escapeName(text)}\n  ${escapeName(remedy)}`
     }),
     [...gaps, `Found ${counts.join(' and ')}${scope}.`].join('\n'),
   ].join('\n\n')

@@ -1,9 +1,9 @@
 /** The checks of `zk doctor` on the ACL of the root, which can be too open or too strict. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/persist.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import type { Finding, Report } from './report.ts'
+import type { DoctorFinding, DoctorReport } from './report.ts'
 
 type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
 
@@ -25,7 +25,7 @@ const ANY_SASL_USER = 'authenticated'
  * only the admin permission away from other clients. Applications without a chroot, such as Kafka,
  * must still be able to create and delete znodes directly below the root.
  */
-const OPEN_ROOT: Finding = {
+const OPEN_ROOT: DoctorFinding = {
   level: 'warning',
   check: 'root-acl',
   text: 'Every client may change /: that includes its ACL, so any client can lock your applications out.',
@@ -33,12 +33,12 @@ const OPEN_ROOT: Finding = {
     'Log in as an administrator, and run `zk setAcl / auth::cdrwa,world:anyone:cdrw`. Leave clients the other rights, because HBase, YARN and applications without a chroot need them.',
 }
 
-export async function checkRoot(client: ZkClient): Promise<Report> {
+export async function checkRoot(client: ZkClient): Promise<DoctorReport> {
   const zk = client.withChroot('')
   const { acl } = await zk.getAcl('/')
   if (allowsAnyone(acl, Perms.admin)) return { findings: [OPEN_ROOT], unchecked: [] }
   if (allowsAnyone(acl, Perms.create)) return { findings: [], unchecked: [] }
-  const findings: Finding[] = []
+  const findings: DoctorFinding[] = []
   const unchecked: string[] = []
   for (const name of (await zk.getChildren('/')).children) {
     const application = RECREATED.find(({ top }) => top.test(name))
@@ -60,7 +60,7 @@ export async function checkRoot(client: ZkClient): Promise<Report> {
           'Add an entry with the right to create (c) for their user to the ACL of /. With `auth.closeRoot` on Kubernetes, add the user to `auth.rootUsers` instead.',
       })
     } catch (error) {
-      if (!hasCode(error, 'noAuth', 'noNode')) throw error
+      if (!hasErrorCode(error, 'noAuth', 'noNode')) throw error
       unchecked.push(`whether ${processes} may create /${name}: ${error.message}.`)
     }
   }

@@ -1,14 +1,14 @@
 /** The check of `zk doctor` for values and lists of children that are close to `jute.maxbuffer`. */
-import { shownBytes, shownCount } from '../../lib/base/amounts.ts'
-import type { Answer } from '../../lib/wire/admin-answers.ts'
+import { formatBytes, formatCount } from '../../lib/base/amounts.ts'
+import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
-import type { Finding } from './report.ts'
+import type { DoctorFinding } from './report.ts'
 
 /** A size or a counter is reported once it reaches this share of its limit. */
-export const NEAR = 0.75
+export const NEAR_LIMIT_SHARE = 0.75
 
 /** A value or a list of children. For a list, `bytes` is the size of the reply to getChildren. */
-export interface Sized {
+export interface SizedValueOrList {
   readonly check: 'value' | 'child-list'
   readonly path: string
   readonly bytes: number
@@ -20,13 +20,13 @@ export interface Sized {
  * Returns the largest value and the largest list that a member names in its answer to `outlook`.
  * They are known even if the user may not read those znodes.
  */
-export function reportedSizes(outlook: Answer | undefined): readonly Sized[] {
+export function reportedSizes(outlook: AdminAnswer | undefined): readonly SizedValueOrList[] {
   const fields = [
     ['value', 'largest_value'],
     ['child-list', 'largest_child_list'],
   ] as const
   return fields.flatMap(([check, field]) => {
-    const { path, bytes } = (outlook?.[field] ?? {}) as Partial<Sized>
+    const { path, bytes } = (outlook?.[field] ?? {}) as Partial<SizedValueOrList>
     return typeof path === 'string' && typeof bytes === 'number' ? [{ check, path, bytes }] : []
   })
 }
@@ -36,20 +36,20 @@ export function reportedSizes(outlook: Answer | undefined): readonly Sized[] {
  * Otherwise it is that of the members, and the clients may still have the default.
  */
 export function sizeFinding(
-  sized: Sized,
+  sized: SizedValueOrList,
   maxBufferBytes: number,
   isOfClients: boolean,
-): Finding | undefined {
+): DoctorFinding | undefined {
   const { check, path, bytes } = sized
   const level = bytes > maxBufferBytes ? 'problem' : 'warning'
-  const isNear = bytes >= maxBufferBytes * NEAR
+  const isNear = bytes >= maxBufferBytes * NEAR_LIMIT_SHARE
   if (check === 'value') {
     if (!isNear) return undefined
     return {
       level,
       check,
       text:
-        `The value of ${path} has ${ofBuffer(bytes, maxBufferBytes)}. ` +
+        `The value of ${path} has ${shareOfLimitText(bytes, maxBufferBytes)}. ` +
         'A write above that limit breaks the connection of its client.',
       remedy:
         'Raise jute.maxbuffer on all members first, and then in the clients. Or configure the application to store less in this znode.',
@@ -64,7 +64,7 @@ export function sizeFinding(
         'Raise jute.maxbuffer in these clients. Then find out why the application keeps so many children, and delete only those that it no longer needs.',
     }
   }
-  if (isOfClients || bytes < DEFAULT_MAX_BUFFER * NEAR) return undefined
+  if (isOfClients || bytes < DEFAULT_MAX_BUFFER * NEAR_LIMIT_SHARE) return undefined
   const limit = "a Java client's default jute.maxbuffer"
   return {
     level,
@@ -76,24 +76,28 @@ export function sizeFinding(
 }
 
 function listText(
-  { path, bytes, count }: Sized,
+  { path, bytes, count }: SizedValueOrList,
   limitBytes: number,
   limit: string,
   clients: string,
 ): string {
-  const children = count === undefined ? 'children' : `${shownCount(count)} children`
+  const children = count === undefined ? 'children' : `${formatCount(count)} children`
   const more =
     count === undefined
       ? 'Above that limit'
-      : `After about ${shownCount(((limitBytes - bytes) * count) / bytes)} more`
+      : `After about ${formatCount(((limitBytes - bytes) * count) / bytes)} more`
   const who =
     bytes > limitBytes ? clients[0]!.toUpperCase() + clients.slice(1) : `${more}, ${clients}`
   return (
-    `The ${children} of ${path} make a list of ${ofBuffer(bytes, limitBytes, limit)}. ` +
+    `The ${children} of ${path} make a list of ${shareOfLimitText(bytes, limitBytes, limit)}. ` +
     `${who} cannot list them: each attempt breaks their connection.`
   )
 }
 
-export function ofBuffer(bytes: number, limitBytes: number, limit = 'jute.maxbuffer'): string {
-  return `${shownBytes(bytes)}, ${Math.floor((100 * bytes) / limitBytes)} % of ${limit}`
+export function shareOfLimitText(
+  bytes: number,
+  limitBytes: number,
+  limit = 'jute.maxbuffer',
+): string {
+  return `${formatBytes(bytes)}, ${Math.floor((100 * bytes) / limitBytes)} % of ${limit}`
 }

@@ -1,23 +1,28 @@
 /** The checks of `zk doctor` that need only the client protocol. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
-import type { Job } from '../../client/subtree/job.ts'
+import { hasErrorCode } from '../../client/persist.ts'
+import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { quotasWithin } from '../../client/subtree/read.ts'
-import { sequenceOf } from '../../client/subtree/sequence.ts'
+import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
 import { walkSubtree } from '../../client/walk.ts'
-import { DAY_MS, shownCount, shownTime } from '../../lib/base/amounts.ts'
-import { Largest } from '../../lib/base/largest.ts'
+import { DAY_MS, formatCount, formatRoughTime } from '../../lib/base/amounts.ts'
+import { LargestItems } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
 import { LostAclCheck } from './lost-acls.ts'
-import { type Check, type Finding, levelIn, type Report } from './report.ts'
-import { NEAR, ofBuffer, type Sized, sizeFinding } from './sizes.ts'
+import {
+  type DoctorCheckName,
+  type DoctorFinding,
+  type DoctorReport,
+  levelForTimeLeft,
+} from './report.ts'
+import { NEAR_LIMIT_SHARE, type SizedValueOrList, shareOfLimitText, sizeFinding } from './sizes.ts'
 
 /** What the checks know about the members. */
-export interface Servers {
+export interface ServerSettings {
   readonly maxBufferBytes: number
   /**
    * Where `maxBufferBytes` comes from: the user's own setting for clients, the members' answers, or
@@ -34,7 +39,7 @@ const COUNTER_MAX: number = 2 ** 31 - 1
 const QUOTA_NEAR = 0.9
 /**
  * A counter that will overflow within this time is reported even if it hasn't reached the usual
- * threshold (`NEAR`). But it must have used at least the fraction `BEGUN` of its range.
+ * threshold (`NEAR_LIMIT_SHARE`). But it must have used at least the fraction `BEGUN` of its range.
  */
 const SOON_MS: number = 90 * DAY_MS
 const BEGUN = 0.1
@@ -47,19 +52,19 @@ const VERSION_REMEDY =
   'Stop the application, and recreate the znode with the same value, ACL and children. Its versions then start at 0 again, so first check that the application keeps no copy of them, for example as fencing tokens.'
 
 export class ZnodeChecks {
-  readonly #servers: Servers
+  readonly #servers: ServerSettings
   readonly #nowMs: number
-  readonly #worst = new Map<Check, Largest<readonly [part: number, Finding]>>()
-  readonly #counts = new Map<Check, number>()
+  readonly #worst = new Map<DoctorCheckName, LargestItems<readonly [part: number, DoctorFinding]>>()
+  readonly #counts = new Map<DoctorCheckName, number>()
   /**
    * For each session, how many bytes the paths of its ephemeral znodes take up in the transaction
    * that closes the session.
    */
   readonly #ephemeralBytes = new Map<bigint, number>()
   /** The large values and lists. They are judged last, because the limit may not be known yet. */
-  readonly #sizes = new Map<string, Sized>()
+  readonly #sizes = new Map<string, SizedValueOrList>()
 
-  constructor(servers: Servers, nowMs: number) {
+  constructor(servers: ServerSettings, nowMs: number) {
     this.#servers = servers
     this.#nowMs = nowMs
   }
@@ -69,7 +74,7 @@ export class ZnodeChecks {
     const { ephemeralOwner: owner } = stat
     this.#keepSize({ check: 'child-list', path, bytes: listBytes, count: stat.numChildren })
     this.#keepSize({ check: 'value', path, bytes: stat.dataLength })
-    this.#checkCounter(znode, 'sequence', 'sequence counter', sequenceOf(stat))
+    this.#checkCounter(znode, 'sequence', 'sequence counter', sequenceCounterOf(stat))
     this.#checkCounter(znode, 'version', 'version', stat.version >>> 0)
     this.#checkCounter(znode, 'version', 'ACL version', stat.aversion >>> 0)
     if (owner === 0n || this.#servers.areOurs) return
@@ -77,7 +82,7 @@ export class ZnodeChecks {
   }
 
   /** Adds sizes that members have reported, unless those znodes were already read. */
-  reported(sizes: readonly Sized[]): void {
+  reported(sizes: readonly SizedValueOrList[]): void {
     for (const sized of sizes) this.#keepSize(sized)
   }
 
@@ -88,7 +93,7 @@ export class ZnodeChecks {
   }
 
   /** Returns the findings. Call this once, after the last znode. */
-  findings(maxBufferBytes: number = this.#servers.maxBufferBytes): readonly Finding[] {
+  findings(maxBufferBytes: number = this.#servers.maxBufferBytes): readonly DoctorFinding[] {
     for (const sized of this.#sizes.values()) {
       const finding = sizeFinding(sized, maxBufferBytes, this.#servers.maxBufferSource === 'client')
       if (finding !== undefined) this.#add(sized.bytes / maxBufferBytes, finding)
@@ -101,19 +106,24 @@ export class ZnodeChecks {
       return items.map(([, finding], i) => {
         const isLast = more > 0 && i === items.length - 1
         return isLast
-          ? { ...finding, text: `${finding.text} There are ${shownCount(more)} more like this.` }
+          ? { ...finding, text: `${finding.text} There are ${formatCount(more)} more like this.` }
           : finding
       })
     })
   }
 
-  #keepSize(sized: Sized): void {
+  #keepSize(sized: SizedValueOrList): void {
     const key = `${sized.check} ${sized.path}`
-    const leastBytes = Math.min(this.#servers.maxBufferBytes, DEFAULT_MAX_BUFFER) * NEAR
+    const leastBytes = Math.min(this.#servers.maxBufferBytes, DEFAULT_MAX_BUFFER) * NEAR_LIMIT_SHARE
     if (sized.bytes >= leastBytes && !this.#sizes.has(key)) this.#sizes.set(key, sized)
   }
 
-  #checkCounter({ path, stat }: SeenZnode, check: Check, name: string, count: number): void {
+  #checkCounter(
+    { path, stat }: SeenZnode,
+    check: DoctorCheckName,
+    name: string,
+    count: number,
+  ): void {
     const part = count / COUNTER_MAX
     if (part < BEGUN) return
     const ageMs = this.#nowMs - stat.ctime
@@ -122,20 +132,20 @@ export class ZnodeChecks {
     const isPaced = stat.ctime > 0 && ageMs > 0
     const leftMs = isPaced ? (ageMs * (COUNTER_MAX - count)) / count : Number.POSITIVE_INFINITY
     const isOver = count >= COUNTER_MAX
-    if (part < NEAR && leftMs > SOON_MS) return
+    if (part < NEAR_LIMIT_SHARE && leftMs > SOON_MS) return
     // The version counters of the built-in znode /zookeeper/config are -1. That means "no version",
     // and isn't an overflow.
     if (count === 2 ** 32 - 1 && !isPaced) return
-    const pace = isPaced ? ` At its average pace it ends in ${shownTime(leftMs)}.` : ''
+    const pace = isPaced ? ` At its average pace it ends in ${formatRoughTime(leftMs)}.` : ''
     const state = isOver
-      ? `has reached its end, ${shownCount(COUNTER_MAX)}.`
-      : `is at ${shownCount(count)} of ${shownCount(COUNTER_MAX)}.${pace}`
+      ? `has reached its end, ${formatCount(COUNTER_MAX)}.`
+      : `is at ${formatCount(count)} of ${formatCount(COUNTER_MAX)}.${pace}`
     const isSequence = check === 'sequence'
     const effect = isSequence
       ? 'sequential creates fail or get negative numbers, and locks and queues lose their order'
       : 'versions are negative, and a conditional write with -1 matches every version'
     this.#add(part, {
-      level: isOver || part >= 0.99 ? 'problem' : levelIn(leftMs),
+      level: isOver || part >= 0.99 ? 'problem' : levelForTimeLeft(leftMs),
       check,
       text: `The ${name} of ${path} ${state} From the end on, ${effect}.`,
       remedy: isSequence ? SEQUENCE_REMEDY : VERSION_REMEDY,
@@ -143,21 +153,21 @@ export class ZnodeChecks {
   }
 
   #checkEphemerals(session: bigint, bytes: number, maxBufferBytes: number): void {
-    if (bytes < maxBufferBytes * NEAR) return
+    if (bytes < maxBufferBytes * NEAR_LIMIT_SHARE) return
     this.#add(bytes / maxBufferBytes, {
       level: bytes > maxBufferBytes ? 'problem' : 'warning',
       check: 'ephemerals',
       text:
-        `The ephemeral znodes of session ${hex(session)} have paths of ${ofBuffer(bytes, maxBufferBytes)}. ` +
+        `The ephemeral znodes of session ${hex(session)} have paths of ${shareOfLimitText(bytes, maxBufferBytes)}. ` +
         'An Apache leader lists them in one transaction when the session ends. Members cannot read a transaction far above that limit.',
       remedy:
         'Let the client own fewer ephemeral znodes, or set closeSessionTxn.enabled=false on all members.',
     })
   }
 
-  #add(part: number, finding: Finding): void {
+  #add(part: number, finding: DoctorFinding): void {
     const { check } = finding
-    const worst = this.#worst.get(check) ?? new Largest(NAMED_MAX, ([each]) => each)
+    const worst = this.#worst.get(check) ?? new LargestItems(NAMED_MAX, ([each]) => each)
     // Only the worst findings of each check are listed. Rank problems above warnings, so that a
     // warning never takes the place of a problem.
     worst.add([part + (finding.level === 'problem' ? 1 : 0), finding])
@@ -169,7 +179,7 @@ export class ZnodeChecks {
 /** What `zk doctor` can learn about sizes without reading the znodes. */
 export interface SizeSources {
   /** The largest value and list that the members have reported, with paths below the chroot. */
-  readonly reported: readonly Sized[]
+  readonly reported: readonly SizedValueOrList[]
   /**
    * Estimates the members' `jute.maxbuffer` if they haven't reported it. The result may be
    * `enoughBytes` if the limit is higher than that.
@@ -178,7 +188,10 @@ export interface SizeSources {
 }
 
 /** Checks only the sizes that the members have reported. */
-export function checkReportedSizes(servers: Servers, reported: readonly Sized[]): Report {
+export function checkReportedSizes(
+  servers: ServerSettings,
+  reported: readonly SizedValueOrList[],
+): DoctorReport {
   const checks = new ZnodeChecks(servers, 0)
   checks.reported(reported)
   return { findings: checks.findings(), unchecked: [] }
@@ -186,11 +199,11 @@ export function checkReportedSizes(servers: Servers, reported: readonly Sized[])
 
 /** Reads every znode, and checks it. */
 export async function checkTree(
-  job: Job,
-  servers: Servers,
+  job: SubtreeJob,
+  servers: ServerSettings,
   nowMs: number,
   sizes?: SizeSources,
-): Promise<Report> {
+): Promise<DoctorReport> {
   const checks = new ZnodeChecks(servers, nowMs)
   const acls = new LostAclCheck()
   let firstDenied: string | undefined
@@ -208,21 +221,24 @@ export async function checkTree(
     },
     progress,
   })
-  const more = denied > 1 ? ` and ${shownCount(denied - 1)} more` : ''
+  const more = denied > 1 ? ` and ${formatCount(denied - 1)} more` : ''
   const unchecked = denied === 0 ? [] : [`${firstDenied}${more}, which you may not read.`]
   checks.reported(sizes?.reported ?? [])
   const { largestBytes } = checks
   const isLimitNeeded =
-    servers.maxBufferSource === 'default' && largestBytes >= DEFAULT_MAX_BUFFER * NEAR
+    servers.maxBufferSource === 'default' && largestBytes >= DEFAULT_MAX_BUFFER * NEAR_LIMIT_SHARE
   const measured = isLimitNeeded
-    ? await sizes?.measure(largestBytes, Math.ceil(largestBytes / NEAR) + 1)
+    ? await sizes?.measure(largestBytes, Math.ceil(largestBytes / NEAR_LIMIT_SHARE) + 1)
     : undefined
   return { findings: [...acls.findings(), ...checks.findings(measured)], unchecked }
 }
 
-export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Promise<Report> {
-  const findings: Finding[] = []
-  const add = (text: string, remedy: string, level: Finding['level'] = 'warning'): void => {
+export async function checkQuotas(
+  zk: ZkClient,
+  { enforcesQuota }: ServerSettings,
+): Promise<DoctorReport> {
+  const findings: DoctorFinding[] = []
+  const add = (text: string, remedy: string, level: DoctorFinding['level'] = 'warning'): void => {
     findings.push({ level, check: 'quota', text, remedy })
   }
   const quotas = [...(await quotasWithin(zk, '/'))]
@@ -251,7 +267,7 @@ export async function checkQuotas(zk: ZkClient, { enforcesQuota }: Servers): Pro
     ] as const) {
       if (limit === undefined || used < limit * QUOTA_NEAR) continue
       add(
-        `${path} has ${shownCount(used)} of the ${shownCount(limit)} ${unit} that its quota allows. Writes above it fail.`,
+        `${path} has ${formatCount(used)} of the ${formatCount(limit)} ${unit} that its quota allows. Writes above it fail.`,
         'Raise the limit with setquota, or in the ZkNode or tenant that sets it. Or delete znodes that you are sure the application no longer needs.',
         used >= limit ? 'problem' : 'warning',
       )
@@ -275,11 +291,14 @@ function subjectsOf(quotas: readonly (readonly [string, unknown])[]): string {
  * Waits for a check. If the check fails for lack of a permission, it is reported as unchecked, so
  * that the other checks still run.
  */
-export async function unlessDenied(what: string, check: Promise<Report>): Promise<Report> {
+export async function skipCheckIfDenied(
+  what: string,
+  check: Promise<DoctorReport>,
+): Promise<DoctorReport> {
   try {
     return await check
   } catch (error) {
-    if (!hasCode(error, 'noAuth', 'marshallingError')) throw error
+    if (!hasErrorCode(error, 'noAuth', 'marshallingError')) throw error
     return { findings: [], unchecked: [`${what}: ${error.message}.`] }
   }
 }

@@ -1,16 +1,16 @@
 /** Splits words into options and arguments. Options may have one dash or two, as in zkCli.sh. */
 import { parseArgs } from 'node:util'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { Command, CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { JSON_OPTION, type Options, spelled } from '../options.ts'
+import { type CommandOptions, JSON_OPTION, optionWithDashes } from '../options.ts'
 import { resolvePath } from '../working-path.ts'
 
 /**
  * Rewrites the arguments into the GNU style that `parseArgs` understands. `parseArgs` doesn't
  * support long names after a single dash, or values that begin with a dash.
  */
-function asGnu(words: readonly string[], options: Options): readonly string[] {
+function asGnu(words: readonly string[], options: CommandOptions): readonly string[] {
   const result: string[] = []
   for (let i = 0; i < words.length; i++) {
     const word = words[i] ?? ''
@@ -29,7 +29,11 @@ function asGnu(words: readonly string[], options: Options): readonly string[] {
 }
 
 /** Parses the words. If they are invalid, throws a CommandError that includes `usage`. */
-export function parseWords(words: readonly string[], options: Options, usage: string): CommandArgs {
+export function parseWords(
+  words: readonly string[],
+  options: CommandOptions,
+  usage: string,
+): CommandArgs {
   const known = Object.entries(options).map(([name, { value }]) => {
     const type = value === undefined ? ('boolean' as const) : ('string' as const)
     return [name, name.length === 1 ? { type, short: name } : { type }] as const
@@ -53,7 +57,7 @@ export function parseWords(words: readonly string[], options: Options, usage: st
     const isNextOption = token.inlineValue === false && /^-./.test(token.value)
     if (isNextOption || (option.value === undefined) !== (value === undefined)) {
       const fault = option.value === undefined ? 'takes no value' : `needs a value: ${option.value}`
-      throw new CommandError(`${spelled(name, usage)} ${fault}`, usage)
+      throw new CommandError(`${optionWithDashes(name, usage)} ${fault}`, usage)
     }
     if (value === undefined) flags.add(name)
     else values.set(name, value)
@@ -69,7 +73,7 @@ function unknownOption(option: string, word: string, usage: string): CommandErro
   const hint = /^-[a-z-]/i.test(word)
     ? `\`${command} --help\` explains the options`
     : 'put text that begins with a dash after --'
-  return new CommandError(`${command} has no option ${shownName(shown)}`, `${usage}\n  ${hint}`)
+  return new CommandError(`${command} has no option ${escapeName(shown)}`, `${usage}\n  ${hint}`)
 }
 
 /**

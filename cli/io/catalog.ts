@@ -1,12 +1,12 @@
 /** The names and descriptions of all commands. */
 import type { Command } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
-import type { Form } from '../help.ts'
-import { PAST_TOOLS } from './backups/backup-tools.ts'
+import type { CommandForm } from '../help.ts'
+import { POINT_IN_TIME_TOOLS } from './backups/backup-tools.ts'
 import { START_OPTIONS } from './settings.ts'
 import { TOOLS } from './tools.ts'
 
-export const PROGRAM: Form = {
+export const PROGRAM_USAGE: CommandForm = {
   name: 'zk',
   usage:
     '[-server host:port,host:port/chroot] [-timeout ms] [-r] [-waitforconnection] [-client-configuration file] [--json] [command arguments]',
@@ -16,7 +16,7 @@ export const PROGRAM: Form = {
   options: START_OPTIONS,
 }
 
-export type LocalName =
+export type LocalCommandName =
   | 'cd'
   | 'pwd'
   | 'close'
@@ -27,7 +27,7 @@ export type LocalName =
   | 'version'
 
 /** The commands that the session handles itself, such as `cd` and `close`. */
-export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
+export const LOCAL_COMMANDS: Readonly<Record<LocalCommandName, Omit<Command, 'run'>>> = {
   cd: {
     usage: '[path]',
     does:
@@ -59,7 +59,7 @@ export const LOCAL: Readonly<Record<LocalName, Omit<Command, 'run'>>> = {
 /** All commands. `history`, `redo` and `quit` are run by the shell itself. */
 const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
   ...COMMANDS,
-  ...LOCAL,
+  ...LOCAL_COMMANDS,
   ...TOOLS,
   history: { usage: '', does: 'lists the most recent commands', words: [0, 0] },
   redo: { usage: 'cmdno', does: 'runs a command from the history again', words: [1, 1] },
@@ -69,10 +69,10 @@ const KNOWN: Readonly<Record<string, Omit<Command, 'run'>>> = {
 export const COMMAND_NAMES: readonly string[] = Object.keys(KNOWN).sort()
 
 /** All forms of all commands, sorted by name. */
-export const FORMS: readonly Form[] = COMMAND_NAMES.flatMap(formsOf)
+export const COMMAND_FORMS: readonly CommandForm[] = COMMAND_NAMES.flatMap(formsOfCommand)
 
-export function formsOf(name: string): readonly Form[] {
-  return [KNOWN, PAST_TOOLS].flatMap(table =>
+export function formsOfCommand(name: string): readonly CommandForm[] {
+  return [KNOWN, POINT_IN_TIME_TOOLS].flatMap(table =>
     Object.hasOwn(table, name) ? [{ ...table[name]!, name }] : [],
   )
 }

@@ -16,7 +16,7 @@ import { AUTHORITY, pemStores } from '../../test/interop/harness/tls-files.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { parseWords } from './arguments.ts'
 import { namedMembers } from './members/members.ts'
-import { START_OPTIONS, settingsOf } from './settings.ts'
+import { readConnectionSettings, START_OPTIONS } from './settings.ts'
 import { type Printed, typed } from './testing/run.ts'
 
 const [securePort = 0] = await freePorts(1)
@@ -379,7 +379,7 @@ void describe('the command line', () => {
 
   void test('TLS, SASL and credentials are configured as for zkCli.sh', async () => {
     const whoAmI = async (words: readonly string[], env: Record<string, string>) => {
-      const settings = await settingsOf(parseWords(words, START_OPTIONS, ''), env)
+      const settings = await readConnectionSettings(parseWords(words, START_OPTIONS, ''), env)
       const zk = await connect(settings.server, settings.options)
       const identities = await zk.whoAmI()
       await zk.close()

@@ -9,14 +9,14 @@ import { gzipSync } from 'node:zlib'
 import { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
 import { connect, digestAcl, OPEN, op } from '../../client/io/index.ts'
-import type { Znode } from '../../client/subtree/export-file.ts'
-import { LOST_ENTRY } from '../../lib/wire/lost-acl.ts'
+import type { ExportedZnode } from '../../client/subtree/export-file.ts'
+import { LOST_ACL_ENTRY } from '../../lib/wire/lost-acl.ts'
 import { startServer } from '../../node/io/dev/testing.ts'
 import { checkRoot } from '../doctor/root.ts'
-import { checkQuotas, checkTree, unlessDenied } from '../doctor/znodes.ts'
+import { checkQuotas, checkTree, skipCheckIfDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
-import { UNFINISHED, unfinishedParent } from '../transfer-plan.ts'
-import { type PastSubtree, type UndoOptions, undo } from '../undo.ts'
+import { UNFINISHED_ACL_ENTRY, unfinishedParent } from '../transfer-plan.ts'
+import { type PastSubtree, restorePastSubtree, type UndoOptions } from '../undo.ts'
 import { main } from './main.ts'
 import { Terminal } from './terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from './testing/run.ts'
@@ -484,14 +484,14 @@ test('walks name the znodes that they may not read, and find lost ACLs', async t
   })
   equal(
     (
-      await unlessDenied(
+      await skipCheckIfDenied(
         'it',
         guest.getData('/hidden').then(() => report),
       )
     ).findings.length,
     0,
   )
-  const answer = { ...(await zk.getAcl('/walk/a/large')), acl: [LOST_ENTRY] }
+  const answer = { ...(await zk.getAcl('/walk/a/large')), acl: [LOST_ACL_ENTRY] }
   t.mock.method(ZkClient.prototype, 'getAcl', async () => answer)
   await prints({ 'find --lost-acl --name l* /walk/a': /^\/walk\/a\/large\n$/ })
   equal((await checkTree(job, servers, 0)).findings[0]?.check, 'lost-acl')
@@ -519,7 +519,7 @@ test('doctor warns of soft quotas, and of bytes that are nearly used up', async 
 
 /** Brings these znodes back, of which the first is the top. Returns the plan and the summary. */
 async function undone(
-  znodes: Readonly<Record<string, Partial<Znode>>>,
+  znodes: Readonly<Record<string, Partial<ExportedZnode>>>,
   {
     confirm = async () => {},
     ...more
@@ -533,7 +533,7 @@ async function undone(
   }))
   let out = ''
   const show = (text: string) => void (out += `${text}\n`)
-  const { text } = await undo(
+  const { text } = await restorePastSubtree(
     { zk, confirm, checkSize: async () => {}, note: show, skip: () => {}, progress: () => {} },
     {
       top: all[0]!.path,
@@ -608,7 +608,7 @@ test('undo leaves the znodes of others and of the system alone', async () => {
 
 test('undo finishes the ACLs of an interrupted run, and notices other permissions', async () => {
   for (const path of ['/un', '/un/a'])
-    await zk.create(path, null, { acl: [...PRIVATE, UNFINISHED] })
+    await zk.create(path, null, { acl: [...PRIVATE, UNFINISHED_ACL_ENTRY] })
   equal(await unfinishedParent(zk, '/un/a/b'), '/un')
   match(await undone({ '/un': {} }), /\n1 created/)
   equal(await unfinishedParent(zk, '/un/a/b'), '/un/a')

@@ -1,10 +1,10 @@
 /** What Tab completes in the shell. */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { spelledOptions } from '../help.ts'
 import { resolvePath } from '../working-path.ts'
-import { COMMAND_NAMES, formsOf } from './catalog.ts'
-import type { Session } from './session.ts'
+import { COMMAND_NAMES, formsOfCommand } from './catalog.ts'
+import type { CliSession } from './session.ts'
 
 const ANSWER_MS = 2000
 const SHOWN_MAX = 100
@@ -14,7 +14,7 @@ const SHOWN_MAX = 100
  * number.
  */
 export async function completions(
-  session: Session,
+  session: CliSession,
   line: string,
   onMany: (count: number) => void,
 ): Promise<[string[], string]> {
@@ -23,7 +23,7 @@ export async function completions(
   if (word.startsWith('-')) {
     const [command = ''] = line.trim().split(/\s/)
     return [
-      [...spelledOptions(formsOf(command)).keys()].filter(name => name.startsWith(word)),
+      [...spelledOptions(formsOfCommand(command)).keys()].filter(name => name.startsWith(word)),
       word,
     ]
   }
@@ -35,7 +35,7 @@ export async function completions(
     .map(name => folder + name)
     // Leave out paths with spaces or escaped characters, because the shell wouldn't read such a
     // completion as the same path.
-    .filter(path => path.startsWith(word) && path === shownName(path) && !/\s/.test(path))
+    .filter(path => path.startsWith(word) && path === escapeName(path) && !/\s/.test(path))
     .sort()
   if (paths.length <= SHOWN_MAX) return [paths, word]
   const [first = '', last = ''] = [paths[0], paths.at(-1)]

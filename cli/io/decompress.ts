@@ -2,21 +2,21 @@
 import { gunzipSync, inflateSync } from 'node:zlib'
 import {
   type CompressedStream,
-  type Content,
-  compressedIn,
   DECOMPRESSED_MAX_BYTES,
-  type Inflated,
+  type DecompressedValue,
+  findCompressedStream,
+  type InflateResult,
   inflatedContent,
   plainContent,
 } from '../../client/values/compression.ts'
 
-export function decompress(data: Uint8Array): Content {
-  const found = compressedIn(data)
+export function decompress(data: Uint8Array): DecompressedValue {
+  const found = findCompressedStream(data)
   if (found === undefined) return plainContent(data)
   return inflatedContent(data, found.compression, inflate(found))
 }
 
-function inflate({ compression, stream }: CompressedStream): Inflated {
+function inflate({ compression, stream }: CompressedStream): InflateResult {
   const run = compression === 'gzip' ? gunzipSync : inflateSync
   try {
     return run(stream, { maxOutputLength: DECOMPRESSED_MAX_BYTES })

@@ -1,34 +1,34 @@
 /** `zk du`: reads the sizes from an ensemble or from a snapshot. */
 
-import { shownName } from '../../lib/base/shown.ts'
-import type { CommandArgs, Result } from '../command.ts'
-import { measure, usageText } from '../du.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import type { CommandArgs, CommandResult } from '../command.ts'
+import { formatSubtreeUsage, measureSubtree } from '../du.ts'
 import { CommandError } from '../errors.ts'
-import { choiceOf, integerOf } from '../given.ts'
+import { parseIntegerArgument, readChoiceOption } from '../given.ts'
 import { type SubtreeSurvey, serverSurvey, treeSurvey } from '../survey.ts'
-import type { ToolWorld } from './tool.ts'
+import type { ToolContext } from './tool.ts'
 
 const ROWS = '10'
 const ROWS_MAX = 10_000
 
-export async function du(
+export async function runDu(
   { words: [path = '/'], values }: CommandArgs,
-  world: ToolWorld,
-): Promise<Result> {
-  const by = choiceOf('--by', values.get('by'), ['memory', 'bytes', 'znodes'])
+  world: ToolContext,
+): Promise<CommandResult> {
+  const by = readChoiceOption('--by', values.get('by'), ['memory', 'bytes', 'znodes'])
   const levels = values.get('depth')
   const file = values.get('snapshot')
   const options = {
     by,
-    rows: integerOf('--rows', values.get('rows') ?? ROWS, 1, ROWS_MAX),
-    depth: levels === undefined ? undefined : integerOf('--depth', levels, 1),
+    rows: parseIntegerArgument('--rows', values.get('rows') ?? ROWS, 1, ROWS_MAX),
+    depth: levels === undefined ? undefined : parseIntegerArgument('--depth', levels, 1),
   }
   const { survey, isWhole } =
     file === undefined
       ? { survey: serverSurvey(await world.job(), path), isWhole: true }
       : await surveySnapshot(file, path, world)
-  const usage = await measure(survey, path, options)
-  return { text: usageText(usage, by), json: usage, exitCode: isWhole ? 0 : 1 }
+  const usage = await measureSubtree(survey, path, options)
+  return { text: formatSubtreeUsage(usage, by), json: usage, exitCode: isWhole ? 0 : 1 }
 }
 
 /**
@@ -38,15 +38,15 @@ export async function du(
 async function surveySnapshot(
   fileOrFolder: string,
   top: string,
-  { terminal }: ToolWorld,
+  { terminal }: ToolContext,
 ): Promise<{ readonly survey: SubtreeSurvey; readonly isWhole: boolean }> {
-  const { readNewest } = await import('./disk/snapshot-command.ts')
-  const { file, database, problem, znodes } = await readNewest(fileOrFolder, terminal)
+  const { readNewestSnapshot } = await import('./disk/snapshot-command.ts')
+  const { file, database, problem, znodes } = await readNewestSnapshot(fileOrFolder, terminal)
   const { tree } = database
   // Fail if no znode could be read, or if `top` is missing. Looking for `top` isn't enough, because
   // it may be a built-in znode such as `/`, which even an empty tree contains.
   if (znodes === 0 || tree.find(top) < 0)
-    throw new CommandError(`${shownName(file)} has no ${shownName(top)}`)
+    throw new CommandError(`${escapeName(file)} has no ${escapeName(top)}`)
   const list = (path: string) => {
     const id = tree.find(path)
     const acl = tree.acl(id).map(({ perms, id: user }) => ({ perms, ...user }))

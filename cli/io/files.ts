@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pipeline as pipe, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { FileText } from '../command.ts'
 import { CommandError } from '../errors.ts'
 
@@ -14,7 +14,7 @@ const PART_BYTES = 1 << 20
 
 async function streamOf(path: string): Promise<Readable> {
   if (path === '-') return process.stdin
-  if ((await stat(path)).isDirectory()) throw new CommandError(`${shownName(path)} is a folder`)
+  if ((await stat(path)).isDirectory()) throw new CommandError(`${escapeName(path)} is a folder`)
   return createReadStream(path)
 }
 
@@ -36,7 +36,7 @@ export async function readBytes(
     if (size > maxBytes && maxBytes === firstMaxBytes) maxBytes = (await raise?.()) ?? maxBytes
     if (size <= maxBytes) continue
     const advice = 'jute.maxbuffer limits a value, on the servers and in CLIENT_JVMFLAGS'
-    throw new CommandError(`${shownName(path)} has more than ${maxBytes} bytes`, advice)
+    throw new CommandError(`${escapeName(path)} has more than ${maxBytes} bytes`, advice)
   }
   return Buffer.concat(parts)
 }
@@ -45,7 +45,7 @@ export async function readBytes(
  * Creates a file that only this user can read. If producing or writing the text fails, the file is
  * removed.
  */
-export async function writeNew(path: string, text: AsyncIterable<string>): Promise<void> {
+export async function writeNewFile(path: string, text: AsyncIterable<string>): Promise<void> {
   const file = await open(path, 'wx', 0o600)
   try {
     await writeFile(file, text)
@@ -57,7 +57,7 @@ export async function writeNew(path: string, text: AsyncIterable<string>): Promi
   }
 }
 
-export interface OpenText {
+export interface OpenTextFile {
   readonly text: FileText
   readonly close: () => Promise<void>
 }
@@ -66,7 +66,7 @@ export interface OpenText {
  * Opens a text file so that it can be read several times. The file may be in UTF-8 or UTF-16, and
  * may be compressed with gzip.
  */
-export async function openText(path: string): Promise<OpenText> {
+export async function openTextFile(path: string): Promise<OpenTextFile> {
   const isFile = path !== '-' && (await stat(path)).isFile()
   const file = isFile ? await open(path) : await spooled(await streamOf(path))
   return { text: () => decoded(unpacked(file), path), close: () => file.close() }
@@ -113,7 +113,7 @@ async function* decoded(parts: AsyncIterable<Buffer>, path: string): AsyncGenera
     const { code, message } = error as NodeJS.ErrnoException
     const isText = code !== 'ERR_ENCODING_INVALID_ENCODED_DATA'
     const reason = isText ? message : 'expected text in UTF-8 or UTF-16'
-    throw new CommandError(`${shownName(path)} cannot be read: ${reason}`)
+    throw new CommandError(`${escapeName(path)} cannot be read: ${reason}`)
   }
 }
 

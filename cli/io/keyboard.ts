@@ -1,6 +1,6 @@
 /** The lines that a user types, or a script sends: commands, and answers to questions. */
 import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 
 export interface StandardStreams {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean }
@@ -75,7 +75,7 @@ export class Keyboard {
     this.#lines.write('', { ctrl: true, name: 'u' })
     const answer = await new Promise<string>(resolve => {
       this.#endQuestion = () => resolve('')
-      const asked = this.#lines.question(`${shownName(question)} [y/N] `, { signal })
+      const asked = this.#lines.question(`${escapeName(question)} [y/N] `, { signal })
       asked.then(resolve, this.#endQuestion)
     })
     return /^y(es)?$/i.test(answer.trim())

@@ -4,8 +4,8 @@ import { after, before, test } from 'node:test'
 import { ChildNameReader } from '../../client/child-list.ts'
 import { connect, OPEN, op, type WriteOp, type ZkClient } from '../../client/io/index.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
-import { batchesOf } from '../../client/subtree/requests.ts'
-import { askPlainWord } from '../../lib/base/io/ask.ts'
+import { splitIntoBatches } from '../../client/subtree/requests.ts'
+import { askPlainFourLetterWord } from '../../lib/base/io/ask.ts'
 import { type Server, startServer } from '../../test/interop/harness/server.ts'
 import type { SubtreeUsage } from '../du.ts'
 import { typed } from './testing/run.ts'
@@ -22,7 +22,7 @@ after(async () => {
 })
 
 async function usedBytes(): Promise<number> {
-  const { text } = await askPlainWord('127.0.0.1', server.port, 'mntr', 10_000)
+  const { text } = await askPlainFourLetterWord('127.0.0.1', server.port, 'mntr', 10_000)
   return Number(/zk_memory_used_bytes\t(\d+)/.exec(text)?.[1])
 }
 
@@ -33,7 +33,8 @@ async function fill(
 ): Promise<void> {
   await zk.create(top)
   const all = Array.from({ length: count }, (_, i) => create(i))
-  for (const batch of batchesOf(all, 500, ({ path }) => 2 * path.length)) await zk.multi(batch)
+  for (const batch of splitIntoBatches(all, 500, ({ path }) => 2 * path.length))
+    await zk.multi(batch)
 }
 
 const SHAPES: Record<string, readonly [number, (i: number) => WriteOp<unknown>]> = {

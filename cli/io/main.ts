@@ -3,14 +3,14 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
-import { detailText, listText } from '../help.ts'
+import { commandHelpText, commandListText } from '../help.ts'
 import { asksForHelp, hasOption, parseWords } from './arguments.ts'
-import { FORMS, PROGRAM } from './catalog.ts'
+import { COMMAND_FORMS, PROGRAM_USAGE } from './catalog.ts'
 import { historyPath } from './history-file.ts'
 import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
 import { runProgram } from './program.ts'
-import { Session } from './session.ts'
-import { type Settings, START_OPTIONS, settingsOf } from './settings.ts'
+import { CliSession } from './session.ts'
+import { type ConnectionSettings, readConnectionSettings, START_OPTIONS } from './settings.ts'
 import { runShell } from './shell.ts'
 import type { Terminal } from './terminal.ts'
 
@@ -46,16 +46,16 @@ async function run(
   const at = commandAt(args)
   const name = nameOf(isClassic)
   const start = at === args.length && asksForHelp(args) ? ['--help'] : args.slice(0, at)
-  const given = parseWords(start, START_OPTIONS, `${name} ${PROGRAM.usage}`)
+  const given = parseWords(start, START_OPTIONS, `${name} ${PROGRAM_USAGE.usage}`)
   const command = args.slice(at)
   if (given.flags.has('help')) {
     terminal.print(
-      `${detailText([{ ...PROGRAM, name }]).trimStart()}\n\nCommands:\n${listText(FORMS)}`,
+      `${commandHelpText([{ ...PROGRAM_USAGE, name }]).trimStart()}\n\nCommands:\n${commandListText(COMMAND_FORMS)}`,
     )
     return 0
   }
   if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
-  const settings: Settings = await settingsOf(given, process.env)
+  const settings: ConnectionSettings = await readConnectionSettings(given, process.env)
   const isJson = given.flags.has('json')
   // Use a getter, so that `process.stdin` is opened only when it is needed. Merely opening it can
   // affect other programs in the same shell pipeline.
@@ -67,7 +67,7 @@ async function run(
   }
   const isInteractive = command.length === 0 && !isClassic && isTerminal(streams)
   const options = { settings, terminal, version: version(), isClassic, isJson, isInteractive }
-  const session = new Session(options)
+  const session = new CliSession(options)
   if (given.flags.has('version')) return await session.execute(['version'])
   if (isClassic) terminal.print(`Connecting to ${settings.server}`)
   try {
@@ -86,7 +86,7 @@ async function run(
  * it got.
  */
 async function runCommand(
-  session: Session,
+  session: CliSession,
   command: readonly string[],
   streams: StandardStreams,
 ): Promise<number> {

@@ -4,7 +4,7 @@
  */
 import { freemem, totalmem } from 'node:os'
 import { ArchiveError } from '../../archive/errors.ts'
-import { type Depth, Scope } from '../../archive/scope.ts'
+import { type ScopeDepth, TreeScope } from '../../archive/scope.ts'
 import { ControlGroup, type MemoryLimit } from '../../lib/base/io/control-groups.ts'
 import { isWithin, QUOTA_PATH } from '../../lib/wire/paths.ts'
 
@@ -21,7 +21,7 @@ function machineLimit(): MemoryLimit {
  * Returns a Scope, which selects the znodes to load into memory. The Scope aborts the loading when
  * little memory is left.
  */
-export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {
+export function memoryGuardedScope(top: string = '/', depth: ScopeDepth = 'subtree'): TreeScope {
   const limits = [...new ControlGroup().limits(), machineLimit()]
   const check = (): void => {
     for (const { bytes, freeBytes } of limits) {
@@ -35,5 +35,5 @@ export function scopeOf(top: string = '/', depth: Depth = 'subtree'): Scope {
   // The usage of a quota is computed from the znodes that the quota applies to. So if quota znodes
   // are shown, the whole tree must be loaded.
   const showsUsage = isWithin(top, QUOTA_PATH) || (depth === 'subtree' && isWithin(QUOTA_PATH, top))
-  return showsUsage ? new Scope(['/'], 'subtree', check) : new Scope([top], depth, check)
+  return showsUsage ? new TreeScope(['/'], 'subtree', check) : new TreeScope([top], depth, check)
 }

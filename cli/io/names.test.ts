@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { spelledOptions } from '../help.ts'
-import { COMMAND_NAMES, FORMS, PROGRAM } from './catalog.ts'
+import { COMMAND_FORMS, COMMAND_NAMES, PROGRAM_USAGE } from './catalog.ts'
 import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {
@@ -29,7 +29,7 @@ test('help describes one command, without a connection', async () => {
 })
 
 test('help explains every option of a usage line', () => {
-  for (const form of [PROGRAM, ...FORMS]) {
+  for (const form of [PROGRAM_USAGE, ...COMMAND_FORMS]) {
     const options = spelledOptions([form])
     for (const word of form.usage.split(/[\s[\]|]/).filter(each => /^--?\w/.test(each))) {
       assert.ok(options.get(word)?.does, `${form.name} ${word}`)
@@ -71,7 +71,11 @@ test('bash completes commands, their options, and the values of those', async ()
 })
 
 test('each argument that is called a path may be relative', () => {
-  for (const { name, usage, pathAt } of FORMS as readonly ((typeof FORMS)[number] & {
+  for (const {
+    name,
+    usage,
+    pathAt,
+  } of COMMAND_FORMS as readonly ((typeof COMMAND_FORMS)[number] & {
     pathAt?: number
   })[]) {
     if (['cd', 'reconfig', 'log', 'snapshot', 'archive'].includes(name) || !usage.includes('path'))

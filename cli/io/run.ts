@@ -1,7 +1,7 @@
 /** One execution of a command, which the user can stop. */
 
-import { shownName } from '../../lib/base/shown.ts'
-import { CommandError, EXIT_SKIPPED, stopped } from '../errors.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import { CommandError, EXIT_SKIPPED, stoppedError } from '../errors.ts'
 import type { Terminal } from './terminal.ts'
 
 /** How long a stopped command may take to report how far it got. */
@@ -47,8 +47,8 @@ export class CommandRun {
 
   stop(): void {
     const waitMs = this.#hasProgress && !this.signal.aborted ? LAST_WORDS_MS : 0
-    this.#stop.abort(stopped())
-    const error = stopped('a request that was already sent may still take effect')
+    this.#stop.abort(stoppedError())
+    const error = stoppedError('a request that was already sent may still take effect')
     clearTimeout(this.#alarm)
     this.#alarm = setTimeout(() => this.#giveUp(error), waitMs)
   }
@@ -63,7 +63,7 @@ export class CommandRun {
     if (this.skipped.has(path)) return
     this.skipped.add(path)
     if (this.skipped.size > WARNINGS_MAX) return
-    this.terminal.printError(`Insufficient permission : ${shownName(path)} is skipped, ${reason}`)
+    this.terminal.printError(`Insufficient permission : ${escapeName(path)} is skipped, ${reason}`)
   }
 
   /** Prints a summary of the skipped znodes, and returns the exit code for them. */

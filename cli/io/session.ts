@@ -10,29 +10,36 @@ import {
   type WatchEvent,
   type ZkClient,
 } from '../../client/io/index.ts'
-import { shownJson, shownName } from '../../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../../lib/base/shown.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
-import type { Result, World } from '../command.ts'
+import type { CommandContext, CommandResult } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
 import { completionScript, SHELLS } from '../completion-script.ts'
 import { CommandError, commandError, EXIT_FAILED, EXIT_NO_COMMAND, errorText } from '../errors.ts'
-import { choiceOf } from '../given.ts'
-import { detailText, listText } from '../help.ts'
-import { isThere } from '../transfer-plan.ts'
+import { readChoiceOption } from '../given.ts'
+import { commandHelpText, commandListText } from '../help.ts'
+import { znodeExists } from '../transfer-plan.ts'
 import { resolvePath } from '../working-path.ts'
 import { asksForHelp, hasOption, parseCommand } from './arguments.ts'
-import { PAST_TOOLS } from './backups/backup-tools.ts'
-import { COMMAND_NAMES, FORMS, formsOf, LOCAL, type LocalName, PROGRAM } from './catalog.ts'
+import { POINT_IN_TIME_TOOLS } from './backups/backup-tools.ts'
+import {
+  COMMAND_FORMS,
+  COMMAND_NAMES,
+  formsOfCommand,
+  LOCAL_COMMANDS,
+  type LocalCommandName,
+  PROGRAM_USAGE,
+} from './catalog.ts'
 import { decompress } from './decompress.ts'
-import { openText, readBytes, writeNew } from './files.ts'
+import { openTextFile, readBytes, writeNewFile } from './files.ts'
 import { CommandRun } from './run.ts'
-import type { Settings } from './settings.ts'
-import { acceptsSize, checkSize, type Probed, REQUEST_MAX_BYTES } from './size-probe.ts'
+import type { ConnectionSettings } from './settings.ts'
+import { acceptsSize, checkSize, type ProbedEnsemble, REQUEST_MAX_BYTES } from './size-probe.ts'
 import { dateText, type Terminal } from './terminal.ts'
 import { TOOLS } from './tools.ts'
 
 export interface SessionOptions {
-  readonly settings: Settings
+  readonly settings: ConnectionSettings
   readonly terminal: Terminal
   readonly version: string
   /**
@@ -73,7 +80,7 @@ const EVENTS: Readonly<Record<WatchEvent['type'], string>> = {
 const EXPIRED =
   'The session has expired, with its ephemeral znodes. A new one begins when a server answers.'
 
-export class Session {
+export class CliSession {
   readonly #options: SessionOptions
   #server: string
   #zk: ZkClient | undefined
@@ -173,12 +180,16 @@ export class Session {
     }
   }
 
-  #print({ text, json, value, isPrinted }: Result, isJson: boolean, skipped: string[]): void {
+  #print(
+    { text, json, value, isPrinted }: CommandResult,
+    isJson: boolean,
+    skipped: string[],
+  ): void {
     const { terminal } = this.#options
     if (isPrinted === true) return
     if (isJson) {
       terminal.print(
-        shownJson(skipped.length > 0 ? { ...(json as object), skipped } : (json ?? {})),
+        escapedJson(skipped.length > 0 ? { ...(json as object), skipped } : (json ?? {})),
       )
     } else if (value !== undefined) terminal.printValue(text ?? '', value, !this.isShell)
     else if (text !== undefined) terminal.print(text)
@@ -197,18 +208,18 @@ export class Session {
     name: string,
     words: readonly string[],
     run: CommandRun,
-  ): Promise<Result & { wantsJson: boolean }> {
+  ): Promise<CommandResult & { wantsJson: boolean }> {
     const { terminal } = run
     if (asksForHelp(words) && COMMAND_NAMES.includes(name)) {
       return await this.#run('help', [name], run)
     }
-    if (Object.hasOwn(LOCAL, name)) {
-      const given = parseCommand(name, LOCAL[name as LocalName], words)
-      const result = await this.#runLocal(name as LocalName, given.words, run)
+    if (Object.hasOwn(LOCAL_COMMANDS, name)) {
+      const given = parseCommand(name, LOCAL_COMMANDS[name as LocalCommandName], words)
+      const result = await this.#runLocal(name as LocalCommandName, given.words, run)
       return { ...result, wantsJson: given.isJson }
     }
     const isPast = words.some(word => /^--(at|to|before)(=|$)/.test(word))
-    const tools = isPast ? { ...TOOLS, ...PAST_TOOLS } : TOOLS
+    const tools = isPast ? { ...TOOLS, ...POINT_IN_TIME_TOOLS } : TOOLS
     const tool = Object.hasOwn(tools, name) ? tools[name] : undefined
     if (tool !== undefined) {
       const given = parseCommand(name, tool, words, this.#here)
@@ -217,7 +228,7 @@ export class Session {
       const isNamed = started.isNamed === true || this.#server !== started.server
       const settings = { ...started, server: this.#server, isNamed }
       const opened: Opened[] = []
-      const job = async (addresses?: string): Promise<World> => {
+      const job = async (addresses?: string): Promise<CommandContext> => {
         const zk =
           addresses === undefined
             ? await this.#client(run)
@@ -241,7 +252,7 @@ export class Session {
     }
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined
     if (command === undefined) {
-      if (this.isClassic) terminal.printError(listText(FORMS))
+      if (this.isClassic) terminal.printError(commandListText(COMMAND_FORMS))
       throw notFound(name)
     }
     const given = parseCommand(name, command, words, this.#here)
@@ -261,10 +272,10 @@ export class Session {
     throw new CommandError('Not connected', '`connect` begins a new session')
   }
 
-  async #changeHere(word: string, run: CommandRun): Promise<Result> {
+  async #changeHere(word: string, run: CommandRun): Promise<CommandResult> {
     const here = this.#here ?? '/'
     const path = word === '-' ? this.#before : resolvePath(here, word.replace(/(?<=.)\/$/, ''))
-    const isFound = await isThere(await this.#client(run), path)
+    const isFound = await znodeExists(await this.#client(run), path)
     if (!isFound) throw new ZkError('noNode', { operation: 'exists', path })
     run.signal.throwIfAborted()
     this.#before = here
@@ -272,17 +283,25 @@ export class Session {
     return { json: { path } }
   }
 
-  async #runLocal(name: LocalName, [word]: readonly string[], run: CommandRun): Promise<Result> {
+  async #runLocal(
+    name: LocalCommandName,
+    [word]: readonly string[],
+    run: CommandRun,
+  ): Promise<CommandResult> {
     switch (name) {
       case 'cd':
         return await this.#changeHere(word ?? '/', run)
       case 'pwd':
-        return { text: shownName(this.#here ?? '/'), json: { path: this.#here ?? '/' } }
+        return { text: escapeName(this.#here ?? '/'), json: { path: this.#here ?? '/' } }
       case 'close':
         await this.#zk?.close()
         return {}
       case 'completion': {
-        const script = completionScript(choiceOf('The shell', word, SHELLS), PROGRAM, FORMS)
+        const script = completionScript(
+          readChoiceOption('The shell', word, SHELLS),
+          PROGRAM_USAGE,
+          COMMAND_FORMS,
+        )
         return { text: script, json: { script } }
       }
       case 'connect':
@@ -291,7 +310,10 @@ export class Session {
       case 'help':
         if (word !== undefined && !COMMAND_NAMES.includes(word)) throw notFound(word)
         return {
-          text: word === undefined ? listText(FORMS) : detailText(formsOf(word)),
+          text:
+            word === undefined
+              ? commandListText(COMMAND_FORMS)
+              : commandHelpText(formsOfCommand(word)),
           json: { commands: word === undefined ? COMMAND_NAMES : [word] },
         }
       case 'printwatches':
@@ -305,7 +327,7 @@ export class Session {
     }
   }
 
-  #asker({ signal, terminal }: CommandRun): World['confirm'] {
+  #asker({ signal, terminal }: CommandRun): CommandContext['confirm'] {
     return async question => {
       terminal.endProgress()
       const isConfirmed = await this.confirm(question, signal)
@@ -314,7 +336,7 @@ export class Session {
     }
   }
 
-  #world(zk: ZkClient, run: CommandRun, opened: Opened[]): World {
+  #world(zk: ZkClient, run: CommandRun, opened: Opened[]): CommandContext {
     const { settings, isClassic } = this.#options
     const { terminal, signal } = run
     const checked = (path: string): string => {
@@ -324,7 +346,7 @@ export class Session {
         'name a file',
       )
     }
-    const probed = (client: ZkClient): Probed => ({
+    const probed = (client: ZkClient): ProbedEnsemble => ({
       zk: client,
       addresses: this.#addresses.get(client) ?? this.#server,
       options: { ...settings.options, signal },
@@ -340,7 +362,7 @@ export class Session {
       confirm: this.#asker(run),
       watch: this.#watch,
       printEvent: (type, path) => {
-        this.#printEvent(`state:SyncConnected type:${type} path:${shownName(path)} zxid: -1`)
+        this.#printEvent(`state:SyncConnected type:${type} path:${escapeName(path)} zxid: -1`)
       },
       dateText,
       decompress,
@@ -358,12 +380,12 @@ export class Session {
         return bytes
       },
       openText: async path => {
-        const file = await openText(checked(path))
+        const file = await openTextFile(checked(path))
         opened.push(file)
         return file.text
       },
       write: async (path, text) => {
-        if (path !== undefined) await writeNew(path, text)
+        if (path !== undefined) await writeNewFile(path, text)
         else await terminal.writeAll(text)
       },
       open: addresses => this.#open(addresses, run, opened),
@@ -397,7 +419,7 @@ export class Session {
    * once.
    */
   readonly #watch = ({ type, path, zxid }: WatchEvent): void => {
-    const event = `type:${EVENTS[type]} path:${shownName(path)} zxid: ${zxid ?? -1}`
+    const event = `type:${EVENTS[type]} path:${escapeName(path)} zxid: ${zxid ?? -1}`
     if (type !== 'reconnected') this.#printEvent(`state:SyncConnected ${event}`)
   }
 
@@ -419,5 +441,5 @@ interface Opened {
 
 function notFound(name: string): CommandError {
   const advice = '`help` lists the commands'
-  return new CommandError(`Command not found: ${shownName(name)}`, advice, EXIT_NO_COMMAND)
+  return new CommandError(`Command not found: ${escapeName(name)}`, advice, EXIT_NO_COMMAND)
 }

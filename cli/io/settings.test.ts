@@ -7,10 +7,10 @@ import { Readable } from 'node:stream'
 import { text as joined } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import { parseWords } from './arguments.ts'
-import { openText, readBytes } from './files.ts'
+import { openTextFile, readBytes } from './files.ts'
 import { HISTORY_MAX, historyPath, readHistory, saveLine } from './history-file.ts'
 import { CommandRun } from './run.ts'
-import { START_OPTIONS, settingsOf } from './settings.ts'
+import { readConnectionSettings, START_OPTIONS } from './settings.ts'
 import { dateText, type OutputStream, Terminal } from './terminal.ts'
 
 type Environment = Readonly<Record<string, string>>
@@ -54,7 +54,7 @@ test('options, variables and files become the settings of the connection', async
     ['', kerberos('-Dzookeeper.sasl.client=false'), { kerberos: undefined }],
   ]
   for (const [line, env, expected] of cases) {
-    const { options, ...rest } = await settingsOf(
+    const { options, ...rest } = await readConnectionSettings(
       parseWords(line.split(' '), START_OPTIONS, ''),
       env,
     )
@@ -93,7 +93,7 @@ test('the named section of a JAAS file comes before ZK_KERBEROS', async () => {
   const module = 'org.apache.zookeeper.server.auth.DigestLoginModule'
   writeFileSync(file, `Own { ${module} required username="ada" password="x"; };`)
   const optionsOf = async (env: Environment) =>
-    (await settingsOf(parseWords([], {}, ''), env)).options
+    (await readConnectionSettings(parseWords([], {}, ''), env)).options
   const JVMFLAGS = `-Djava.security.auth.login.config=${file} -Dzookeeper.sasl.clientconfig=Own`
   deepEqual((await optionsOf({ JVMFLAGS, ZK_KERBEROS: 'true' })).sasl, {
     user: 'ada',
@@ -112,7 +112,7 @@ test('files are read whole in each encoding, or refused', async () => {
   const file = join(folder, 'text')
   const read = async (bytes: Buffer) => {
     writeFileSync(file, bytes)
-    const { text, close } = await openText(file)
+    const { text, close } = await openTextFile(file)
     try {
       return await joined(Readable.from(text()))
     } finally {

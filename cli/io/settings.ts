@@ -6,38 +6,38 @@ import { X509Certificate } from 'node:crypto'
 import type { ConnectOptions, KerberosOptions, TlsOptions } from '../../client/io/index.ts'
 import type { StoreConfig } from '../../node/config/config.ts'
 import { splitWords } from '../../node/config/jvm-flags.ts'
-import { Findings } from '../../node/config/problems.ts'
+import { ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY, SaslSections } from '../../node/config/sasl-users.ts'
 import { Secret } from '../../node/config/secret.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { withShellFiles } from '../../node/io/image/shell-files.ts'
-import { isCurrent, judgeCertificate } from '../../node/io/tls/certificate-path.ts'
+import { isWithinValidity, judgeCertificate } from '../../node/io/tls/certificate-path.ts'
 import { issuersOf } from '../../node/io/tls/peer-certificates.ts'
 import { readKeyStore, readTrustStore } from '../../node/io/tls/stores.ts'
-import { STRONG } from '../../node/io/tls/weakness.ts'
+import { OPENSSL_STRENGTH } from '../../node/io/tls/weakness.ts'
 import type { CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { integerOf } from '../given.ts'
-import { flag, JSON_OPTION, type Options, valued } from '../options.ts'
+import { parseIntegerArgument } from '../given.ts'
+import { type CommandOptions, flagOption, JSON_OPTION, valueOption } from '../options.ts'
 
-export const START_OPTIONS: Options = {
-  server: valued(
+export const START_OPTIONS: CommandOptions = {
+  server: valueOption(
     'host:port,host:port/chroot',
     'the connect string; default: ZK_SERVER, or localhost:2181',
   ),
-  timeout: valued('ms', 'the session timeout; default: 30000'),
-  r: flag('allows a read-only connection to a server that has no quorum'),
-  waitforconnection: flag(
+  timeout: valueOption('ms', 'the session timeout; default: 30000'),
+  r: flagOption('allows a read-only connection to a server that has no quorum'),
+  waitforconnection: flagOption(
     'keeps trying to connect until -timeout has passed, instead of 5 seconds',
   ),
-  'client-configuration': valued('file', 'a properties file with TLS and SASL settings'),
+  'client-configuration': valueOption('file', 'a properties file with TLS and SASL settings'),
   ...JSON_OPTION,
-  help: flag('prints this text'),
-  version: flag('prints the version'),
+  help: flagOption('prints this text'),
+  version: flagOption('prints the version'),
 }
 
-export interface Settings {
+export interface ConnectionSettings {
   readonly server: string
   /**
    * True if the user named `server` in this call, rather than relying on the default or ZK_SERVER.
@@ -57,12 +57,12 @@ const TIMEOUT_MS = '30000'
 const CONNECT_MS = 5000
 
 /** Throws CommandError if a named file or value cannot be used. */
-export async function settingsOf(
+export async function readConnectionSettings(
   { values, flags }: CommandArgs,
   env: Environment,
-): Promise<Settings> {
+): Promise<ConnectionSettings> {
   const properties = propertiesOf(values.get('client-configuration'), env)
-  const timeoutMs = integerOf('-timeout', values.get('timeout') ?? TIMEOUT_MS, 1)
+  const timeoutMs = parseIntegerArgument('-timeout', values.get('timeout') ?? TIMEOUT_MS, 1)
   const connectMs = flags.has('waitforconnection') ? timeoutMs : Math.min(timeoutMs, CONNECT_MS)
   const maxBytes = properties.get('jute.maxbuffer')
   return {
@@ -77,7 +77,7 @@ export async function settingsOf(
       tls: await tlsOf(properties),
       ...(maxBytes === undefined
         ? {}
-        : { requestMaxBytes: integerOf('jute.maxbuffer', maxBytes, 1) }),
+        : { requestMaxBytes: parseIntegerArgument('jute.maxbuffer', maxBytes, 1) }),
     },
   }
 }
@@ -143,7 +143,7 @@ async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOption
   const trustStore = store('trustStore')
   const identities = keyStore === undefined ? [] : await readKeyStore(keyStore)
   const identity =
-    identities.find(({ certificates: [own = ''] }) => isCurrent(new X509Certificate(own))) ??
+    identities.find(({ certificates: [own = ''] }) => isWithinValidity(new X509Certificate(own))) ??
     identities[0]
   const isNameChecked = properties.get('zookeeper.ssl.hostnameVerification') !== 'false'
   return {
@@ -165,7 +165,7 @@ function trustIn(certificates: readonly string[]): TlsOptions {
     objectionTo: socket => {
       const certificate = socket.getPeerX509Certificate()
       if (certificate === undefined) return 'the server shows none'
-      const trust = { authorities, strength: STRONG }
+      const trust = { authorities, strength: OPENSSL_STRENGTH }
       const verdict = judgeCertificate(certificate, issuersOf(certificate), trust, 'server')
       return 'rejection' in verdict ? verdict.rejection : undefined
     },
@@ -178,7 +178,7 @@ function saslOf(
   env: Environment,
 ): Pick<ConnectOptions, 'sasl' | 'kerberos'> {
   if (properties.get('zookeeper.sasl.client') === 'false') return {}
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const sections = new SaslSections(
     properties.get(JAAS_KEY),
     readText,

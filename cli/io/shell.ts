@@ -1,13 +1,13 @@
 /** Reads commands line by line from a user or a script. */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { CommandError } from '../errors.ts'
-import { integerOf } from '../given.ts'
-import { wordsOf } from '../words.ts'
+import { parseIntegerArgument } from '../given.ts'
+import { splitIntoWords } from '../words.ts'
 import { completions } from './completion.ts'
 import { HISTORY_MAX, readHistory, saveLine } from './history-file.ts'
 import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
-import type { Session } from './session.ts'
+import type { CliSession } from './session.ts'
 import type { Terminal } from './terminal.ts'
 
 /** Number of commands that `history` shows. */
@@ -19,7 +19,7 @@ const SHOWN = 10
  * the exit code of the first command that failed.
  */
 export async function runShell(
-  session: Session,
+  session: CliSession,
   terminal: Terminal,
   streams: StandardStreams,
   historyFile?: string,
@@ -29,7 +29,7 @@ export async function runShell(
   const prompt = (): void => {
     const here = (session.here ?? '/') === '/' ? '' : ` ${session.here}`
     keyboard.prompt(
-      shownName(`[zk: ${session.server}(${session.state}) ${history.length}${here}] `),
+      escapeName(`[zk: ${session.server}(${session.state}) ${history.length}${here}] `),
     )
   }
   const onMany = (count: number): void => {
@@ -52,7 +52,7 @@ export async function runShell(
     // Start a new line, because Ctrl-D leaves the cursor right after the prompt.
     if (line === undefined && isUser) terminal.print('')
     if (line === undefined) break
-    const words = wordsOf(line)
+    const words = splitIntoWords(line)
     if (line.trim() === '') continue
     if (['quit', 'exit'].includes(words[0] ?? '')) break
     history.push(line)
@@ -66,7 +66,7 @@ export async function runShell(
 
 async function executeLine(
   words: readonly string[],
-  session: Session,
+  session: CliSession,
   terminal: Terminal,
   history: string[],
 ): Promise<number> {
@@ -78,8 +78,9 @@ async function executeLine(
   }
   if (name !== 'redo') return await session.execute(words)
   try {
-    const line = history[integerOf('redo', word, 0, Math.max(0, history.length - 2))] ?? ''
-    const again = wordsOf(line)
+    const line =
+      history[parseIntegerArgument('redo', word, 0, Math.max(0, history.length - 2))] ?? ''
+    const again = splitIntoWords(line)
     if (again[0] === 'redo') throw new CommandError('No redoing redos')
     history[history.length - 1] = line
     return await executeLine(again, session, terminal, history)

@@ -5,11 +5,11 @@
  */
 import { parseAddresses } from '../../client/addresses.ts'
 import { ZkError } from '../../client/errors.ts'
-import { serversOf } from '../../client/io/balance.ts'
+import { clientAddressesInConfig } from '../../client/io/balance.ts'
 import { type ConnectOptions, connect, type ZkClient } from '../../client/io/index.ts'
-import { hasCode, unless } from '../../client/persist.ts'
-import { shownCount } from '../../lib/base/amounts.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { hasErrorCode, ignoreErrorCode } from '../../client/persist.ts'
+import { formatCount } from '../../lib/base/amounts.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { parseMembership, printHostPort } from '../../lib/wire/config-string.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import { CommandError } from '../errors.ts'
@@ -30,7 +30,7 @@ const GROWTH = 4
 const PRECISION = 0.01
 
 /** The ensemble to probe: a client that is connected to it, and how that client was opened. */
-export interface Probed {
+export interface ProbedEnsemble {
   readonly zk: ZkClient
   readonly addresses: string
   readonly options: ConnectOptions
@@ -38,12 +38,15 @@ export interface Probed {
 }
 
 /** Rejects with CommandError if a write is too large for the user's limit or for any member. */
-export async function checkSize(ensemble: Probed, { path, bytes }: SizedWrite): Promise<void> {
-  const need = `${shownName(path)} needs a request of ${shownCount(bytes)} bytes`
+export async function checkSize(
+  ensemble: ProbedEnsemble,
+  { path, bytes }: SizedWrite,
+): Promise<void> {
+  const need = `${escapeName(path)} needs a request of ${formatCount(bytes)} bytes`
   const own = ensemble.options.requestMaxBytes
   if (bytes > (own ?? REQUEST_MAX_BYTES)) {
     throw new CommandError(
-      `${need}, but this client's jute.maxbuffer is ${shownCount(own ?? REQUEST_MAX_BYTES)}`,
+      `${need}, but this client's jute.maxbuffer is ${formatCount(own ?? REQUEST_MAX_BYTES)}`,
       'nothing was changed; raise jute.maxbuffer in CLIENT_JVMFLAGS, JVMFLAGS or -client-configuration',
     )
   }
@@ -71,7 +74,7 @@ function unreachedText(need: string, ids: readonly number[]): string {
 }
 
 /** Whether all members that can be reached accept a request of this size. */
-export async function acceptsSize(ensemble: Probed, bytes: number): Promise<boolean> {
+export async function acceptsSize(ensemble: ProbedEnsemble, bytes: number): Promise<boolean> {
   return (await withProbe(ensemble, probe => probe.refusing(bytes))).length === 0
 }
 
@@ -81,7 +84,7 @@ export async function acceptsSize(ensemble: Probed, bytes: number): Promise<bool
  * tells whether a value of that size is above the limit.
  */
 export async function measureMaxBuffer(
-  ensemble: Probed,
+  ensemble: ProbedEnsemble,
   storedBytes: number,
   enoughBytes: number,
 ): Promise<number> {
@@ -107,11 +110,14 @@ export async function measureMaxBuffer(
  * that couldn't be reached.
  */
 async function withProbe<T>(
-  ensemble: Probed,
+  ensemble: ProbedEnsemble,
   work: (probe: SizeProbe, unreached: readonly number[]) => Promise<T>,
 ): Promise<T> {
   const { zk, options } = ensemble
-  const znode = await unless('noAuth', unless('noNode', zk.withChroot('').getData(CONFIG_PATH)))
+  const znode = await ignoreErrorCode(
+    'noAuth',
+    ignoreErrorCode('noNode', zk.withChroot('').getData(CONFIG_PATH)),
+  )
   const config = znode?.text ?? ''
   const opened = await Promise.allSettled(
     membersOf(ensemble, config).map(server =>
@@ -137,12 +143,12 @@ async function withProbe<T>(
 }
 
 /** The addresses of the connect string, and those in the ensemble's configuration. */
-function membersOf({ addresses, options }: Probed, config: string): readonly string[] {
+function membersOf({ addresses, options }: ProbedEnsemble, config: string): readonly string[] {
   const { servers } = parseAddresses(addresses)
-  const stated = options.tls ? [] : serversOf(config, servers, false)
+  const stated = options.tls ? [] : clientAddressesInConfig(config, servers, false)
   // A configuration has no TLS ports, and no client ports that were set with `clientPort`. For such
   // members, assume the port of the connect string.
-  const assumed = serversOf(config, servers, true)
+  const assumed = clientAddressesInConfig(config, servers, true)
   const listed = stated.length === assumed.length ? stated : [...stated, ...assumed]
   return [...new Set([...servers, ...listed].map(printHostPort))]
 }
@@ -176,7 +182,7 @@ class SizeProbe {
 
 async function isAccepted(client: ZkClient, bytes: number): Promise<boolean> {
   // An earlier probe may have broken the connection, so wait until the client is back.
-  await unless('noAuth', client.exists('/'))
+  await ignoreErrorCode('noAuth', client.exists('/'))
   // Give up at the first lost connection, because the client would send a read again.
   const lost = new AbortController()
   const off = client.on('state', () => lost.abort())
@@ -184,7 +190,7 @@ async function isAccepted(client: ZkClient, bytes: number): Promise<boolean> {
     await client.exists(PROBE_PATH.padEnd(bytes - EXISTS_BYTES, '-'), { signal: lost.signal })
     return true
   } catch (error) {
-    if (lost.signal.aborted || hasCode(error, 'connectionLoss')) return false
+    if (lost.signal.aborted || hasErrorCode(error, 'connectionLoss')) return false
     // An answer such as noAuth also proves that the member has read the request.
     if (error instanceof ZkError && error.code !== 'requestTimeout') return true
     throw error

@@ -6,8 +6,8 @@ import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
 import { Writable } from 'node:stream'
 import { javaDate } from '../../lib/base/java-format.ts'
-import { shownText } from '../../lib/base/shown.ts'
-import type { Result } from '../command.ts'
+import { escapeText } from '../../lib/base/shown.ts'
+import type { CommandResult } from '../command.ts'
 import { progressText } from '../progress.ts'
 
 /**
@@ -112,7 +112,7 @@ export class Terminal {
    */
   printValue(
     text: string,
-    { bytes, isExact }: NonNullable<Result['value']>,
+    { bytes, isExact }: NonNullable<CommandResult['value']>,
     isAlone: boolean,
   ): void {
     const out = this.#out
@@ -152,5 +152,5 @@ function isEmptyFile({ fd }: OutputStream): boolean {
 
 /** Escapes control characters on a terminal. Files and pipes get the text unchanged. */
 function write(to: OutputStream, text: string): void {
-  to.write(to.isTTY === true ? shownText(text) : text)
+  to.write(to.isTTY === true ? escapeText(text) : text)
 }

@@ -1,12 +1,12 @@
 /** The types for CLI commands that may be able to run without a ZooKeeper session. */
 
-import type { Command, CommandArgs, Result } from '../command.ts'
+import type { Command, CommandArgs, CommandResult } from '../command.ts'
 import type { WritingJob } from '../request-size.ts'
-import type { Settings } from './settings.ts'
+import type { ConnectionSettings } from './settings.ts'
 import type { Terminal } from './terminal.ts'
 
-export interface ToolWorld {
-  readonly settings: Settings
+export interface ToolContext {
+  readonly settings: ConnectionSettings
   readonly terminal: Terminal
   /** Aborts when the user stops the command. */
   readonly signal: AbortSignal
@@ -16,13 +16,13 @@ export interface ToolWorld {
   /** Asks on a terminal, and throws unless the user agrees. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
   /**
-   * Returns a `Job`, which holds a client and the callbacks for messages and progress. The client
-   * normally uses the user's session. If `addresses` is given, the client gets a new session
+   * Returns a `SubtreeJob`, which holds a client and the callbacks for messages and progress. The
+   * client normally uses the user's session. If `addresses` is given, the client gets a new session
    * instead, which ends with the command.
    */
   readonly job: (addresses?: string) => Promise<WritingJob>
 }
 
 export interface Tool extends Omit<Command, 'run'> {
-  readonly run: (given: CommandArgs, world: ToolWorld) => Promise<Result>
+  readonly run: (given: CommandArgs, world: ToolContext) => Promise<CommandResult>
 }

@@ -3,11 +3,11 @@
  * its code only when it runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { clusterText } from '../cluster-status.ts'
-import type { CommandArgs, Result } from '../command.ts'
+import { formatClusterStatus } from '../cluster-status.ts'
+import type { CommandArgs, CommandResult } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { integerOf } from '../given.ts'
-import { choice, flag, valued } from '../options.ts'
+import { parseIntegerArgument } from '../given.ts'
+import { choiceOption, flagOption, valueOption } from '../options.ts'
 import { allVotersServe, statusText } from '../status.ts'
 import { BACKUP_TOOLS } from './backups/backup-tools.ts'
 import type { Tool } from './tool.ts'
@@ -17,10 +17,10 @@ const STATUS_POLL_MS = 500
 /** Reads the AdminServer ports, either one for all members or one for each. */
 function givenAdminPorts({ values }: CommandArgs): readonly number[] | undefined {
   const ports = values.get('admin-port')?.split(',')
-  return ports?.map(port => integerOf('--admin-port', port, 1, 0xffff))
+  return ports?.map(port => parseIntegerArgument('--admin-port', port, 1, 0xffff))
 }
 
-const ADMIN_PORTS = valued(
+const ADMIN_PORTS = valueOption(
   'port,port',
   'the AdminServer port, or one port for each member; default: what the member says, or 8080',
 )
@@ -28,9 +28,12 @@ const ADMIN_PORTS = valued(
 /** The options that tell a command where to find the members. */
 const PLACES = {
   'admin-port': ADMIN_PORTS,
-  cluster: valued('name', 'connects to the members of this ZkCluster through the Kubernetes API'),
-  n: valued('namespace', 'short for --namespace'),
-  namespace: valued(
+  cluster: valueOption(
+    'name',
+    'connects to the members of this ZkCluster through the Kubernetes API',
+  ),
+  n: valueOption('namespace', 'short for --namespace'),
+  namespace: valueOption(
     'namespace',
     'the namespace of the ZkCluster; default: from the current context',
   ),
@@ -44,10 +47,10 @@ function exitCodeOf(status: { readonly hasQuorum: boolean; readonly split?: stri
   return status.hasQuorum && status.split === undefined ? 0 : 1
 }
 
-async function statusOfCluster(name: string, given: CommandArgs): Promise<Result> {
-  const { Cluster } = await import('./members/cluster.ts')
-  const status = await (await Cluster.open(name, namespaceOf(given), process.env)).status()
-  return { text: clusterText(status), json: status, exitCode: exitCodeOf(status) }
+async function statusOfCluster(name: string, given: CommandArgs): Promise<CommandResult> {
+  const { ZkClusterClient } = await import('./members/cluster.ts')
+  const status = await (await ZkClusterClient.open(name, namespaceOf(given), process.env)).status()
+  return { text: formatClusterStatus(status), json: status, exitCode: exitCodeOf(status) }
 }
 
 export const TOOLS: Readonly<Record<string, Tool>> = {
@@ -56,7 +59,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     usage: '[--wait seconds] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
     does: 'shows the role, lag and version of each member, and how many more can fail',
     options: {
-      wait: valued('seconds', 'waits up to this long for all voters to serve, and fails otherwise'),
+      wait: valueOption(
+        'seconds',
+        'waits up to this long for all voters to serve, and fails otherwise',
+      ),
       ...PLACES,
     },
     words: [0, 1],
@@ -68,16 +74,19 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       }
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
       const { adminPortsOf, ensembleStatus } = await import('./members/members.ts')
-      const { withUnlisted } = await import('./members/unlisted-observers.ts')
+      const { withUnlistedObservers } = await import('./members/unlisted-observers.ts')
       const zooCfg = given.words[0]
       const ports = givenAdminPorts(given)
-      const endMs = performance.now() + 1000 * integerOf('--wait', wait ?? '0', 0)
+      const endMs = performance.now() + 1000 * parseIntegerArgument('--wait', wait ?? '0', 0)
       let listed = await ensembleStatus(settings, zooCfg, ports)
       while (!allVotersServe(listed) && performance.now() < endMs && !signal.aborted) {
         await sleep(STATUS_POLL_MS)
         listed = await ensembleStatus(settings, zooCfg, ports)
       }
-      const status = await withUnlisted(listed, adminPortsOf(listed.members, ports, zooCfg))
+      const status = await withUnlistedObservers(
+        listed,
+        adminPortsOf(listed.members, ports, zooCfg),
+      )
       const text = statusText(status)
       if (wait === undefined || allVotersServe(listed)) {
         return { text, json: status, exitCode: exitCodeOf(status) }
@@ -94,18 +103,18 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       '[--once] [--interval seconds] [--by requests|writes|bytes|watches|events] [--rows count] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
     does: 'shows the live load of members, users, clients and paths; press s to change the order, q to quit',
     options: {
-      once: flag('prints the tables once'),
-      interval: valued('seconds', 'the time between updates; default: 1'),
-      by: choice(
+      once: flagOption('prints the tables once'),
+      interval: valueOption('seconds', 'the time between updates; default: 1'),
+      by: choiceOption(
         ['requests', 'writes', 'bytes', 'watches', 'events'],
         'the order of clients and paths',
       ),
-      rows: valued('count', 'how many clients and paths to show'),
+      rows: valueOption('count', 'how many clients and paths to show'),
       ...PLACES,
     },
     words: [0, 1],
     run: async (given, world) => {
-      const [{ top }, sources] = await Promise.all([
+      const [{ runTop }, sources] = await Promise.all([
         import('./members/top.ts'),
         import('./members/top-sources.ts'),
       ])
@@ -115,17 +124,20 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
         cluster === undefined
           ? await sources.serverSource(world.settings, words[0], givenAdminPorts(given))
           : await sources.clusterSource(cluster, namespaceOf(given))
-      return await top(given, source, world)
+      return await runTop(given, source, world)
     },
   },
   du: {
     usage: '[--by memory|bytes|znodes] [--rows count] [--depth levels] [--snapshot file] [path]',
     does: 'lists the largest subtrees, values and child lists in the ensemble or in a snapshot',
     options: {
-      by: choice(['memory', 'bytes', 'znodes'], 'the order of the subtrees; default: the first'),
-      rows: valued('count', 'the number of rows in each list; default: 10'),
-      depth: valued('levels', 'lists subtrees only down to this level'),
-      snapshot: valued(
+      by: choiceOption(
+        ['memory', 'bytes', 'znodes'],
+        'the order of the subtrees; default: the first',
+      ),
+      rows: valueOption('count', 'the number of rows in each list; default: 10'),
+      depth: valueOption('levels', 'lists subtrees only down to this level'),
+      snapshot: valueOption(
         'file',
         'reads this snapshot file, or the newest snapshot in this directory',
       ),
@@ -133,30 +145,36 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     words: [0, 1],
     pathAt: 0,
     isHereByDefault: true,
-    run: async (given, world) => await (await import('./du-command.ts')).du(given, world),
+    run: async (given, world) => await (await import('./du-command.ts')).runDu(given, world),
   },
   doctor: {
     usage: '[--quick] [--admin-port port,port] [zoo.cfg]',
     does: 'checks the ensemble for current and upcoming problems, and suggests fixes',
-    options: { quick: flag('skips the checks that read every znode'), 'admin-port': ADMIN_PORTS },
+    options: {
+      quick: flagOption('skips the checks that read every znode'),
+      'admin-port': ADMIN_PORTS,
+    },
     words: [0, 1],
     run: async (given, world) => {
-      const { doctor } = await import('./members/doctor-command.ts')
-      return await doctor(given, world, givenAdminPorts(given))
+      const { runDoctor } = await import('./members/doctor-command.ts')
+      return await runDoctor(given, world, givenAdminPorts(given))
     },
   },
   expiries: {
     usage: '[--match text] [--rows count] [--admin-port port,port] [zoo.cfg]',
     does: 'lists the sessions that expired recently, with their clients and the causes',
     options: {
-      match: valued('text', 'shows only sessions whose id, address or user contains this text'),
-      rows: valued('count', 'how many sessions to show; default: 20'),
+      match: valueOption(
+        'text',
+        'shows only sessions whose id, address or user contains this text',
+      ),
+      rows: valueOption('count', 'how many sessions to show; default: 20'),
       'admin-port': ADMIN_PORTS,
     },
     words: [0, 1],
     run: async (given, world) => {
-      const { expiries } = await import('./members/expiries-command.ts')
-      return await expiries(given, world, givenAdminPorts(given))
+      const { runExpiries } = await import('./members/expiries-command.ts')
+      return await runExpiries(given, world, givenAdminPorts(given))
     },
   },
   report: {
@@ -164,13 +182,16 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       '[--output file] [--profile seconds] [--log file,file] [--time-limit seconds] [--admin-port port,port] [zoo.cfg] | --cluster name [-n namespace]',
     does: "writes an archive for a bug report, with each member's state, settings, metrics and log",
     options: {
-      output: valued(
+      output: valueOption(
         'file',
         'the archive, or - for the standard output; default: zk-report-TIME.tar.gz',
       ),
-      profile: valued('seconds', 'also records CPU and heap profiles for this long, up to 60'),
-      log: valued('file,file', 'adds the end of these log files, such as that of a crashed member'),
-      'time-limit': valued(
+      profile: valueOption('seconds', 'also records CPU and heap profiles for this long, up to 60'),
+      log: valueOption(
+        'file,file',
+        'adds the end of these log files, such as that of a crashed member',
+      ),
+      'time-limit': valueOption(
         'seconds',
         'ends after this long, plus the time of --profile; default: 40',
       ),
@@ -178,17 +199,17 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     },
     words: [0, 1],
     run: async (given, world) => {
-      const { report } = await import('./report/report-command.ts')
+      const { runReport } = await import('./report/report-command.ts')
       const places = { adminPorts: givenAdminPorts(given), namespace: namespaceOf(given) }
-      return await report(given, world, places)
+      return await runReport(given, world, places)
     },
   },
   migrate: {
     usage: '--check [--admin-port port]',
     does: 'checks whether anything blocks a live migration of this ensemble to a ZkCluster',
     options: {
-      check: flag('only checks, and changes nothing; required'),
-      'admin-port': valued('port', 'the port of the AdminServers; default: 8080'),
+      check: flagOption('only checks, and changes nothing; required'),
+      'admin-port': valueOption('port', 'the port of the AdminServers; default: 8080'),
     },
     words: [0, 0],
     run: async (given, world) => {
@@ -201,14 +222,17 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     does: 'checks whether the local member is serving, or the members that you list with -server',
     words: [0, 1],
     run: async (given, world) =>
-      await (await import('./members/member-commands.ts')).health(given, world),
+      await (await import('./members/member-commands.ts')).runHealth(given, world),
   },
   'hand-over': {
     usage: '[--to id] [--admin-port port,port] [host:port,host:port]',
     does:
       'makes another voter the leader, for example before a restart; the addresses are ' +
       'AdminServers',
-    options: { to: valued('id', 'the voter that becomes the leader'), 'admin-port': ADMIN_PORTS },
+    options: {
+      to: valueOption('id', 'the voter that becomes the leader'),
+      'admin-port': ADMIN_PORTS,
+    },
     words: [0, 1],
     run: async (given, world) => {
       const { handOverCommand } = await import('./members/member-commands.ts')
@@ -220,10 +244,12 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       '[--dry-run] [--yes] [--exempt-ephemeral-owners] [--members id,id] [--admin-port port,port] [zoo.cfg]',
     does: 'spreads the clients evenly across the members, by disconnecting a few at a time',
     options: {
-      'dry-run': flag('only shows what would happen'),
-      yes: flag('does not ask for confirmation'),
-      'exempt-ephemeral-owners': flag('never disconnects a session that owns ephemeral znodes'),
-      members: valued('id,id', 'the members that share the clients; default: all'),
+      'dry-run': flagOption('only shows what would happen'),
+      yes: flagOption('does not ask for confirmation'),
+      'exempt-ephemeral-owners': flagOption(
+        'never disconnects a session that owns ephemeral znodes',
+      ),
+      members: valueOption('id,id', 'the members that share the clients; default: all'),
       'admin-port': ADMIN_PORTS,
     },
     words: [0, 1],
@@ -239,25 +265,25 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
       "shows the data on each member's disk, and recovers the ensemble from the member that " +
       'you choose',
     options: {
-      member: valued('id', 'the member whose data the ensemble continues with'),
-      voters: valued('id,id', 'the voters after the recovery'),
-      'dry-run': flag('only shows what would happen'),
-      yes: flag('does not ask for confirmation'),
+      member: valueOption('id', 'the member whose data the ensemble continues with'),
+      voters: valueOption('id,id', 'the voters after the recovery'),
+      'dry-run': flagOption('only shows what would happen'),
+      yes: flagOption('does not ask for confirmation'),
       'admin-port': ADMIN_PORTS,
     },
     words: [0, 1],
     run: async (given, world) => {
-      const { recover } = await import('./members/recover-command.ts')
-      return await recover(given, world, givenAdminPorts(given))
+      const { runRecover } = await import('./members/recover-command.ts')
+      return await runRecover(given, world, givenAdminPorts(given))
     },
   },
   log: {
     usage: '[--check] [--path path] file… | --compare file file',
     does: 'prints and checks transaction logs, or compares those of two members',
     options: {
-      check: flag('only checks the file for damage'),
-      path: valued('path', 'shows only the transactions in this subtree'),
-      compare: flag('shows which transactions two logs share, and whether they conflict'),
+      check: flagOption('only checks the file for damage'),
+      path: valueOption('path', 'shows only the transactions in this subtree'),
+      compare: flagOption('shows which transactions two logs share, and whether they conflict'),
     },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) =>
@@ -267,10 +293,10 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     usage: '[--check] [--path path] [--export] file… | --compare [--path path] file file',
     does: 'prints, checks, compares or exports snapshot files',
     options: {
-      check: flag('only checks the file for damage'),
-      path: valued('path', 'shows only this subtree'),
-      export: flag('converts the snapshot into a file for `import`'),
-      compare: flag('lists the znodes that differ between two snapshots'),
+      check: flagOption('only checks the file for damage'),
+      path: valueOption('path', 'shows only this subtree'),
+      export: flagOption('converts the snapshot into a file for `import`'),
+      compare: flagOption('lists the znodes that differ between two snapshots'),
     },
     words: [1, Number.POSITIVE_INFINITY],
     run: async (given, world) => {

@@ -7,8 +7,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { confDirOf } from '../../node/config/image/layout.ts'
-import { inPackage } from '../../node/io/package-root.ts'
-import { environmentOf } from '../../node/io/process/member-config.ts'
+import { pathInPackage } from '../../node/io/package-root.ts'
+import { environmentAsMap } from '../../node/io/process/member-config.ts'
 import { replaceProcess } from '../../node/io/process/run-program.ts'
 import { CommandError } from '../errors.ts'
 import { serverStatus } from './members/server-status.ts'
@@ -25,7 +25,7 @@ await runProgram(async terminal => {
   if (command !== 'start-foreground') {
     throw new CommandError(USAGE, 'the member runs in the foreground and stops on SIGTERM')
   }
-  const main = fileURLToPath(inPackage('dist/node/main.js'))
+  const main = fileURLToPath(pathInPackage('dist/node/main.js'))
   return replaceProcess(process.execPath, ['node', main, ...zooCfg])
 })
 
@@ -35,6 +35,6 @@ await runProgram(async terminal => {
  */
 function configOf(folder: string | undefined, name: string | undefined): readonly string[] {
   if (name === undefined) return folder === undefined ? [] : [join(folder, 'zoo.cfg')]
-  const inFolder = join(folder ?? confDirOf(environmentOf(process.env)), name)
+  const inFolder = join(folder ?? confDirOf(environmentAsMap(process.env)), name)
   return [name.includes('/') || !existsSync(inFolder) ? name : inFolder]
 }

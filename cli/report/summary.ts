@@ -1,9 +1,9 @@
 /** The first file of a report, which says what is wrong and what is missing. */
-import { shownDuration } from '../../lib/base/amounts.ts'
-import { shownName, shownText } from '../../lib/base/shown.ts'
-import { type Answer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
-import type { Check, Finding } from '../doctor/report.ts'
-import type { Evidence, Subject } from './evidence.ts'
+import { formatDuration } from '../../lib/base/amounts.ts'
+import { escapeName, escapeText } from '../../lib/base/shown.ts'
+import { type AdminAnswer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
+import type { DoctorCheckName, DoctorFinding } from '../doctor/report.ts'
+import type { ReportEvidence, ReportSubject } from './evidence.ts'
 import { redactText } from './redact.ts'
 
 const RECENT_MS: number = 15 * 60_000
@@ -14,7 +14,12 @@ const CLOCK_SKEW_MS: number = 2 * 60_000
 /** The rates per second from which a single client is worth mentioning. */
 const HEAVY = { requests: 500, bytes: 250_000 }
 /** The warnings of `zk doctor` that are about a lasting setup, and don't explain an incident. */
-const ADVICE: ReadonlySet<Check> = new Set(['purging', 'root-acl', 'root-create', 'force-sync'])
+const ADVICE: ReadonlySet<DoctorCheckName> = new Set([
+  'purging',
+  'root-acl',
+  'root-create',
+  'force-sync',
+])
 /** The events that show members refusing each other. From outside, that looks like a firewall. */
 const REFUSALS = ['SASL between members failed', 'a TLS connection to a member failed']
 /** A member repeats such a warning every minute for as long as the cause remains. */
@@ -27,10 +32,11 @@ have host names, IP addresses, file paths, user names and session ids, and the p
 large and slow znodes. In the logs of other programs, only obvious secrets can be hidden.
 Read the archive before you publish it.`
 
-export function summaryText(evidence: Evidence, title: string, nowMs: number): string {
+export function summaryText(evidence: ReportEvidence, title: string, nowMs: number): string {
   const { doctor, gaps, problems, status, subjects } = evidence
   const findings = doctor?.findings ?? []
-  const isAdvice = ({ level, check }: Finding): boolean => level === 'warning' && ADVICE.has(check)
+  const isAdvice = ({ level, check }: DoctorFinding): boolean =>
+    level === 'warning' && ADVICE.has(check)
   const wrong = [
     ...problems,
     ...subjects.flatMap(each => refusedPeers(each, nowMs)),
@@ -57,7 +63,7 @@ export function summaryText(evidence: Evidence, title: string, nowMs: number): s
       'Other warnings',
       findings.filter(isAdvice).map(({ text }) => text),
     ),
-    status === undefined ? '' : shownText(status),
+    status === undefined ? '' : escapeText(status),
     CONTENTS,
   ]
   return redactText(sections.filter(Boolean).join('\n\n'))
@@ -65,26 +71,26 @@ export function summaryText(evidence: Evidence, title: string, nowMs: number): s
 
 function listOf(heading: string, items: readonly string[], ifEmpty?: string): string {
   if (items.length === 0 && ifEmpty === undefined) return ''
-  const lines = [...new Set(items)].map(item => `- ${shownName(item)}`)
+  const lines = [...new Set(items)].map(item => `- ${escapeName(item)}`)
   return [`${heading}:`, ...(lines.length === 0 ? [`- ${ifEmpty}`] : lines)].join('\n')
 }
 
 /** Parses a line of a member or the operator. The journal's priority may precede it. */
-export function logEntry(line: string): Answer | undefined {
+export function logEntry(line: string): AdminAnswer | undefined {
   const text = line.replace(/^<\d>/, '')
   try {
-    return text.startsWith('{"ts"') ? (JSON.parse(text) as Answer) : undefined
+    return text.startsWith('{"ts"') ? (JSON.parse(text) as AdminAnswer) : undefined
   } catch {
     return undefined
   }
 }
 
 /** Judge times by the member's own clock, which may differ from ours. */
-function clockOf({ process }: Subject, nowMs: number): number {
+function clockOf({ process }: ReportSubject, nowMs: number): number {
   return Date.parse(asText(process?.['time']) ?? '') || nowMs
 }
 
-function entriesSince({ logLines }: Subject, sinceMs: number): Answer[] {
+function entriesSince({ logLines }: ReportSubject, sinceMs: number): AdminAnswer[] {
   return [...logLines]
     .map(logEntry)
     .filter(entry => entry !== undefined)
@@ -92,7 +98,7 @@ function entriesSince({ logLines }: Subject, sinceMs: number): Answer[] {
     .sort((a, b) => String(a['ts']).localeCompare(String(b['ts'])))
 }
 
-function refusedPeers(subject: Subject, nowMs: number): string[] {
+function refusedPeers(subject: ReportSubject, nowMs: number): string[] {
   const entries = entriesSince(subject, clockOf(subject, nowMs) - REPEATED_MS)
   return REFUSALS.flatMap(event => {
     const reasons = entries
@@ -103,7 +109,7 @@ function refusedPeers(subject: Subject, nowMs: number): string[] {
   })
 }
 
-function recentEvents(subject: Subject, nowMs: number): string[] {
+function recentEvents(subject: ReportSubject, nowMs: number): string[] {
   const { name, process, busiest, logLines, expiries, folder } = subject
   const ownMs = clockOf(subject, nowMs)
   const isRecent = (atMs: number): boolean => ownMs - atMs < RECENT_MS
@@ -120,13 +126,13 @@ function recentEvents(subject: Subject, nowMs: number): string[] {
   const skewMs = Math.abs(ownMs - nowMs)
   return [
     starts > 1 && `${name} has started ${starts} times.`,
-    starts <= 1 && upMs < RECENT_MS && `${name} started ${shownDuration(upMs)} ago.`,
+    starts <= 1 && upMs < RECENT_MS && `${name} started ${formatDuration(upMs)} ago.`,
     fatal !== undefined && `${name} has this crash in its log (${folder}): ${fatal}`,
     left !== undefined &&
       `${name} last lost its role at ${String(left['ts']).slice(11, 19)}: ${String(left['reason'])}`,
     load > 2 * cores &&
       `${name} is on a machine with a load of ${Math.round(load)} on ${cores} cores.`,
-    skewMs > CLOCK_SKEW_MS && `${name} has a clock that differs by ${shownDuration(skewMs)}.`,
+    skewMs > CLOCK_SKEW_MS && `${name} has a clock that differs by ${formatDuration(skewMs)}.`,
     isHeavy(busiest) &&
       `${name} has a busy client (${folder}/top.json): ${JSON.stringify(busiest)}`,
     expired.length > 0 &&
@@ -140,13 +146,13 @@ function recentEvents(subject: Subject, nowMs: number): string[] {
   ].filter(text => text !== false)
 }
 
-function isHeavy(client: Answer | undefined): boolean {
+function isHeavy(client: AdminAnswer | undefined): boolean {
   return Number(client?.['requests']) >= HEAVY.requests || Number(client?.['bytes']) >= HEAVY.bytes
 }
 
 /** Describes the latest kinds of warnings and errors, each with its last example. */
-function warningsOf(entries: readonly Answer[]): string[] {
-  const kinds = new Map<unknown, { readonly count: number; readonly last: Answer }>()
+function warningsOf(entries: readonly AdminAnswer[]): string[] {
+  const kinds = new Map<unknown, { readonly count: number; readonly last: AdminAnswer }>()
   for (const last of entries) {
     if (last['level'] !== 'warn' && last['level'] !== 'error') continue
     // All warnings about zoo.cfg have the same event.
@@ -163,12 +169,12 @@ function warningsOf(entries: readonly Answer[]): string[] {
     const { ts, level: _level, event, stack, ...facts } = last
     const when = `${count > 1 ? `${count} times, last ` : ''}at ${String(ts).slice(11, 19)}`
     const details = JSON.stringify(facts).slice(0, FACTS_MAX)
-    return `"${String(event)}" ${when}${details === '{}' ? '' : `: ${details}`}${framesText(stack)}`
+    return `"${String(event)}" ${when}${details === '{}' ? '' : `: ${details}`}${formatStackFrames(stack)}`
   })
 }
 
 /** Formats the innermost frames of a stack, which is a list of frames or the text of an error. */
-export function framesText(stack: unknown): string {
+export function formatStackFrames(stack: unknown): string {
   const all = typeof stack === 'string' ? stack.split(/\n +at /).slice(1) : asList(stack, asText)
   return all.length === 0 ? '' : ` in ${all.slice(0, FRAMES_MAX).join(', called by ')}`
 }

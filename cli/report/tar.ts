@@ -5,7 +5,7 @@ const BLOCK = 512
 const NAME_BYTES = 100
 
 /** Packs files into `folder`. Both the folder and each name may have up to 100 bytes. */
-export function tarOf(
+export function packTar(
   folder: string,
   files: ReadonlyMap<string, string>,
   wallMs: number,

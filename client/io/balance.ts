@@ -5,10 +5,10 @@
  */
 import { type HostPort, isAnyHost, parseMembership } from '../../lib/wire/config-string.ts'
 import type { ZkClient } from '../client.ts'
-import type { Driver } from '../driver.ts'
+import type { SessionDriver } from '../driver.ts'
 import type { Server } from '../strategy.ts'
 import type { ServerChoice } from './choice.ts'
-import { probe } from './sockets.ts'
+import { probeServer } from './sockets.ts'
 import type { SocketTransport } from './transport.ts'
 
 /** How often a client in read-only mode looks for a server that has a quorum. */
@@ -19,8 +19,8 @@ const READ_ONLY_MS = 1000
  */
 const BACK_OFF_MAX = 32
 
-export class Balance {
-  readonly #driver: Driver
+export class ConnectionBalancer {
+  readonly #driver: SessionDriver
   readonly #transport: SocketTransport
   readonly #choice: ServerChoice
   readonly #everyMs: number
@@ -31,7 +31,12 @@ export class Balance {
    * `everyMs` is the interval between checks, varied at random by up to half. 0 turns the checks
    * off.
    */
-  constructor(driver: Driver, transport: SocketTransport, choice: ServerChoice, everyMs: number) {
+  constructor(
+    driver: SessionDriver,
+    transport: SocketTransport,
+    choice: ServerChoice,
+    everyMs: number,
+  ) {
     this.#driver = driver
     this.#transport = transport
     this.#choice = choice
@@ -87,7 +92,7 @@ export class Balance {
       this.#backOff = 1
       return undefined
     }
-    const { isServing, mode } = await probe(first, this.#choice.tls())
+    const { isServing, mode } = await probeServer(first, this.#choice.tls())
     if (!isServing || mode === 'read-only') return undefined
     this.#backOff = Math.min(BACK_OFF_MAX, this.#backOff * 2)
     return first
@@ -108,7 +113,7 @@ export async function followConfig(
 ): Promise<void> {
   try {
     for await (const config of client.withChroot('').follow('/zookeeper/config')) {
-      const servers = serversOf(config?.text ?? '', given, isTls)
+      const servers = clientAddressesInConfig(config?.text ?? '', given, isTls)
       if (servers.length > 0) onServers(servers)
     }
   } catch {
@@ -122,7 +127,7 @@ export async function followConfig(
  * ports, so with TLS the ports are taken from the servers in `given`. A member gets the port of the
  * server with the same host. If there is no such server, it gets the port of the first one.
  */
-export function serversOf(
+export function clientAddressesInConfig(
   config: string,
   given: readonly HostPort[],
   isTls: boolean,

@@ -1,9 +1,9 @@
 /** The currently known servers, and which of them a client prefers. */
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import { type Chooser, type Server, STRATEGIES, type Strategy } from '../strategy.ts'
-import { Names } from './names.ts'
-import { atMost } from './ports.ts'
-import { probe, type TlsOptions } from './sockets.ts'
+import { HostNameResolver } from './names.ts'
+import { waitAtMost } from './ports.ts'
+import { probeServer, type TlsOptions } from './sockets.ts'
 
 /**
  * The shortest time that `ask` waits for the remaining servers after the first one has answered.
@@ -16,7 +16,7 @@ export class ServerChoice {
   /** Returns the TLS options of the next connection. Throws if they are not available. */
   readonly tls: () => TlsOptions | undefined
   readonly #chooser: Chooser
-  readonly #names = new Names()
+  readonly #names = new HostNameResolver()
   readonly #given: readonly HostPort[]
   #found: readonly HostPort[] = []
   #isFound = false
@@ -70,7 +70,7 @@ export class ServerChoice {
     // Probe the servers in a random order. The server that is probed first tends to show the lowest
     // latency, so with a fixed order, all clients would prefer the same server.
     const asked = STRATEGIES.random.choose(servers, this.#chooser).map(async server => {
-      const { isServing, mode } = await probe(server, tls)
+      const { isServing, mode } = await probeServer(server, tls)
       if (!isServing) throw new Error(`${server.name} does not serve`)
       answers.set(server, { ...server, mode, latencyMs: performance.now() - startedMs })
     })
@@ -78,7 +78,7 @@ export class ServerChoice {
     // Wait for the first server that reports that it is serving. If none does, `Promise.any`
     // rejects, which we ignore.
     await Promise.any(asked).catch(() => {})
-    await atMost(Math.max(WAIT_MIN_MS, 4 * (performance.now() - startedMs)), all)
+    await waitAtMost(Math.max(WAIT_MIN_MS, 4 * (performance.now() - startedMs)), all)
     return servers.map(server => answers.get(server) ?? server)
   }
 }

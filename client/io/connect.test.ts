@@ -18,14 +18,14 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { Authority, LOCALHOST } from '../../tools/certificates.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import type { LinkEvents } from '../driver.ts'
-import { Driver } from '../driver.ts'
-import { oldQuestions } from '../migration/io/questions.ts'
+import { SessionDriver } from '../driver.ts'
+import { oldMemberQueries } from '../migration/io/questions.ts'
 import { STRATEGIES, type Strategy } from '../strategy.ts'
-import { Balance, serversOf } from './balance.ts'
+import { ConnectionBalancer, clientAddressesInConfig } from './balance.ts'
 import { ServerChoice } from './choice.ts'
 import { type ConnectOptions, connect } from './index.ts'
-import { SYSTEM } from './ports.ts'
-import { askWord } from './sockets.ts'
+import { SYSTEM_PORTS } from './ports.ts'
+import { askFourLetterWord } from './sockets.ts'
 import { fails } from './testing/stage.ts'
 import { SocketTransport } from './transport.ts'
 
@@ -85,7 +85,7 @@ void test('the servers of a configuration', () => {
     'server.3=zk-3:2888:3888:observer',
     'version=100000000',
   ].join('\n')
-  assert.deepEqual(serversOf(config, [], false), [
+  assert.deepEqual(clientAddressesInConfig(config, [], false), [
     { host: 'zk-1', port: 2181 },
     { host: 'clients-2', port: 2182 },
   ])
@@ -93,12 +93,12 @@ void test('the servers of a configuration', () => {
     { host: 'zk', port: 2281 },
     { host: 'zk-1', port: 2282 },
   ]
-  assert.deepEqual(serversOf(config, given, true), [
+  assert.deepEqual(clientAddressesInConfig(config, given, true), [
     { host: 'zk-1', port: 2282 },
     { host: 'clients-2', port: 2281 },
     { host: 'zk-3', port: 2281 },
   ])
-  assert.deepEqual(serversOf('', given, false), [])
+  assert.deepEqual(clientAddressesInConfig('', given, false), [])
 })
 
 void test('a client returns to the given servers if those of the configuration fail', async () => {
@@ -187,9 +187,9 @@ for (const [what, state, first, at, isStaying, movesTo, nextMs] of [
     })
     transport.prefer((await choice.inOrder())[at]!)
     await dial()
-    const driver = new Driver(
+    const driver = new SessionDriver(
       { timeoutMs: 1, readOnly: true, renew: false, requestMaxBytes: 1, sasl: undefined, auth: [] },
-      { ...SYSTEM, transport },
+      { ...SYSTEM_PORTS, transport },
     )
     t.mock.getter(driver.session, 'state', () => state)
     const moves = t.mock.method(driver, 'move').mock
@@ -204,7 +204,12 @@ for (const [what, state, first, at, isStaying, movesTo, nextMs] of [
       planned = Promise.withResolvers()
       return plan
     }
-    const balance = new Balance(driver, transport, choice, state === 'read-only' ? 0 : 60_000)
+    const balance = new ConnectionBalancer(
+      driver,
+      transport,
+      choice,
+      state === 'read-only' ? 0 : 60_000,
+    )
     const { check } = await nextPlan()
     check()
     assert.equal((await nextPlan()).ms, nextMs)
@@ -215,7 +220,7 @@ for (const [what, state, first, at, isStaying, movesTo, nextMs] of [
 }
 
 void test('a migration reads the state of a server, without counting its own connection', async t => {
-  const stateOf = async (text: string) => await oldQuestions({}).state(await answering(t, text))
+  const stateOf = async (text: string) => await oldMemberQueries({}).state(await answering(t, text))
   assert.deepEqual(
     await stateOf(
       'Zookeeper version: 3.8.14-abc\nConnections: 3\nZxid: 0x10000000a\nMode: leader\n',
@@ -244,7 +249,7 @@ void test('an unknown certificate needs the consent of `objectionTo`, and the na
     ['other', { objectionTo: () => undefined }, /does not match/],
     ['other', { ca: authority.certificate }, /does not match/],
   ] as const) {
-    const { text, reason } = await askWord({ ...place, host }, 'ruok', { ca: [], ...tls })
+    const { text, reason } = await askFourLetterWord({ ...place, host }, 'ruok', { ca: [], ...tls })
     assert.match(text || reason, expected)
   }
 })

@@ -1,22 +1,28 @@
 /** Creates a client for Node.js and connects it. */
 import { randomInt } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { parseAddresses } from '../addresses.ts'
-import { checkOptions, FLAG, LATER, type Rules, SIGNAL } from '../arguments.ts'
+import {
+  CHECKED_LATER,
+  checkOptions,
+  FLAG_RULE,
+  type OptionRules,
+  SIGNAL_RULE,
+} from '../arguments.ts'
 import type { Signal } from '../ask.ts'
 import { ZkClient } from '../client.ts'
-import { Driver } from '../driver.ts'
+import { SessionDriver } from '../driver.ts'
 import { type Asked, ZkError } from '../errors.ts'
 import { type AuthInfo, authInfoOf, type SaslUser } from '../login.ts'
-import { hasCode } from '../persist.ts'
+import { hasErrorCode } from '../persist.ts'
 import type { Credentials } from '../session.ts'
 import { type Choose, STRATEGIES, type Strategy, type StrategyName } from '../strategy.ts'
-import { bytesOf } from '../znodes.ts'
-import { Balance, followConfig } from './balance.ts'
+import { encodeZnodeData } from '../znodes.ts'
+import { ConnectionBalancer, followConfig } from './balance.ts'
 import { ServerChoice } from './choice.ts'
 import { type KerberosOptions, ServerTickets } from './kerberos.ts'
-import { SYSTEM } from './ports.ts'
+import { SYSTEM_PORTS } from './ports.ts'
 import type { TlsOptions } from './sockets.ts'
 import { SocketTransport } from './transport.ts'
 
@@ -89,21 +95,21 @@ export interface ConnectOptions {
 }
 
 const CONNECT: Asked = { operation: 'connect', path: undefined }
-const RULES: Readonly<Record<keyof ConnectOptions, Rules[string]>> = {
-  sessionTimeoutMs: LATER,
-  connectTimeoutMs: LATER,
-  strategy: LATER,
-  rebalanceMs: LATER,
-  followConfig: FLAG,
-  readOnly: FLAG,
-  renew: FLAG,
-  session: LATER,
-  auth: LATER,
-  sasl: LATER,
-  kerberos: LATER,
-  tls: LATER,
-  requestMaxBytes: LATER,
-  signal: SIGNAL,
+const RULES: Readonly<Record<keyof ConnectOptions, OptionRules[string]>> = {
+  sessionTimeoutMs: CHECKED_LATER,
+  connectTimeoutMs: CHECKED_LATER,
+  strategy: CHECKED_LATER,
+  rebalanceMs: CHECKED_LATER,
+  followConfig: FLAG_RULE,
+  readOnly: FLAG_RULE,
+  renew: FLAG_RULE,
+  session: CHECKED_LATER,
+  auth: CHECKED_LATER,
+  sasl: CHECKED_LATER,
+  kerberos: CHECKED_LATER,
+  tls: CHECKED_LATER,
+  requestMaxBytes: CHECKED_LATER,
+  signal: SIGNAL_RULE,
 }
 const INT_MAX = 0x7fff_ffff
 const TIMEOUT_MS = 20_000
@@ -139,7 +145,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   )
   const transport = new SocketTransport(choice)
   const tickets = ticketsOf(options, transport)
-  const driver = new Driver(
+  const driver = new SessionDriver(
     {
       timeoutMs,
       readOnly: options.readOnly ?? false,
@@ -149,7 +155,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
       sasl: saslOf(options.sasl),
       auth: authOf(options.auth),
     },
-    { ...SYSTEM, transport, tickets },
+    { ...SYSTEM_PORTS, transport, tickets },
   )
   const client = new ZkClient(driver, chroot)
   driver.start()
@@ -167,7 +173,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   } finally {
     clearTimeout(alarm)
   }
-  const balance = new Balance(driver, transport, choice, rebalanceMs)
+  const balance = new ConnectionBalancer(driver, transport, choice, rebalanceMs)
   if (options.followConfig) {
     void followConfig(client, servers, tls() !== undefined, found => {
       choice.found(found)
@@ -189,10 +195,10 @@ async function firstAnswer(client: ZkClient, signal: Signal | undefined): Promis
     } catch (error) {
       // Ignore `noAuth`. A client that may not read the root can still have access to the znodes
       // that it needs.
-      if (hasCode(error, 'noAuth')) return
+      if (hasErrorCode(error, 'noAuth')) return
       // Finding a server may take longer than the timeout of one request, so try again. The loop
       // ends when `connect` closes the client after `connectTimeoutMs`.
-      if (!hasCode(error, 'requestTimeout', 'connectionLoss') || client.isOver) throw error
+      if (!hasErrorCode(error, 'requestTimeout', 'connectionLoss') || client.isOver) throw error
     }
   }
 }
@@ -237,7 +243,7 @@ function ticketsOf(
 function sessionOf(session: Credentials | undefined): Credentials | undefined {
   if (session === undefined) return undefined
   try {
-    const password = bytesOf(session.password, CONNECT)
+    const password = encodeZnodeData(session.password, CONNECT)
     if (password !== null) return { id: BigInt.asIntN(64, session.id), password }
   } catch {
     // Fall through to the error below, which covers a wrong id as well as a wrong password.
@@ -251,7 +257,7 @@ function tlsOf(tls: ConnectOptions['tls']): () => TlsOptions | undefined {
   try {
     createSecureContext(ask())
   } catch (error) {
-    throw badOption(`tls: ${messageOf(error)}`)
+    throw badOption(`tls: ${errorMessageOf(error)}`)
   }
   return ask
 }

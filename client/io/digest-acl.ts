@@ -3,7 +3,7 @@ import { Perms } from '../../lib/wire/opcodes.ts'
 import { plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import { ZkError } from '../errors.ts'
 import type { AclEntry } from '../znodes.ts'
-import { SYSTEM } from './ports.ts'
+import { SYSTEM_PORTS } from './ports.ts'
 
 /**
  * Returns the ACL entry for a user of the scheme `digest`, with the password hashed as servers
@@ -16,5 +16,5 @@ export function digestAcl(user: string, password: string, perms: number = Perms.
     throw new ZkError('badArguments', { operation: 'digestAcl', path: undefined }, { reason })
   }
   const credentials = plainUtf8Bytes(`${user}:${password}`)
-  return { perms, scheme: 'digest', id: digestId(SYSTEM.hash, 'SHA1', credentials) }
+  return { perms, scheme: 'digest', id: digestId(SYSTEM_PORTS.hash, 'SHA1', credentials) }
 }

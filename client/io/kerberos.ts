@@ -1,10 +1,10 @@
 /** The Kerberos tickets of a client (security.md "Kerberos clients"). */
 import { canonicalHost } from '../../lib/kerberos/io/canonical-host.ts'
-import { Tickets } from '../../lib/kerberos/io/tickets.ts'
-import { withHost } from '../../lib/kerberos/names.ts'
+import { TicketCache } from '../../lib/kerberos/io/tickets.ts'
+import { expandHostPlaceholder } from '../../lib/kerberos/names.ts'
 import { KerberosError, type KerberosLogin } from '../../lib/kerberos/ports.ts'
-import type { Opening } from '../../lib/kerberos/sasl-gssapi.ts'
-import { checkOptions, FLAG, type Rules } from '../arguments.ts'
+import type { GssapiClientStart } from '../../lib/kerberos/sasl-gssapi.ts'
+import { checkOptions, FLAG_RULE, type OptionRules } from '../arguments.ts'
 import { type Asked, ZkError } from '../errors.ts'
 import type { TicketSource } from '../login.ts'
 
@@ -34,25 +34,25 @@ export interface KerberosOptions {
 }
 
 const CONNECT: Asked = { operation: 'connect', path: undefined }
-const TEXT: Rules[string] = value => (typeof value === 'string' ? undefined : 'text')
-const RULES: Readonly<Record<keyof KerberosOptions, Rules[string]>> = {
+const TEXT: OptionRules[string] = value => (typeof value === 'string' ? undefined : 'text')
+const RULES: Readonly<Record<keyof KerberosOptions, OptionRules[string]>> = {
   principal: TEXT,
   keytab: TEXT,
   ticketCache: TEXT,
   serverPrincipal: TEXT,
-  canonicalizeHostName: FLAG,
+  canonicalizeHostName: FLAG_RULE,
 }
 
 /**
  * Clients with the same keytab share their tickets. Tickets from a ticket cache aren't shared,
  * because the cache may later hold the tickets of a different user.
  */
-const BY_KEYTAB = new Map<string, Tickets>()
+const BY_KEYTAB = new Map<string, TicketCache>()
 
-function ticketsOf(login: KerberosLogin): Tickets {
-  if (login.keytab === undefined) return new Tickets(login)
+function ticketsOf(login: KerberosLogin): TicketCache {
+  if (login.keytab === undefined) return new TicketCache(login)
   const key = JSON.stringify(login)
-  const tickets = BY_KEYTAB.get(key) ?? new Tickets(login)
+  const tickets = BY_KEYTAB.get(key) ?? new TicketCache(login)
   BY_KEYTAB.set(key, tickets)
   return tickets
 }
@@ -62,7 +62,7 @@ export class ServerTickets implements TicketSource {
   failures: readonly string[] = []
   readonly #options: KerberosOptions
   readonly #host: () => string
-  readonly #tickets: Tickets
+  readonly #tickets: TicketCache
 
   /**
    * `host` returns the host name of the current server. Throws ZkError if the options are unusable.
@@ -80,16 +80,16 @@ export class ServerTickets implements TicketSource {
     }
   }
 
-  open(done: (opening: Opening | string) => void): void {
+  open(done: (opening: GssapiClientStart | string) => void): void {
     void this.#open().then(done, ({ message }: Error) => done(message))
   }
 
-  async #open(): Promise<Opening> {
+  async #open(): Promise<GssapiClientStart> {
     const { serverPrincipal = 'zookeeper/_HOST', canonicalizeHostName = true } = this.#options
     const given = this.#host()
     const isLookedUp = canonicalizeHostName && serverPrincipal.includes('/_HOST')
     const host = isLookedUp ? await canonicalHost(given) : undefined
-    const service = withHost(serverPrincipal, host ?? given)
+    const service = expandHostPlaceholder(serverPrincipal, host ?? given)
     this.failures = [`the KDC has sent no ticket for ${service} in time`]
     const opening = await this.#tickets.open(service)
     this.failures = [`the server has not accepted the ticket for ${service}`]

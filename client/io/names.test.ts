@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type LookUp, Names } from './names.ts'
+import { HostNameResolver, type LookUp } from './names.ts'
 
 const SERVERS = [
   { host: 'zk-1', port: 2181 },
@@ -18,13 +18,13 @@ class Resolver {
   }
 }
 
-async function namesAndAddresses(names: Names): Promise<string[]> {
+async function namesAndAddresses(names: HostNameResolver): Promise<string[]> {
   return (await names.find(SERVERS)).map(({ name, address }) => `${name} ${address}`)
 }
 
 void test('names are looked up each time; the last address serves while the resolver fails', async () => {
   const resolver = new Resolver()
-  const names = new Names(resolver.lookUp)
+  const names = new HostNameResolver(resolver.lookUp)
   resolver.answers.set('zk-1', ['10.0.0.1']).set('zk-2', ['10.0.0.2', '10.0.0.3'])
   const literal = '10.0.0.9:2183 10.0.0.9'
   const two = ['10.0.0.2:2182 10.0.0.2', '10.0.0.3:2182 10.0.0.3']
@@ -43,7 +43,7 @@ void test('a slow name does not keep the others waiting, and is there for the ne
   const slow = new Promise<{ address: string }[]>(resolve => {
     answer = resolve
   })
-  const names = new Names(async host => {
+  const names = new HostNameResolver(async host => {
     if (host === 'zk-1') return [{ address: '10.0.0.1' }]
     asked++
     return slow

@@ -3,7 +3,7 @@ import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
 import type { Server } from '../strategy.ts'
-import { atMost } from './ports.ts'
+import { waitAtMost } from './ports.ts'
 
 /**
  * How long a connection waits for DNS. An answer that arrives later is kept for the next
@@ -13,7 +13,7 @@ const LOOKUP_WAIT_MS = 1000
 
 export type LookUp = (host: string) => Promise<readonly { readonly address: string }[]>
 
-export class Names {
+export class HostNameResolver {
   readonly #lookUp: LookUp
   /** The last known addresses of each host. */
   readonly #known = new Map<string, readonly string[]>()
@@ -27,7 +27,7 @@ export class Names {
   /** All addresses of all hosts, in the order of the hosts. */
   async find(servers: readonly HostPort[]): Promise<readonly Server[]> {
     const hosts = [...new Set(servers.map(({ host }) => host))].filter(host => isIP(host) === 0)
-    await atMost(LOOKUP_WAIT_MS, Promise.all(hosts.map(async host => this.#ask(host))))
+    await waitAtMost(LOOKUP_WAIT_MS, Promise.all(hosts.map(async host => this.#ask(host))))
     return servers.flatMap(({ host, port }) => {
       const addresses = isIP(host) === 0 ? (this.#known.get(host) ?? []) : [host]
       return addresses.map(address => {

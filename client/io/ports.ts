@@ -3,7 +3,7 @@ import { createHash, randomInt } from 'node:crypto'
 import type { ClientPorts } from '../driver.ts'
 import { DIAGNOSTICS } from './diagnostics.ts'
 
-export const SYSTEM: Omit<ClientPorts, 'transport'> = {
+export const SYSTEM_PORTS: Omit<ClientPorts, 'transport'> = {
   clock: { monotonicMs: () => performance.now() },
   timers: {
     after: (ms, callback) => {
@@ -20,7 +20,7 @@ export const SYSTEM: Omit<ClientPorts, 'transport'> = {
 }
 
 /** Waits for the promise, but at most this long. */
-export async function atMost(ms: number, promise: Promise<unknown>): Promise<void> {
+export async function waitAtMost(ms: number, promise: Promise<unknown>): Promise<void> {
   let alarm: NodeJS.Timeout | undefined
   const late = new Promise(resolve => {
     alarm = setTimeout(resolve, ms)

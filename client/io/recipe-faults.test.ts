@@ -3,9 +3,9 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import { startServer } from '../../node/io/dev/testing.ts'
 import { until } from '../../test/interop/harness/wait.ts'
-import { persist, restore } from '../persist.ts'
-import { Line } from '../recipes/line.ts'
-import { MUTEX } from '../recipes/lock.ts'
+import { retryAlsoOverQuota, retryTransient } from '../persist.ts'
+import { WaitingLine } from '../recipes/line.ts'
+import { MUTEX_RULES } from '../recipes/lock.ts'
 import {
   Barrier,
   Counter,
@@ -142,22 +142,26 @@ test('a lock respects the znodes of other libraries, also after the counter has 
     'lock--2147483647',
   ]
   deepEqual(
-    new Line(zk, '/', MUTEX, {}).inOrder(['lock-', 'note0000000000', ...names.toReversed()]),
+    new WaitingLine(zk, '/', MUTEX_RULES, {}).inOrder([
+      'lock-',
+      'note0000000000',
+      ...names.toReversed(),
+    ]),
     names,
   )
 })
 
 test('transient errors are repeated, refusals after a pause, and nothing after the end', async () => {
   const cases = [
-    [persist, 'connectionLoss', []],
-    [persist, 'requestTimeout', []],
-    [persist, 'sessionExpired', []],
-    [persist, 'sessionMoved', [1, 2]],
-    [persist, 'notReadOnly', [1, 2]],
-    [persist, 'throttledOp', [1, 2]],
-    [persist, 'quotaExceeded', 'fails'],
-    [restore, 'quotaExceeded', [1, 2]],
-    [restore, 'noAuth', 'fails'],
+    [retryTransient, 'connectionLoss', []],
+    [retryTransient, 'requestTimeout', []],
+    [retryTransient, 'sessionExpired', []],
+    [retryTransient, 'sessionMoved', [1, 2]],
+    [retryTransient, 'notReadOnly', [1, 2]],
+    [retryTransient, 'throttledOp', [1, 2]],
+    [retryTransient, 'quotaExceeded', 'fails'],
+    [retryAlsoOverQuota, 'quotaExceeded', [1, 2]],
+    [retryAlsoOverQuota, 'noAuth', 'fails'],
   ] as const
   for (const [repeat, code, expected] of cases) {
     for (const isOver of [false, true]) {

@@ -10,7 +10,7 @@ import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { startServer as startProcess } from '../../test/interop/harness/server.ts'
 import { until } from '../../test/interop/harness/wait.ts'
 import { SEED } from '../../tools/seed.ts'
-import { createWith } from '../compound.ts'
+import { createWithOptions } from '../compound.ts'
 import { isSameVersion } from '../recipes/cache-changes.ts'
 import { Membership } from '../recipes/group.ts'
 import type { Watched, ZkErrorCode } from './index.ts'
@@ -540,7 +540,7 @@ void test('a protected create whose answer is lost makes one znode', async () =>
       throw lost('create')
     },
   })
-  const { path } = await createWith(lossy, '/protected/n-', 'x', {
+  const { path } = await createWithOptions(lossy, '/protected/n-', 'x', {
     protected: true,
     sequential: true,
   })
@@ -645,7 +645,10 @@ void test('a protected create does not take the znode of an earlier session for 
     await earlier.create(...request)
     throw failure('connectionLoss', 'create')
   })
-  const { stat } = await createWith(zk, '/earlier/n', null, { protected: true, mode: 'ephemeral' })
+  const { stat } = await createWithOptions(zk, '/earlier/n', null, {
+    protected: true,
+    mode: 'ephemeral',
+  })
   assert.deepEqual([stat.ephemeralOwner, syncs.callCount()], [zk.session?.id, 1])
 })
 

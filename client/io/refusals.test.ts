@@ -5,7 +5,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { pause, until, within } from '../../test/interop/harness/wait.ts'
 import { replyError } from '../errors.ts'
-import { unless } from '../persist.ts'
+import { ignoreErrorCode } from '../persist.ts'
 import {
   Barrier,
   Cache,
@@ -175,7 +175,10 @@ void test('take drains a queue that filled the tree, while an offer waits', asyn
   const [queue, data] = [new Queue(zk, '/q'), new Uint8Array(50_000)]
   let count = 0
   while (
-    await unless('notReadOnly', zk.create('/q/qn-', data, { parents: true, sequential: true }))
+    await ignoreErrorCode(
+      'notReadOnly',
+      zk.create('/q/qn-', data, { parents: true, sequential: true }),
+    )
   )
     assert.ok(++count < 500, 'the tree has a limit')
   const offered = queue.offer(data)

@@ -9,7 +9,7 @@ import { type ConnectOptions, connect } from './connect.ts'
  * Opens a session, runs `work` in it, and closes it. Waits at most `closeMs` for the session to
  * close.
  */
-export async function inSession<T>(
+export async function runInShortSession<T>(
   place: HostPort,
   options: ConnectOptions,
   work: (zk: ZkClient) => Promise<T>,

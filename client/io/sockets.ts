@@ -119,14 +119,17 @@ const ANSWER_MAX_BYTES: number = 4 << 20
  * The state that a server reports. `isServing` is also true if the server does not allow the
  * four-letter word `srvr`.
  */
-export interface Probe {
+export interface ServerProbeResult {
   readonly isServing: boolean
   readonly mode: ServerMode | undefined
 }
 
 /** Sends `srvr`, the four-letter word that servers answer by default. */
-export async function probe(server: Place, tls: TlsOptions | undefined): Promise<Probe> {
-  const { text } = await askWord(server, 'srvr', tls)
+export async function probeServer(
+  server: Place,
+  tls: TlsOptions | undefined,
+): Promise<ServerProbeResult> {
+  const { text } = await askFourLetterWord(server, 'srvr', tls)
   const mode = srvrMode(text)
   return { isServing: mode !== undefined || saysNotAllowed(text), mode }
 }
@@ -135,7 +138,7 @@ export async function probe(server: Place, tls: TlsOptions | undefined): Promise
  * Returns a server's answer to a four-letter word. If the server can't be reached, `text` is empty
  * and `reason` says why.
  */
-export async function askWord(
+export async function askFourLetterWord(
   server: Place,
   word: string,
   tls: TlsOptions | undefined,

@@ -7,14 +7,14 @@ import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 import { after, test } from 'node:test'
 import { startServer } from '../../node/io/dev/testing.ts'
-import { oldQuestions } from '../migration/io/questions.ts'
-import { placesIn } from '../migration/survey.ts'
+import { oldMemberQueries } from '../migration/io/questions.ts'
+import { parseServerAddresses } from '../migration/survey.ts'
 import { countDeletable, deleteSubtree, deleteUnchanged } from '../subtree/delete.ts'
 import { printExport } from '../subtree/export-file.ts'
-import { listedPaths, pathsOf, readSubtree } from '../subtree/paths.ts'
+import { listedPaths, readSubtree, subtreePaths } from '../subtree/paths.ts'
 import { readZnodes } from '../subtree/read.ts'
-import { BATCH_BYTES, batchesOf, mapMany } from '../subtree/requests.ts'
-import { raiseSequence, sequenceAfter } from '../subtree/sequence.ts'
+import { BATCH_BYTES, mapConcurrently, splitIntoBatches } from '../subtree/requests.ts'
+import { lowestCounterAfter, raiseSequenceCounter } from '../subtree/sequence.ts'
 import { connect, digestAcl, OPEN, op, Perms, ZkError } from './index.ts'
 
 const server = await startServer()
@@ -43,7 +43,7 @@ test('a subtree is listed in order, down to the given depth', async () => {
     '/a/y/z',
     '/b/x',
   ])
-  deepEqual(pathsOf(await readSubtree({ zk }, '/', { depth: 1 })), ['/', '/a', '/b'])
+  deepEqual(subtreePaths(await readSubtree({ zk }, '/', { depth: 1 })), ['/', '/a', '/b'])
   await rejects(readSubtree({ zk }, '/missing'), { code: 'noNode' })
 })
 
@@ -146,19 +146,19 @@ test('an export has data, ACLs, counters and quotas, and reports what it leaves 
 
 test('a sequence counter is raised exactly, never lowered, and leaves no child', async () => {
   const zk = await tree('/a')
-  for (const wanted of [5, 2]) await raiseSequence(zk, '/', wanted, () => {})
+  for (const wanted of [5, 2]) await raiseSequenceCounter(zk, '/', wanted, () => {})
   await zk.create('/n', null, { sequential: true })
   deepEqual((await zk.getChildren('/')).children.toSorted(), ['a', 'n0000000005'])
-  deepEqual(['/n0000000005', '/1700000000', '/n5'].map(sequenceAfter), [6, 0, 0])
+  deepEqual(['/n0000000005', '/1700000000', '/n5'].map(lowestCounterAfter), [6, 0, 0])
 })
 
 test('batches respect both limits, and keep every item in order', async () => {
   deepEqual(
-    batchesOf([1, 1, 1, 9, 6, 5, 20], 2, n => (n * BATCH_BYTES) / 10),
+    splitIntoBatches([1, 1, 1, 9, 6, 5, 20], 2, n => (n * BATCH_BYTES) / 10),
     [[1, 1], [1, 9], [6], [5], [20]],
   )
   const items = Array.from({ length: 401 }, (_, i) => i)
-  deepEqual(await mapMany(items, async i => i), items)
+  deepEqual(await mapConcurrently(items, async i => i), items)
 })
 
 test('a quota is replaced as a whole, and deleted without its neighbour', async () => {
@@ -225,9 +225,9 @@ test('a migration finds out permissions and settings without changing the config
     },
   })
   t.after(() => skipping.stop())
-  const ask = oldQuestions({})
+  const ask = oldMemberQueries({})
   const settingsOf = ({ connectString }: typeof server) =>
-    ask.settings(placesIn(connectString)[0]!, (admin.address() as AddressInfo).port)
+    ask.settings(parseServerAddresses(connectString)[0]!, (admin.address() as AddressInfo).port)
   deepEqual(await settingsOf(skipping), {
     mayReconfig: true,
     skipsAcl: true,
@@ -237,7 +237,7 @@ test('a migration finds out permissions and settings without changing the config
     keys: new Map(Object.entries({ 'a.b': '1', d: '4' })),
     moreKeys: new Map(Object.entries({ maxClientCnxns: '0', minSessionTimeout: '1000' })),
   })
-  deepEqual(await ask.session(placesIn(skipping.connectString)[0]!), {
+  deepEqual(await ask.session(parseServerAddresses(skipping.connectString)[0]!), {
     config: '',
     maxSessionTimeoutMs: 70_000,
   })

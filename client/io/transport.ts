@@ -1,6 +1,6 @@
 /** Connections over TCP and TLS, one at a time, to the servers that the strategy chooses. */
 import type { Socket } from 'node:net'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { LinkEvents, Transport } from '../driver.ts'
 import type { Server } from '../strategy.ts'
 import type { ServerChoice } from './choice.ts'
@@ -79,7 +79,7 @@ export class SocketTransport implements Transport {
       if (this.#link === link) this.#open(link, server)
     } catch (error) {
       // No address was found, or the TLS options are invalid.
-      this.#failed(link, '', messageOf(error))
+      this.#failed(link, '', errorMessageOf(error))
     }
   }
 

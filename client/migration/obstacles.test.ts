@@ -3,16 +3,21 @@ import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import { ACCEPTABLE, findObstacles, freeFirstId, type TargetCluster } from './obstacles.ts'
-import type { OldSettings, OldState } from './old-ensemble.ts'
-import { clientAddressOf, placesIn, surveyOld } from './survey.ts'
+import {
+  ACCEPTABLE_OBSTACLES,
+  findObstacles,
+  freeFirstId,
+  type TargetCluster,
+} from './obstacles.ts'
+import type { OldMemberState, OldSettings } from './old-ensemble.ts'
+import { clientAddressOf, parseServerAddresses, surveyOldEnsemble } from './survey.ts'
 
 const lines = (...ids: readonly number[]): string =>
   ids.map(id => `server.${id}=zk${id}:2888:3888;2181\n`).join('')
 
 interface Case {
   readonly config?: string
-  readonly state?: Partial<OldState>
+  readonly state?: Partial<OldMemberState>
   readonly down?: string
   readonly longestMs?: number
   readonly settings?: OldSettings
@@ -23,11 +28,11 @@ interface Case {
 async function namesOf(given: Case): Promise<readonly string[]> {
   const { config = `${lines(1, 2, 3)}version=100000000`, longestMs = 40_000 } = given
   const keys = new Map(Object.entries({ reconfigEnabled: 'true', ...given.keys }))
-  const stateOf = (host: string): OldState => {
+  const stateOf = (host: string): OldMemberState => {
     const mode = host === 'zk2' ? 'leader' : 'follower'
     return { mode, version: '3.9.6', zxid: 1n as Zxid, connections: 0, ...given.state }
   }
-  const old = await surveyOld(
+  const old = await surveyOldEnsemble(
     {
       state: ({ host }) =>
         Promise.resolve(host === given.down ? { failure: 'refused' } : stateOf(host)),
@@ -41,7 +46,7 @@ async function namesOf(given: Case): Promise<readonly string[]> {
           ...given.settings,
         }),
     },
-    { named: placesIn('zk1:2181'), hasTls: false, adminPort: 8080 },
+    { named: parseServerAddresses('zk1:2181'), hasTls: false, adminPort: 8080 },
   )
   const plain = {
     hasMemberTls: false,
@@ -167,21 +172,23 @@ test('the new voters get a block of ids that no old member uses', () => {
 
 test('the manual explains every obstacle', () => {
   const page = readFileSync(new URL('../../docs/reference/migration.md', import.meta.url), 'utf8')
-  const names = [...ACCEPTABLE, ...CASES.flatMap(([each]) => each.match(/\w+/g) ?? [])]
+  const names = [...ACCEPTABLE_OBSTACLES, ...CASES.flatMap(([each]) => each.match(/\w+/g) ?? [])]
   for (const name of names) match(page, new RegExp(`\`${name}\``))
 })
 
 test('a member is asked at its client address, but with TLS at the port that the user named', () => {
   const { members } = parseMembership('server.1=a:1:2;public:3\nserver.2=b:1:2;0.0.0.0:4', true)
   const places = (hasTls: boolean) =>
-    members.map(member => clientAddressOf(member, { named: placesIn('x:5,b:6'), hasTls }))
-  deepEqual(places(false), placesIn('public:3,b:4'))
-  deepEqual(places(true), placesIn('public:5,b:6'))
+    members.map(member =>
+      clientAddressOf(member, { named: parseServerAddresses('x:5,b:6'), hasTls }),
+    )
+  deepEqual(places(false), parseServerAddresses('public:3,b:4'))
+  deepEqual(places(true), parseServerAddresses('public:5,b:6'))
 })
 
 test('a survey asks only old members, followers again after the leader, and the leader for settings', async () => {
   const asked: string[] = []
-  const { servers } = await surveyOld(
+  const { servers } = await surveyOldEnsemble(
     {
       state: async ({ host }) => ({
         mode: host === 'zk2' ? 'leader' : 'follower',
@@ -197,7 +204,7 @@ test('a survey asks only old members, followers again after the leader, and the 
       },
     },
     {
-      named: placesIn('x:1'),
+      named: parseServerAddresses('x:1'),
       hasTls: false,
       known: parseMembership(lines(1, 2, 3, 11), true),
       isOld: ({ id }) => id < 11,

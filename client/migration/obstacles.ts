@@ -8,21 +8,21 @@ import {
   isAnyHost,
   isLoopback,
   type Member,
-  membershipIn,
   printHostPort,
+  tryParseMembership,
 } from '../../lib/wire/config-string.ts'
 import type { OldEnsemble, OldServer } from './old-ensemble.ts'
 import {
-  DIGEST_KEY,
-  DIGEST_LIMIT,
+  DIGEST_ALGORITHM_KEY,
+  DIGEST_NOT_COPYABLE_REASON,
   lostSettings,
   MAX_BUFFER_KEY,
   printSettings,
-  type Settings,
-  sourceOf,
+  type ServerSettingValues,
+  sourceOfSetting,
 } from './settings.ts'
 
-export interface Obstacle {
+export interface MigrationObstacle {
   /** The obstacle's name, which users can list in `migrateFrom.accept`. */
   readonly name: ObstacleName
   /** The stage of the migration that this obstacle blocks. */
@@ -32,7 +32,7 @@ export interface Obstacle {
 }
 
 /** The obstacles that only the user can judge. The user may list them in `migrateFrom.accept`. */
-export const ACCEPTABLE = [
+export const ACCEPTABLE_OBSTACLES = [
   'ClientSasl',
   'ClientTls',
   'ClientsLeft',
@@ -52,7 +52,7 @@ export const ACCEPTABLE = [
 ] as const
 
 export type ObstacleName =
-  | (typeof ACCEPTABLE)[number]
+  | (typeof ACCEPTABLE_OBSTACLES)[number]
   | 'Addresses'
   | 'Ids'
   | 'Memory'
@@ -83,14 +83,16 @@ export interface TargetCluster {
 
 const TEXT_MAX = 2000
 
-export function obstacle(
+export function migrationObstacle(
   name: ObstacleName,
-  blocks: Obstacle['blocks'],
+  blocks: MigrationObstacle['blocks'],
   message: string,
   remedy: string,
   entry: string = name,
-): Obstacle {
-  const accept = ACCEPTABLE.some(each => each === name) ? ` migrateFrom.accept takes ${entry}.` : ''
+): MigrationObstacle {
+  const accept = ACCEPTABLE_OBSTACLES.some(each => each === name)
+    ? ` migrateFrom.accept takes ${entry}.`
+    : ''
   return { name, blocks, message: message.slice(0, TEXT_MAX), remedy: remedy + accept }
 }
 
@@ -108,7 +110,10 @@ function isInBlock(id: number, firstId: number): boolean {
   return id >= firstId && id < firstId + VOTERS_MAX
 }
 
-export function findObstacles(old: OldEnsemble, target: TargetCluster): readonly Obstacle[] {
+export function findObstacles(
+  old: OldEnsemble,
+  target: TargetCluster,
+): readonly MigrationObstacle[] {
   const first = ensembleObstacle(old)
   if (first !== undefined) return [first]
   const checks = [ofMembers, ofReconfig, ofTimes, ofAccess, ofSecurity, ofPlugIns, ofSettings]
@@ -127,9 +132,9 @@ function ensembleObstacle({
   secretProblem,
   membership,
   servers,
-}: OldEnsemble): Obstacle | undefined {
+}: OldEnsemble): MigrationObstacle | undefined {
   if (secretProblem !== undefined) {
-    return obstacle(
+    return migrationObstacle(
       'SecretMissing',
       'Shadow',
       `${secretProblem}.`,
@@ -140,11 +145,16 @@ function ensembleObstacle({
   const tooOld = servers.filter(({ state }) => /^3\.[0-4]\./.test(state?.version ?? ''))
   if (tooOld.length > 0) {
     const message = `${addressesOf(tooOld)} is older than 3.5, and cannot change its members.`
-    return obstacle('OldVersion', 'Shadow', message, 'Upgrade it, or adopt its volumes instead.')
+    return migrationObstacle(
+      'OldVersion',
+      'Shadow',
+      message,
+      'Upgrade it, or adopt its volumes instead.',
+    )
   }
   const alone = servers.filter(({ state }) => state?.mode === 'standalone')
   if (alone.length > 0) {
-    return obstacle(
+    return migrationObstacle(
       'Standalone',
       'Shadow',
       `${addressesOf(alone)} is a standalone server, which no member can follow.`,
@@ -152,7 +162,7 @@ function ensembleObstacle({
     )
   }
   const asked = servers.map(each => ({ ...each, failure: each.failure ?? 'it lists no members' }))
-  return obstacle(
+  return migrationObstacle(
     'NoAnswer',
     'Shadow',
     `No server shows the members of its ensemble: ${failuresOf(asked)}.`,
@@ -160,7 +170,7 @@ function ensembleObstacle({
   )
 }
 
-type Found = Generator<Obstacle>
+type Found = Generator<MigrationObstacle>
 
 function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetCluster): Found {
   const members = servers.flatMap(({ member }) => member ?? [])
@@ -168,7 +178,7 @@ function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetC
     addresses.some(({ host }) => isAnyHost(host) || isLoopback(host)),
   )
   if (local.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'Addresses',
       'Shadow',
       `The server lines of ${idsOf(local)} have addresses that lead nowhere from a pod.`,
@@ -179,7 +189,7 @@ function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetC
     ({ failure, member }) => failure !== undefined && !gone?.has(member?.id ?? -1),
   )
   if (down.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'MemberDown',
       'Shadow',
       `Old members do not serve: ${failuresOf(down)}.`,
@@ -189,7 +199,7 @@ function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetC
   }
   const taken = members.filter(({ id }) => isInBlock(id, firstId))
   if (taken.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'Ids',
       'Shadow',
       `The new voters need the ids ${firstId} to ${firstId + VOTERS_MAX - 1}, and ${idsOf(taken)} is in the way.`,
@@ -197,7 +207,7 @@ function* ofMembers({ servers }: OldEnsemble, { firstId, voters, gone }: TargetC
     )
   }
   if (voters < 2) {
-    yield obstacle(
+    yield migrationObstacle(
       'OneVoter',
       'Switch',
       'A single new voter could not give the votes back.',
@@ -213,10 +223,10 @@ function idsOf(members: readonly Member[]): string {
 function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found {
   // If reconfig is enabled, the ensemble's first leader assigns a nonzero version to the
   // configuration. So version 0 means that reconfig is disabled.
-  const off = servers.filter(({ session }) => membershipIn(session?.config)?.version === 0n)
+  const off = servers.filter(({ session }) => tryParseMembership(session?.config)?.version === 0n)
   const isOff = settings.hasAllKeys === true && settings.keys?.get('reconfigEnabled') !== 'true'
   if (off.length > 0 || isOff) {
-    yield obstacle(
+    yield migrationObstacle(
       'ReconfigOff',
       'Switch',
       `Reconfig is off${off.length > 0 ? ` at ${addressesOf(off)}` : ''}.`,
@@ -224,7 +234,7 @@ function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found
     )
   }
   if (settings.mayReconfig === false) {
-    yield obstacle(
+    yield migrationObstacle(
       'NoPermission',
       'Switch',
       'The log-in may not write /zookeeper/config, which a reconfig needs.',
@@ -232,7 +242,7 @@ function* ofReconfig({ membership, servers, settings = {} }: OldEnsemble): Found
     )
   }
   if ((membership?.groups.length ?? 0) > 0 || settings.keys?.has('oraclePath') === true) {
-    yield obstacle(
+    yield migrationObstacle(
       'NoMajority',
       'Switch',
       'The quorum is one of groups or of an oracle, so votes cannot move one at a time.',
@@ -258,14 +268,14 @@ function* ofTimes({ servers, settings }: OldEnsemble, { keys }: TargetCluster): 
   const harm = 'Members with different ticks take each other for dead.'
   if (tickTimeMs !== undefined && tickTimeMs !== tickMs) {
     const message = `tickTime is ${tickTimeMs} there, and ${tickMs} here. ${harm}`
-    yield obstacle('Ticks', 'Switch', message, `Set config.tickTime to "${tickTimeMs}".`)
+    yield migrationObstacle('Ticks', 'Switch', message, `Set config.tickTime to "${tickTimeMs}".`)
   } else if (tickTimeMs === undefined && longestMs < ownMs) {
     const guess = `Sessions last at most ${longestMs} ms there, so tickTime may not be ${tickMs}.`
     const remedy = 'Copy tickTime and maxSessionTimeout of the old members to config.'
-    yield obstacle('Ticks', 'Switch', `${guess} ${harm}`, remedy)
+    yield migrationObstacle('Ticks', 'Switch', `${guess} ${harm}`, remedy)
   }
   if (longestMs > ownMs) {
-    yield obstacle(
+    yield migrationObstacle(
       'SessionTimeouts',
       'Switch',
       `Sessions may last ${longestMs} ms there, and only ${ownMs} ms here.`,
@@ -285,7 +295,7 @@ function* ofAccess({ settings }: OldEnsemble): Found {
     mayReconfig === undefined ? 'the permission for a reconfig' : [],
   ].flat()
   if (unknown.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'SettingsUnknown',
       'Switch',
       `Settings of the old members could not be read: ${unknown.join('; ')}.`,
@@ -293,7 +303,7 @@ function* ofAccess({ settings }: OldEnsemble): Found {
     )
   }
   if (skipsAcl === true) {
-    yield obstacle(
+    yield migrationObstacle(
       'SkipAcl',
       'Switch',
       'The old members have skipACL=yes. The new ones check ACLs that have never counted.',
@@ -301,7 +311,7 @@ function* ofAccess({ settings }: OldEnsemble): Found {
     )
   }
   if (isOfPravega === true) {
-    yield obstacle(
+    yield migrationObstacle(
       'PravegaProbe',
       'Switch',
       "The readiness probe of pravega's pods gives an observer its vote back.",
@@ -318,7 +328,7 @@ function* ofSecurity(
   const isOn = (key: string): boolean => keys.get(key) === 'true'
   const hasMemberTls = hasAllKeys ? isOn('sslQuorum') : keys.has('ssl.quorum.keyStore.location')
   if (hasMemberTls !== target.hasMemberTls) {
-    yield obstacle(
+    yield migrationObstacle(
       'MemberTls',
       'Shadow',
       `Only the ${target.hasMemberTls ? 'new' : 'old'} members use TLS between each other.`,
@@ -334,7 +344,7 @@ function* ofSecurity(
   const isSure = hasAllKeys === true || !hasJaas
   const hasMemberSasl = isSure ? isOn('quorum.auth.learnerRequireSasl') : true
   if (hasMemberSasl !== target.hasMemberSasl) {
-    yield obstacle(
+    yield migrationObstacle(
       'MemberSasl',
       'Shadow',
       `Only the ${target.hasMemberSasl ? 'new' : 'old'} members ${isSure ? 'use' : 'have a JAAS file, and may use'} SASL between each other.`,
@@ -344,7 +354,7 @@ function* ofSecurity(
     )
   }
   if (keys.has('ssl.keyStore.location') && !target.hasClientTls) {
-    yield obstacle(
+    yield migrationObstacle(
       'ClientTls',
       'Switch',
       'Only the old members offer TLS to clients.',
@@ -354,7 +364,12 @@ function* ofSecurity(
   const providers = [...keys].filter(([key]) => key.startsWith('authProvider.'))
   if (providers.some(([, name]) => name.includes('SASL')) && !target.hasClientSasl) {
     const remedy = 'Set auth and create ZkUsers with the same names and passwords, or set kerberos.'
-    yield obstacle('ClientSasl', 'Switch', 'Only the old members offer SASL to clients.', remedy)
+    yield migrationObstacle(
+      'ClientSasl',
+      'Switch',
+      'Only the old members offer SASL to clients.',
+      remedy,
+    )
   }
 }
 
@@ -368,7 +383,7 @@ function* ofPlugIns({ settings: { keys } = {} }: OldEnsemble): Found {
   if (keys === undefined) return
   const plugIns = [...keys].filter(([key, name]) => PLUG_IN.test(key) && !BUILT_IN.test(name))
   if (plugIns.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'PlugIns',
       'Switch',
       `The new members cannot load Java classes: ${plugIns.map(pair => pair.join('=')).join(', ')}.`,
@@ -378,7 +393,10 @@ function* ofPlugIns({ settings: { keys } = {} }: OldEnsemble): Found {
 }
 
 /** Returns the values of the old members that the new ones need, as far as they are known. */
-export function neededSettings({ servers, settings }: OldEnsemble, own: Settings): Settings {
+export function neededSettings(
+  { servers, settings }: OldEnsemble,
+  own: ServerSettingValues,
+): ServerSettingValues {
   if (settings === undefined) return new Map()
   const { keys, hasAllKeys, moreKeys, tickTimeMs } = settings
   const old = new Map([...(moreKeys ?? []), ...(keys ?? [])])
@@ -396,20 +414,22 @@ export function hasOwnObstacle(key: string): boolean {
 }
 
 /** `lost` names the settings with their old values. */
-export function settingsObstacle(lost: string, keys: readonly string[]): Obstacle {
+export function settingsObstacle(lost: string, keys: readonly string[]): MigrationObstacle {
   const placeOf = (key: string): string => {
     if (key === MAX_BUFFER_KEY) return 'maxBufferBytes'
-    return sourceOf(key) === 'flag' ? 'a -D flag in the variable JVMFLAGS of pod.env' : 'config'
+    return sourceOfSetting(key) === 'flag'
+      ? 'a -D flag in the variable JVMFLAGS of pod.env'
+      : 'config'
   }
-  const copied = keys.filter(key => key !== DIGEST_KEY)
+  const copied = keys.filter(key => key !== DIGEST_ALGORITHM_KEY)
   const namesFor = (place: string): string =>
     copied.filter(key => placeOf(key) === place).join(', ')
   const remedies = [
     ...[...new Set(copied.map(placeOf))].map(place => `Set ${namesFor(place)} in ${place}.`),
-    ...(keys.includes(DIGEST_KEY) ? [DIGEST_LIMIT] : []),
+    ...(keys.includes(DIGEST_ALGORITHM_KEY) ? [DIGEST_NOT_COPYABLE_REASON] : []),
   ]
   const remedy = remedies.join(' ').slice(0, TEXT_MAX / 2)
-  return obstacle('Settings', 'Switch', `Only the old members have ${lost}.`, remedy)
+  return migrationObstacle('Settings', 'Switch', `Only the old members have ${lost}.`, remedy)
 }
 
 function* ofSettings(old: OldEnsemble, target: TargetCluster): Found {

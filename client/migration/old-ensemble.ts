@@ -4,12 +4,12 @@
  */
 import type { HostPort, Member, Membership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import type { Mode } from '../../lib/wire/srvr.ts'
+import type { SrvrMode } from '../../lib/wire/srvr.ts'
 
 /** The answer to `srvr`. */
-export interface OldState {
+export interface OldMemberState {
   /** The server's mode, or undefined if it does not serve. */
-  readonly mode: Mode | undefined
+  readonly mode: SrvrMode | undefined
   readonly version: string
   readonly zxid: Zxid
   /** The number of client connections, not counting the one that asked. */
@@ -52,8 +52,8 @@ export interface QueryFailure {
  * The queries to the old servers, all with the same credentials. The queries never change a znode,
  * and their promises never reject.
  */
-export interface OldQuestions {
-  state(place: HostPort): Promise<OldState | QueryFailure>
+export interface OldMemberQueries {
+  state(place: HostPort): Promise<OldMemberState | QueryFailure>
   session(place: HostPort): Promise<OldSession | QueryFailure>
   settings(place: HostPort, adminPort: number): Promise<OldSettings>
 }
@@ -65,7 +65,7 @@ export interface OldServer {
    * unknown, and we know of this server only because the user named it.
    */
   readonly member: Member | undefined
-  readonly state: OldState | undefined
+  readonly state: OldMemberState | undefined
   readonly session: OldSession | undefined
   /** Why the server's state or session could not be read. */
   readonly failure: string | undefined

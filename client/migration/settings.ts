@@ -5,7 +5,7 @@
 import { DEFAULT_TIMES, FOUR_LETTER_WORDS } from '../../lib/kubernetes/zk-cluster.ts'
 
 /** Values by their key in zoo.cfg, or by their system property without the prefix `zookeeper.`. */
-export type Settings = ReadonlyMap<string, string>
+export type ServerSettingValues = ReadonlyMap<string, string>
 
 type Entry = readonly [key: string, value: string]
 
@@ -20,12 +20,12 @@ interface Setting {
   readonly isKept?: (old: string, own: string) => boolean
 }
 
-export const WORDS_KEY = '4lw.commands.whitelist'
+export const FOUR_LETTER_WORDS_KEY = '4lw.commands.whitelist'
 export const MAX_BUFFER_KEY = 'jute.maxbuffer'
-export const DIGEST_KEY = 'DigestAuthenticationProvider.digestAlg'
+export const DIGEST_ALGORITHM_KEY = 'DigestAuthenticationProvider.digestAlg'
 
-/** Why `DIGEST_KEY` can't be copied. */
-export const DIGEST_LIMIT =
+/** Why `DIGEST_ALGORITHM_KEY` can't be copied. */
+export const DIGEST_NOT_COPYABLE_REASON =
   'A ZkCluster must keep digestAlg=SHA1, because the operator logs in with it. So digest ACLs that were made with another algorithm stop matching, and you have to replace them.'
 
 const SETTINGS: Readonly<Record<string, Setting>> = {
@@ -41,40 +41,40 @@ const SETTINGS: Readonly<Record<string, Setting>> = {
   'znode.container.checkIntervalMs': { source: 'flag', byDefault: '60000' },
   'znode.container.maxPerMinute': { source: 'flag', byDefault: '10000' },
   'znode.container.maxNeverUsedIntervalMs': { source: 'flag', byDefault: '0' },
-  [WORDS_KEY]: { source: 'both', byDefault: 'srvr', isKept: allowsSameWords },
+  [FOUR_LETTER_WORDS_KEY]: { source: 'both', byDefault: 'srvr', isKept: allowsSameWords },
   'readonlymode.enabled': { source: 'flag', byDefault: 'false' },
   localSessionsEnabled: { source: 'file', byDefault: 'false' },
   localSessionsUpgradingEnabled: { source: 'file', byDefault: 'false' },
   enforceQuota: { source: 'both', byDefault: 'false' },
   'multiAddress.enabled': { source: 'both', byDefault: 'false' },
-  [DIGEST_KEY]: { source: 'both', byDefault: 'SHA1' },
+  [DIGEST_ALGORITHM_KEY]: { source: 'both', byDefault: 'SHA1' },
 }
 
 const PREFIX = 'zookeeper.'
 
 /** Where servers read a setting. Returns undefined if the setting isn't on the list. */
-export function sourceOf(key: string): Setting['source'] | undefined {
+export function sourceOfSetting(key: string): Setting['source'] | undefined {
   return Object.hasOwn(SETTINGS, key) ? SETTINGS[key]?.source : undefined
 }
 
 /** Drops the lines of a zoo.cfg that have no effect there. */
-export function fromZooCfg(lines: Iterable<Entry>): readonly Entry[] {
-  return [...lines].filter(([key]) => sourceOf(key) !== 'flag')
+export function settingsFromZooCfg(lines: Iterable<Entry>): readonly Entry[] {
+  return [...lines].filter(([key]) => sourceOfSetting(key) !== 'flag')
 }
 
 /** Converts system properties to settings, and drops those that have no effect. */
-export function fromProperties(properties: Iterable<Entry>): readonly Entry[] {
+export function settingsFromProperties(properties: Iterable<Entry>): readonly Entry[] {
   return [...properties].flatMap(([name, value]): Entry[] => {
     const hasPrefix = name.startsWith(PREFIX)
     const key = hasPrefix ? name.slice(PREFIX.length) : name
-    const source = sourceOf(key)
+    const source = sourceOfSetting(key)
     return source === undefined || source === (hasPrefix ? 'both' : 'flag') ? [[key, value]] : []
   })
 }
 
 /** The JVM flag that sets a setting. */
-export function flagOf([key, value]: Entry): string {
-  return `-D${sourceOf(key) === 'flag' ? '' : PREFIX}${key}=${value}`
+export function jvmFlagOf([key, value]: Entry): string {
+  return `-D${sourceOfSetting(key) === 'flag' ? '' : PREFIX}${key}=${value}`
 }
 
 /**
@@ -83,16 +83,19 @@ export function flagOf([key, value]: Entry): string {
  * its default value. If not, the setting is unknown, and isn't compared.
  */
 export function lostSettings(
-  old: Settings,
-  own: Settings,
+  old: ServerSettingValues,
+  own: ServerSettingValues,
   isComplete: (source: Setting['source']) => boolean,
-): Settings {
+): ServerSettingValues {
   const lost = new Map<string, string>()
   for (const [key, { source, isKept = isEqual }] of Object.entries(SETTINGS)) {
     if (!old.has(key) && !isComplete(source)) continue
     const [before, after] = [valueIn(old, key), valueIn(new Map([...own, ...lost]), key)]
     if (isKept(before, after)) continue
-    lost.set(key, key === WORDS_KEY ? extraWords(`${own.get(key) ?? ''},${before}`).join() : before)
+    lost.set(
+      key,
+      key === FOUR_LETTER_WORDS_KEY ? extraWords(`${own.get(key) ?? ''},${before}`).join() : before,
+    )
   }
   return lost
 }
@@ -101,11 +104,12 @@ export function printSettings(settings: Iterable<Entry>): string {
   return [...settings].map(entry => entry.join('=')).join(', ')
 }
 
-function valueIn(settings: Settings, key: string): string {
+function valueIn(settings: ServerSettingValues, key: string): string {
   const { byDefault } = SETTINGS[key]!
   const given = settings.get(key)?.trim() || undefined
   if (typeof byDefault === 'string') {
-    if (sourceOf(key) !== 'flag' || Number.isNaN(Number(byDefault))) return given ?? byDefault
+    if (sourceOfSetting(key) !== 'flag' || Number.isNaN(Number(byDefault)))
+      return given ?? byDefault
     // Java also reads hexadecimal numbers, and ignores a flag whose value isn't a number.
     return Number.isInteger(Number(given)) ? String(Number(given)) : byDefault
   }

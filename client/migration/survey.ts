@@ -5,12 +5,12 @@ import {
   isAnyHost,
   type Member,
   type Membership,
-  membershipIn,
   parseHostPort,
+  tryParseMembership,
 } from '../../lib/wire/config-string.ts'
-import type { OldEnsemble, OldQuestions, OldServer } from './old-ensemble.ts'
+import type { OldEnsemble, OldMemberQueries, OldServer } from './old-ensemble.ts'
 
-export function placesIn(servers: string): readonly HostPort[] {
+export function parseServerAddresses(servers: string): readonly HostPort[] {
   return servers.split(',').flatMap(server => parseHostPort(server) ?? [])
 }
 
@@ -43,8 +43,8 @@ export function clientAddressOf(
 }
 
 /** Asks all old members. */
-export async function surveyOld(
-  ask: OldQuestions,
+export async function surveyOldEnsemble(
+  ask: OldMemberQueries,
   survey: OldEnsembleSurvey,
 ): Promise<OldEnsemble> {
   const { named, known, isOld = () => true, adminPort } = survey
@@ -53,7 +53,7 @@ export async function surveyOld(
   // ensemble's data still lists that ensemble's members, although it is no longer one of them.
   const listed = first
     .filter(({ state }) => state?.mode !== 'standalone')
-    .map(({ session }) => membershipIn(session?.config))
+    .map(({ session }) => tryParseMembership(session?.config))
   const membership = known ?? listed.find(each => each !== undefined)
   if (membership === undefined) return { membership, servers: first }
   const asked = await Promise.all(
@@ -84,7 +84,7 @@ export async function surveyOld(
 const UNASKED = { state: undefined, session: undefined } as const
 
 async function askServer(
-  ask: OldQuestions,
+  ask: OldMemberQueries,
   place: HostPort,
   member: Member | undefined,
 ): Promise<OldServer> {

@@ -1,18 +1,18 @@
-import { COUNT, checkArgument } from '../arguments.ts'
-import { childOf } from '../chroot.ts'
+import { COUNT_RULE, checkArgument } from '../arguments.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import type { Watched } from '../options.ts'
-import { orAbort, persist } from '../persist.ts'
+import { raceWithAbort, retryTransient } from '../persist.ts'
 import {
+  checkedSignalOf,
   checkRecipe,
-  childrenOf,
   createIfMissing,
+  deleteIfExists,
+  getChildrenOrEmpty,
   type RecipeOptions,
-  remove,
-  removeOwn,
-  signalOf,
-  untilEvent,
+  removeOwnZnode,
   type Waiting,
+  waitForEvent,
 } from './steps.ts'
 
 /**
@@ -34,23 +34,23 @@ export class Barrier {
 
   /** Sets the barrier. It stays in place even after this client has closed. */
   async set(options: Waiting = {}): Promise<void> {
-    const signal = signalOf(options, 'set', this.#path)
-    await orAbort(
+    const signal = checkedSignalOf(options, 'set', this.#path)
+    await raceWithAbort(
       createIfMissing(this.#zk, this.#path, null, 'persistent', this.#options, signal),
       signal,
     )
   }
 
   async lift(options: Waiting = {}): Promise<void> {
-    const signal = signalOf(options, 'lift', this.#path)
-    await orAbort(remove(this.#zk, this.#path, signal), signal)
+    const signal = checkedSignalOf(options, 'lift', this.#path)
+    await raceWithAbort(deleteIfExists(this.#zk, this.#path, signal), signal)
   }
 
   /** Waits until the barrier is lifted. Returns at once if it is not set. */
   async wait(options: Waiting = {}): Promise<void> {
-    const signal = signalOf(options, 'wait', this.#path)
+    const signal = checkedSignalOf(options, 'wait', this.#path)
     const isSet = async (): Promise<boolean> =>
-      orAbort(exists(this.#zk, this.#path, signal), signal)
+      raceWithAbort(exists(this.#zk, this.#path, signal), signal)
     while (await isSet()) await untilChange(this.#zk, this.#path, signal)
   }
 }
@@ -71,7 +71,7 @@ export class DoubleBarrier {
   /** Each instance represents one of the `count` participants. */
   constructor(zk: ZkClient, path: string, count: number, options: RecipeOptions = {}) {
     checkRecipe('DoubleBarrier', path, options)
-    checkArgument('count', count, COUNT, { operation: 'DoubleBarrier', path })
+    checkArgument('count', count, COUNT_RULE, { operation: 'DoubleBarrier', path })
     this.#zk = zk
     this.#path = path
     this.#count = count
@@ -80,16 +80,16 @@ export class DoubleBarrier {
   }
 
   get #ready(): string {
-    return childOf(this.#path, READY)
+    return childPathOf(this.#path, READY)
   }
 
   /** Waits until all `count` participants have called `enter`. */
   async enter(options: Waiting = {}): Promise<void> {
-    const signal = signalOf(options, 'enter', this.#path)
+    const signal = checkedSignalOf(options, 'enter', this.#path)
     const zk = this.#zk
-    const own = childOf(this.#path, this.#own)
+    const own = childPathOf(this.#path, this.#own)
     const arrival = async (watched: Watched): Promise<boolean> => {
-      const children = await childrenOf(zk, this.#path, watched)
+      const children = await getChildrenOrEmpty(zk, this.#path, watched)
       const isComplete = children.filter(isParticipant).length >= this.#count
       if (isComplete)
         await createIfMissing(zk, this.#ready, null, 'persistent', this.#options, signal)
@@ -104,21 +104,22 @@ export class DoubleBarrier {
     try {
       for (;;) {
         const entered = createIfMissing(zk, own, null, 'ephemeral', this.#options, signal)
-        await orAbort(entered, signal, () => removeOwn(zk, own))
-        if (await orAbort(exists(zk, this.#ready, signal), signal)) return
-        await untilEvent(zk, this.#path, arrival, signal)
+        await raceWithAbort(entered, signal, () => removeOwnZnode(zk, own))
+        if (await raceWithAbort(exists(zk, this.#ready, signal), signal)) return
+        await waitForEvent(zk, this.#path, arrival, signal)
       }
     } catch (error) {
-      void removeOwn(zk, own).catch(() => {})
+      void removeOwnZnode(zk, own).catch(() => {})
       throw error
     }
   }
 
   /** Waits until all participants have called `leave`. */
   async leave(options: Waiting = {}): Promise<void> {
-    const signal = signalOf(options, 'leave', this.#path)
-    const own = childOf(this.#path, this.#own)
-    const present = async (): Promise<readonly string[]> => orAbort(this.#names(signal), signal)
+    const signal = checkedSignalOf(options, 'leave', this.#path)
+    const own = childPathOf(this.#path, this.#own)
+    const present = async (): Promise<readonly string[]> =>
+      raceWithAbort(this.#names(signal), signal)
     try {
       for (let names = await present(); names.length > 0; names = await present()) {
         const [first = ''] = names
@@ -126,19 +127,19 @@ export class DoubleBarrier {
         // The participant whose name sorts first removes its znode last. All other participants
         // remove theirs at once, and then wait for the first one's znode to disappear.
         const isWaiting = first === this.#own && last !== first
-        if (!isWaiting) await orAbort(removeOwn(this.#zk, own), signal)
+        if (!isWaiting) await raceWithAbort(removeOwnZnode(this.#zk, own), signal)
         if (last === this.#own) continue
-        await untilChange(this.#zk, childOf(this.#path, isWaiting ? last : first), signal)
+        await untilChange(this.#zk, childPathOf(this.#path, isWaiting ? last : first), signal)
       }
     } catch (error) {
-      void removeOwn(this.#zk, own).catch(() => {})
+      void removeOwnZnode(this.#zk, own).catch(() => {})
       throw error
     }
-    await remove(this.#zk, this.#ready, signal)
+    await deleteIfExists(this.#zk, this.#ready, signal)
   }
 
   async #names(signal: Waiting['signal']): Promise<readonly string[]> {
-    return (await childrenOf(this.#zk, this.#path, { signal })).filter(isParticipant).sort()
+    return (await getChildrenOrEmpty(this.#zk, this.#path, { signal })).filter(isParticipant).sort()
   }
 }
 
@@ -149,9 +150,9 @@ function isParticipant(name: string): boolean {
 }
 
 async function exists(zk: ZkClient, path: string, signal: Waiting['signal']): Promise<boolean> {
-  return (await persist(zk, () => zk.exists(path), signal)) !== undefined
+  return (await retryTransient(zk, () => zk.exists(path), signal)) !== undefined
 }
 
 async function untilChange(zk: ZkClient, path: string, signal: Waiting['signal']): Promise<void> {
-  await untilEvent(zk, path, ({ watch }) => zk.getData(path, { watch }), signal)
+  await waitForEvent(zk, path, ({ watch }) => zk.getData(path, { watch }), signal)
 }

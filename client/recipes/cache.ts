@@ -3,15 +3,15 @@
  * and the cache reads each of them again. So a cached znode never reverts to an older value. The
  * cache reports a change only after it has read the new content.
  */
-import { nameOf, parentOf } from '../../lib/wire/paths.ts'
-import { childOf } from '../chroot.ts'
+import { baseNameOf, parentOf } from '../../lib/wire/paths.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode, orAbort, persist } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryTransient } from '../persist.ts'
 import type { Watch } from '../watch.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { ZnodeData } from '../znodes.ts'
 import { CacheChanges, isSameVersion } from './cache-changes.ts'
-import { AbortController, signalOf, type Waiting } from './steps.ts'
+import { AbortController, checkedSignalOf, type Waiting } from './steps.ts'
 
 /**
  * The limit of concurrent reads. If all requests for a large subtree were sent at once, the last
@@ -62,10 +62,10 @@ export class Cache {
    * not read are left out.
    */
   static async open(zk: ZkClient, path: string, options: Waiting = {}): Promise<Cache> {
-    const signal = signalOf(options, 'open', path)
+    const signal = checkedSignalOf(options, 'open', path)
     const cache = new Cache(zk, path)
     try {
-      await orAbort(cache.#load(), signal)
+      await raceWithAbort(cache.#load(), signal)
       return cache
     } catch (error) {
       cache.close()
@@ -148,7 +148,7 @@ export class Cache {
   }
 
   #persist<T>(request: () => Promise<T>): Promise<T> {
-    return persist(this.#zk, request, this.#over.signal)
+    return retryTransient(this.#zk, request, this.#over.signal)
   }
 
   async #load(): Promise<void> {
@@ -225,7 +225,7 @@ export class Cache {
       const value = isSameVersion(known, { stat }) ? known : await this.#zk.getData(path)
       return { value, names: children }
     } catch (error) {
-      if (hasCode(error, 'noNode', 'noAuth')) return NOTHING
+      if (hasErrorCode(error, 'noNode', 'noAuth')) return NOTHING
       throw error
     }
   }
@@ -236,7 +236,7 @@ export class Cache {
    */
   #compare(path: string, names: readonly string[]): readonly string[] {
     const all = new Set([...names, ...(this.#names.get(path) ?? [])])
-    const paths = [...all].map(name => childOf(path, name))
+    const paths = [...all].map(name => childPathOf(path, name))
     for (const each of paths) this.#todo.set(each, true)
     return paths
   }
@@ -248,8 +248,8 @@ export class Cache {
     if (path !== this.#root) {
       const parent = parentOf(path) || '/'
       const names = this.#names.get(parent)
-      if (names === undefined) this.#names.set(parent, new Set([nameOf(path)]))
-      else names.add(nameOf(path))
+      if (names === undefined) this.#names.set(parent, new Set([baseNameOf(path)]))
+      else names.add(baseNameOf(path))
     }
     for (const feed of this.#feeds) feed.changed(path)
   }
@@ -262,11 +262,11 @@ export class Cache {
       this.#todo.set(path, this.#todo.get(path) === true)
       return
     }
-    for (const name of this.#names.get(path) ?? []) this.#drop(childOf(path, name))
+    for (const name of this.#names.get(path) ?? []) this.#drop(childPathOf(path, name))
     if (!this.#values.delete(path)) return
     const parent = parentOf(path) || '/'
     const siblings = this.#names.get(parent)
-    siblings?.delete(nameOf(path))
+    siblings?.delete(baseNameOf(path))
     if (siblings?.size === 0) this.#names.delete(parent)
     for (const feed of this.#feeds) feed.changed(path)
   }
@@ -303,7 +303,7 @@ export class Cache {
     this.#rounds.clear()
     // While the client is being closed, a read may fail with `closing` before the client's state
     // changes. That is a normal end, so the `for await` loops over the cache must not throw.
-    const fault = hasCode(error, 'closing') ? undefined : error
+    const fault = hasErrorCode(error, 'closing') ? undefined : error
     for (const feed of this.#feeds) feed.end(fault)
     this.#feeds.clear()
   }

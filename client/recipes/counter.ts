@@ -1,16 +1,16 @@
-import { checkNoMore } from '../arguments.ts'
-import { childOf } from '../chroot.ts'
+import { checkNoMoreArguments } from '../arguments.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasCode, persist, type Signal } from '../persist.ts'
+import { hasErrorCode, retryTransient, type Signal } from '../persist.ts'
 import {
+  checkedSignalOf,
   checkRecipe,
-  contentOf,
   createIfMissing,
-  KEEP_NAME,
+  getDataIfExists,
+  PLACEHOLDER_CHILD_NAME,
   type RecipeOptions,
-  signalOf,
   type Waiting,
 } from './steps.ts'
 import { WriteWitness } from './witness.ts'
@@ -56,8 +56,8 @@ export class Counter {
    * doesn't create the znode.
    */
   async get(): Promise<number> {
-    checkNoMore(arguments[0], { operation: 'get', path: this.#path })
-    return this.#valueOf((await contentOf(this.#zk, this.#path))?.data ?? null)
+    checkNoMoreArguments(arguments[0], { operation: 'get', path: this.#path })
+    return this.#valueOf((await getDataIfExists(this.#zk, this.#path))?.data ?? null)
   }
 
   /**
@@ -65,7 +65,7 @@ export class Counter {
    * call, nothing was added.
    */
   async add(amount: number = 1, options: Waiting = {}): Promise<number> {
-    const signal = signalOf(options, 'add', this.#path)
+    const signal = checkedSignalOf(options, 'add', this.#path)
     if (!Number.isSafeInteger(amount)) throw this.#invalid(`the amount is ${String(amount)}`)
     return await this.#witness.inTurn(async write => {
       for (;;) {
@@ -79,10 +79,10 @@ export class Counter {
           this.#known = { value: next, version: version + 1, session }
           return next
         } catch (error) {
-          if (!hasCode(error, 'badVersion', 'noNode')) throw error
+          if (!hasErrorCode(error, 'badVersion', 'noNode')) throw error
           // Another client has written first. Sync before reading again, because our server may be
           // behind.
-          await persist(this.#zk, () => this.#zk.sync(this.#path), signal)
+          await retryTransient(this.#zk, () => this.#zk.sync(this.#path), signal)
         }
       }
     }, signal)
@@ -92,7 +92,7 @@ export class Counter {
   async #read(signal: Signal | undefined): Promise<State> {
     const zk = this.#zk
     for (;;) {
-      const found = await contentOf(zk, this.#path, signal)
+      const found = await getDataIfExists(zk, this.#path, signal)
       if (found === undefined) {
         await createIfMissing(zk, this.#path, bytesOf(0), 'persistent', this.#options, signal)
         continue
@@ -110,7 +110,7 @@ export class Counter {
    * stat doesn't reveal whether a znode is a container.
    */
   async #keep(signal: Signal | undefined): Promise<void> {
-    const path = childOf(this.#path, KEEP_NAME)
+    const path = childPathOf(this.#path, PLACEHOLDER_CHILD_NAME)
     await createIfMissing(this.#zk, path, null, 'persistent', this.#options, signal)
   }
 

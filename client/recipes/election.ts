@@ -1,36 +1,36 @@
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import type { Watched } from '../options.ts'
-import { hasCode, orAbort, restore, type Signal } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryAlsoOverQuota, type Signal } from '../persist.ts'
 import type { Hold } from './hold.ts'
-import { Line, type LineRules } from './line.ts'
+import { WaitingLine, type WaitingLineRules } from './line.ts'
 import {
+  checkedSignalOf,
   checkRecipe,
-  childrenOf,
-  contentOf,
+  getChildrenOrEmpty,
+  getDataIfExists,
   type RecipeOptions,
-  signalOf,
-  untilEvent,
   type Waiting,
+  waitForEvent,
 } from './steps.ts'
 
 /**
  * Candidates also wait for znodes with `__lock__` in their name, because kazoo's Election recipe
  * gives its znodes such names.
  */
-const RULES: LineRules = { name: 'latch-', rivals: ['latch-', '__lock__'] }
+const RULES: WaitingLineRules = { name: 'latch-', rivals: ['latch-', '__lock__'] }
 
 /** Elects one leader among several candidates. It is compatible with Curator's LeaderLatch. */
 export class Election {
   readonly #zk: ZkClient
   readonly #path: string
-  readonly #line: Line
+  readonly #line: WaitingLine
 
   constructor(zk: ZkClient, path: string, options: RecipeOptions = {}) {
     checkRecipe('Election', path, options)
     this.#zk = zk
     this.#path = path
-    this.#line = new Line(zk, path, RULES, options)
+    this.#line = new WaitingLine(zk, path, RULES, options)
   }
 
   /**
@@ -38,7 +38,7 @@ export class Election {
    * leadership.
    */
   async win(id: string, options: Waiting = {}): Promise<Hold> {
-    return await this.#line.enter(id, signalOf(options, 'win', this.#path))
+    return await this.#line.enter(id, checkedSignalOf(options, 'win', this.#path))
   }
 
   /**
@@ -49,20 +49,20 @@ export class Election {
    * off.
    */
   async *stand(id: string, options: Waiting = {}): AsyncGenerator<Hold, void, undefined> {
-    const signal = signalOf(options, 'stand', this.#path)
+    const signal = checkedSignalOf(options, 'stand', this.#path)
     const enter = (): Promise<Hold> => this.#line.enter(id, signal)
     try {
       for (;;) {
-        const hold = await restore(this.#zk, enter, signal)
+        const hold = await retryAlsoOverQuota(this.#zk, enter, signal)
         try {
           yield hold
-          await orAbort(hold.ended, signal)
+          await raceWithAbort(hold.ended, signal)
         } finally {
           await hold.release()
         }
       }
     } catch (error) {
-      if (!hasCode(error, 'closing')) throw error
+      if (!hasErrorCode(error, 'closing')) throw error
     }
   }
 
@@ -72,7 +72,7 @@ export class Election {
    */
   async candidates(): Promise<readonly string[]> {
     const paths = await this.#paths()
-    const found = await Promise.all(paths.map(path => contentOf(this.#zk, path)))
+    const found = await Promise.all(paths.map(path => getDataIfExists(this.#zk, path)))
     return found.flatMap(each => each?.text ?? [])
   }
 
@@ -87,12 +87,12 @@ export class Election {
    * creates no znode.
    */
   async *follow(options: Waiting = {}): AsyncGenerator<string | undefined, void, undefined> {
-    const signal = signalOf(options, 'follow', this.#path)
+    const signal = checkedSignalOf(options, 'follow', this.#path)
     const zk = this.#zk
     try {
       // `known` is null until the first value has been yielded.
       for (let known: string | undefined | null = null; ; ) {
-        const first = await orAbort(this.#first(signal), signal)
+        const first = await raceWithAbort(this.#first(signal), signal)
         if (first?.path !== known) yield first?.id
         known = first?.path
         const arm = async (watched: Watched): Promise<unknown> => {
@@ -101,10 +101,10 @@ export class Election {
           if ((await zk.exists(this.#path, { watch })) === undefined) return false
           return (await this.#paths(watched)).length > 0
         }
-        await untilEvent(zk, first?.path ?? this.#path, arm, signal)
+        await waitForEvent(zk, first?.path ?? this.#path, arm, signal)
       }
     } catch (error) {
-      if (!hasCode(error, 'closing')) throw error
+      if (!hasErrorCode(error, 'closing')) throw error
     }
   }
 
@@ -114,13 +114,13 @@ export class Election {
     for (;;) {
       const [path] = await this.#paths({ signal })
       if (path === undefined) return undefined
-      const content = await contentOf(this.#zk, path, signal)
+      const content = await getDataIfExists(this.#zk, path, signal)
       if (content !== undefined) return { path, id: content.text }
     }
   }
 
   async #paths(watched?: Watched): Promise<readonly string[]> {
-    const names = this.#line.inOrder(await childrenOf(this.#zk, this.#path, watched))
-    return names.map(name => childOf(this.#path, name))
+    const names = this.#line.inOrder(await getChildrenOrEmpty(this.#zk, this.#path, watched))
+    return names.map(name => childPathOf(this.#path, name))
   }
 }

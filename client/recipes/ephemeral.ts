@@ -1,18 +1,24 @@
 import { parentOf } from '../../lib/wire/paths.ts'
-import { ABORTABLE, checkOptions, LIST } from '../arguments.ts'
+import { ABORTABLE_RULES, checkOptions, LIST_RULE } from '../arguments.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import type { Watched } from '../options.ts'
-import { hasCode, orAbort, persist, restore, unless } from '../persist.ts'
-import { bytesOf, type Data } from '../znodes.ts'
+import {
+  hasErrorCode,
+  ignoreErrorCode,
+  raceWithAbort,
+  retryAlsoOverQuota,
+  retryTransient,
+} from '../persist.ts'
+import { type Data, encodeZnodeData } from '../znodes.ts'
 import {
   AbortController,
   awaitRemoval,
   checkRecipe,
-  inContainer,
   type RecipeOptions,
-  untilEvent,
+  retryWithContainers,
   type Waiting,
+  waitForEvent,
 } from './steps.ts'
 
 /**
@@ -46,7 +52,7 @@ export class Ephemeral {
     data: Data = null,
     options: RecipeOptions & Waiting = {},
   ): Promise<Ephemeral> {
-    checkOptions(options, { acl: LIST, ...ABORTABLE }, { operation: 'open', path })
+    checkOptions(options, { acl: LIST_RULE, ...ABORTABLE_RULES }, { operation: 'open', path })
     return await whenCreated(new Ephemeral(zk, path, data, { acl: options.acl }), options)
   }
 
@@ -65,7 +71,7 @@ export class Ephemeral {
       // Treat these errors as a normal end. While the client is closing, the server deletes the
       // znode. This class may notice the deletion before it learns that the client is closed. It
       // then tries to create the znode again, and that request fails.
-      if (!hasCode(error, 'closing', 'sessionExpired')) throw error
+      if (!hasErrorCode(error, 'closing', 'sessionExpired')) throw error
     })
     const never = this.ended.then(() => {
       const code = zk.state === 'expired' ? 'sessionExpired' : 'closing'
@@ -78,11 +84,12 @@ export class Ephemeral {
 
   /** Changes the data. The new data is also used whenever the znode is created again. */
   async set(data: Data): Promise<void> {
-    this.#data = bytesOf(data, { operation: 'set', path: this.path })
+    this.#data = encodeZnodeData(data, { operation: 'set', path: this.path })
     const write = async (): Promise<void> => {
-      if (await this.#isOwn()) await unless('noNode', this.#zk.setData(this.path, this.#data))
+      if (await this.#isOwn())
+        await ignoreErrorCode('noNode', this.#zk.setData(this.path, this.#data))
     }
-    await this.#untilClosed(persist(this.#zk, write, this.#closing.signal))
+    await this.#untilClosed(retryTransient(this.#zk, write, this.#closing.signal))
   }
 
   /** Deletes the znode for good, so that it isn't created again. */
@@ -101,10 +108,10 @@ export class Ephemeral {
   async #stay(onCreated: () => void): Promise<void> {
     const zk = this.#zk
     await this.#untilClosed(this.#keep(onCreated))
-    await persist(zk, async () => {
+    await retryTransient(zk, async () => {
       // Check the owner before deleting, because the znode at this path may belong to another
       // client by now.
-      if (await this.#isOwn()) await unless('noNode', zk.delete(this.path))
+      if (await this.#isOwn()) await ignoreErrorCode('noNode', zk.delete(this.path))
     })
   }
 
@@ -113,10 +120,10 @@ export class Ephemeral {
     const { signal } = this.#closing
     const read = ({ watch }: Watched): Promise<unknown> => zk.getData(this.path, { watch })
     while (!signal.aborted) {
-      const repeat = this.#owner === undefined ? persist : restore
+      const repeat = this.#owner === undefined ? retryTransient : retryAlsoOverQuota
       if (await repeat(zk, () => this.#create(), signal)) onCreated()
       // Wait until the znode is gone, whether it is ours or belongs to another session.
-      await untilEvent(zk, this.path, read, signal)
+      await waitForEvent(zk, this.path, read, signal)
     }
   }
 
@@ -134,7 +141,7 @@ export class Ephemeral {
     const data = this.#data
     const kind = { mode: 'ephemeral', acl: this.#options.acl } as const
     const create = (): ReturnType<ZkClient['create']> => zk.create(this.path, data, kind)
-    const request = inContainer(zk, parentOf(this.path), this.#options, create).catch(
+    const request = retryWithContainers(zk, parentOf(this.path), this.#options, create).catch(
       (error: unknown) => {
         // The create may have succeeded, so record the owner now. If `close` is called before the
         // next attempt, it must still delete the znode.
@@ -144,10 +151,12 @@ export class Ephemeral {
     )
     // If the znode exists, check its owner, because an earlier attempt whose answer was lost may
     // have created it.
-    const stat = (await unless('nodeExists', request))?.stat ?? (await zk.exists(this.path))
+    const stat =
+      (await ignoreErrorCode('nodeExists', request))?.stat ?? (await zk.exists(this.path))
     if (stat === undefined || stat.ephemeralOwner !== zk.session?.id) return false
     this.#owner = stat.ephemeralOwner
-    if (this.#data !== data) await restore(zk, () => this.set(this.#data), this.#closing.signal)
+    if (this.#data !== data)
+      await retryAlsoOverQuota(zk, () => this.set(this.#data), this.#closing.signal)
     return true
   }
 
@@ -160,7 +169,7 @@ export class Ephemeral {
 /** Waits until the znode has been created. If the wait fails or is aborted, closes `znode`. */
 export async function whenCreated<T extends Ephemeral>(znode: T, { signal }: Waiting): Promise<T> {
   try {
-    await orAbort(znode.created, signal)
+    await raceWithAbort(znode.created, signal)
     return znode
   } catch (error) {
     void znode.close().catch(() => {})

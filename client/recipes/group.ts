@@ -1,19 +1,19 @@
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import type { Watched } from '../options.ts'
-import { hasCode, orAbort } from '../persist.ts'
+import { hasErrorCode, raceWithAbort } from '../persist.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import { Ephemeral, whenCreated } from './ephemeral.ts'
 import {
+  checkedSignalOf,
   checkRecipe,
-  childrenOf,
-  contentOf,
+  getChildrenOrEmpty,
+  getDataIfExists,
   type RecipeOptions,
-  signalOf,
   sortedChildren,
-  untilEvent,
   type Waiting,
+  waitForEvent,
 } from './steps.ts'
 
 /** Tracks which clients of a group are alive. It is compatible with Curator's GroupMember. */
@@ -39,17 +39,17 @@ export class Group {
       const reason = `the id is "${id}"; expected the name of a znode`
       throw new ZkError('badArguments', { operation: 'join', path: this.#path }, { reason })
     }
-    const signal = signalOf(options, 'join', this.#path)
+    const signal = checkedSignalOf(options, 'join', this.#path)
     const membership = new Membership(this.#zk, this.#path, id, data, this.#options)
     return await whenCreated(membership, { signal })
   }
 
   /** Returns the current members with their data. */
   async members(): Promise<ReadonlyMap<string, ZnodeData>> {
-    const ids = [...(await childrenOf(this.#zk, this.#path))].sort()
+    const ids = [...(await getChildrenOrEmpty(this.#zk, this.#path))].sort()
     const found = await Promise.all(
       ids.map(async id => {
-        const content = await contentOf(this.#zk, childOf(this.#path, id))
+        const content = await getDataIfExists(this.#zk, childPathOf(this.#path, id))
         return content === undefined ? [] : [[id, content] as const]
       }),
     )
@@ -61,19 +61,19 @@ export class Group {
    * the client is closed.
    */
   async *follow(options: Waiting = {}): AsyncGenerator<readonly string[], void, undefined> {
-    const signal = signalOf(options, 'follow', this.#path)
+    const signal = checkedSignalOf(options, 'follow', this.#path)
     try {
       for (;;) {
-        const ids = await orAbort(this.#ids({ signal }), signal)
+        const ids = await raceWithAbort(this.#ids({ signal }), signal)
         yield ids
         const isOther = async (watched: Watched): Promise<boolean> => {
           return (await this.#ids(watched)).join('/') !== ids.join('/')
         }
-        await untilEvent(this.#zk, this.#path, isOther, signal)
+        await waitForEvent(this.#zk, this.#path, isOther, signal)
       }
     } catch (error) {
       // If the client is closed during a read, end the loop without an error.
-      if (!hasCode(error, 'closing')) throw error
+      if (!hasErrorCode(error, 'closing')) throw error
     }
   }
 
@@ -88,7 +88,7 @@ export class Membership extends Ephemeral {
   readonly joined: Promise<void> = this.created
 
   constructor(zk: ZkClient, group: string, id: string, data: Data, options: RecipeOptions) {
-    super(zk, childOf(group, id), data, options)
+    super(zk, childPathOf(group, id), data, options)
   }
 
   async leave(): Promise<void> {

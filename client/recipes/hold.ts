@@ -5,10 +5,10 @@
 import type { Signal } from '../ask.ts'
 import type { ZkClient } from '../client.ts'
 import { isWatchRefusal } from '../errors.ts'
-import { hasCode, orAbort, persist } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryTransient } from '../persist.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { Created } from '../znodes.ts'
-import { AbortController, removeOwn, untilClient } from './steps.ts'
+import { AbortController, removeOwnZnode, waitForClientState } from './steps.ts'
 
 declare global {
   /**
@@ -63,11 +63,11 @@ export class Hold {
    */
   static async of(zk: ZkClient, own: Created, signal?: Signal): Promise<Hold | undefined> {
     const isOwn = (): boolean => !zk.isOver && own.stat.ephemeralOwner === zk.session?.id
-    await untilClient(zk, () => !zk.isInDoubt || !isOwn(), signal)
+    await waitForClientState(zk, () => !zk.isInDoubt || !isOwn(), signal)
     if (!isOwn() || zk.isInDoubt) return undefined
     const hold = new Hold(zk, own)
     try {
-      await orAbort(hold.#watch(), signal)
+      await raceWithAbort(hold.#watch(), signal)
     } catch (error) {
       hold.#end().catch(() => {})
       throw error
@@ -124,7 +124,7 @@ export class Hold {
 
   #end(): Promise<void> {
     for (const ending of this.#endings.splice(0)) ending()
-    this.#removal ??= removeOwn(this.#zk, this.path)
+    this.#removal ??= removeOwnZnode(this.#zk, this.path)
     return this.#removal
   }
 
@@ -157,10 +157,10 @@ export class Hold {
         .catch(() => {})
     }
     try {
-      await persist(zk, () => zk.getData(this.path, { watch }).catch(poll), signal)
+      await retryTransient(zk, () => zk.getData(this.path, { watch }).catch(poll), signal)
     } catch (error) {
       if (error === signal.reason) return
-      const isGone = hasCode(error, 'noNode')
+      const isGone = hasErrorCode(error, 'noNode')
       this.#lose(isGone ? DELETED : String(error))
       if (!isGone) throw error
     }
@@ -171,7 +171,7 @@ export class Hold {
  * Runs `work` and releases the hold. Rejects with LostHoldError if the hold was lost while `work`
  * ran.
  */
-export async function runWith<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
+export async function runWhileHolding<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
   try {
     const result = await work(hold)
     // `isCertain` is false if the hold was lost, but also if `work` has released it. So check the

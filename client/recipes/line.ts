@@ -3,21 +3,27 @@
  * front hold a lock, a semaphore lease or the leadership.
  */
 import type { Signal } from '../ask.ts'
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { isWatchRefusal } from '../errors.ts'
 import type { Watched } from '../options.ts'
-import { orAbort } from '../persist.ts'
+import { raceWithAbort } from '../persist.ts'
 import type { Created, Data } from '../znodes.ts'
 import { Hold } from './hold.ts'
-import { childrenOf, createOwn, type RecipeOptions, removeOwn, untilEvent } from './steps.ts'
+import {
+  createOwnZnode,
+  getChildrenOrEmpty,
+  type RecipeOptions,
+  removeOwnZnode,
+  waitForEvent,
+} from './steps.ts'
 
 /**
  * Describes the znodes of a waiting line. Each znode's name ends with a sequence number. The text
  * directly before that number is called the prefix, and says what kind of client the znode stands
  * for.
  */
-export interface LineRules {
+export interface WaitingLineRules {
   /** The prefix of this client's znode. */
   readonly name: string
   /**
@@ -33,13 +39,13 @@ export interface LineRules {
 
 type Turn = 'first' | 'behind' | 'gone'
 
-export class Line {
+export class WaitingLine {
   readonly path: string
   readonly #zk: ZkClient
-  readonly #rules: LineRules
+  readonly #rules: WaitingLineRules
   readonly #options: RecipeOptions
 
-  constructor(zk: ZkClient, path: string, rules: LineRules, options: RecipeOptions) {
+  constructor(zk: ZkClient, path: string, rules: WaitingLineRules, options: RecipeOptions) {
     this.path = path
     this.#zk = zk
     this.#rules = rules
@@ -72,18 +78,18 @@ export class Line {
     try {
       for (;;) {
         if (signal?.aborted === true) throw signal.reason
-        const created = createOwn(zk, this.path, this.#rules.name, data, this.#options, signal)
-        const own = await orAbort(created, signal, ({ path }) => removeOwn(zk, path))
+        const created = createOwnZnode(zk, this.path, this.#rules.name, data, this.#options, signal)
+        const own = await raceWithAbort(created, signal, ({ path }) => removeOwnZnode(zk, path))
         try {
-          const turn = await orAbort(this.#turn(own, waits, signal), signal)
+          const turn = await raceWithAbort(this.#turn(own, waits, signal), signal)
           const held = turn === 'first' ? Hold.of(zk, own, signal) : Promise.resolve(undefined)
-          const hold = await orAbort(held, signal, late => late?.release())
+          const hold = await raceWithAbort(held, signal, late => late?.release())
           if (hold !== undefined) return hold
-          await orAbort(removeOwn(zk, own.path), signal)
+          await raceWithAbort(removeOwnZnode(zk, own.path), signal)
           if (turn === 'behind') return undefined
           // The session has expired, or the znode was deleted. Start again at the end of the line.
         } catch (error) {
-          void removeOwn(zk, own.path).catch(() => {})
+          void removeOwnZnode(zk, own.path).catch(() => {})
           throw error
         }
       }
@@ -98,8 +104,8 @@ export class Line {
     const name = own.path.slice(own.path.lastIndexOf('/') + 1)
     /**
      * Returns the znodes ahead of this client's znode that it must wait for (see
-     * `LineRules.rivals`). Returns undefined if this client's znode is gone, or belongs to an
-     * earlier session.
+     * `WaitingLineRules.rivals`). Returns undefined if this client's znode is gone, or belongs to
+     * an earlier session.
      */
     const rivalsBefore = (children: readonly string[]): readonly string[] | undefined => {
       if (!children.includes(name) || own.stat.ephemeralOwner !== zk.session?.id) return undefined
@@ -117,7 +123,7 @@ export class Line {
       return true
     }
     for (;;) {
-      const before = rivalsBefore(await childrenOf(zk, this.path, { signal }))
+      const before = rivalsBefore(await getChildrenOrEmpty(zk, this.path, { signal }))
       if (before === undefined || signal?.aborted === true) return 'gone'
       if (before.length < places) return 'first'
       if (!waits) return 'behind'
@@ -128,12 +134,12 @@ export class Line {
           const { children } = await zk.getChildren(this.path, { watch })
           return (rivalsBefore(children)?.length ?? 0) < places
         }
-        await untilEvent(zk, this.path, watched => isDue(watched).catch(poll), signal)
+        await waitForEvent(zk, this.path, watched => isDue(watched).catch(poll), signal)
       } else {
         // Each client watches only the znode directly ahead of its own, so that a release wakes few
         // clients.
-        const last = childOf(this.path, before.at(-1)!)
-        await untilEvent(zk, last, ({ watch }) => zk.getData(last, { watch }).catch(poll), signal)
+        const last = childPathOf(this.path, before.at(-1)!)
+        await waitForEvent(zk, last, ({ watch }) => zk.getData(last, { watch }).catch(poll), signal)
       }
     }
   }

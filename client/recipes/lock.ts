@@ -1,26 +1,26 @@
-import { checkArgument, FUNCTION } from '../arguments.ts'
+import { checkArgument, FUNCTION_RULE } from '../arguments.ts'
 import type { ZkClient } from '../client.ts'
-import { type Hold, runWith } from './hold.ts'
-import { Line, type LineRules } from './line.ts'
-import { checkRecipe, type RecipeOptions, signalOf, type Waiting } from './steps.ts'
+import { type Hold, runWhileHolding } from './hold.ts'
+import { WaitingLine, type WaitingLineRules } from './line.ts'
+import { checkedSignalOf, checkRecipe, type RecipeOptions, type Waiting } from './steps.ts'
 
 /** The name prefixes of exclusive locks in Curator, go-zookeeper and kazoo. */
 const WRITERS = ['lock-', '__WRIT__', '__lock__']
 /** The name prefixes of read locks in Curator and kazoo. */
 const READERS = ['__READ__', '__rlock__']
 
-export const MUTEX: LineRules = { name: 'lock-', rivals: [...WRITERS, ...READERS] }
-const WRITE: LineRules = { name: '__WRIT__', rivals: [...WRITERS, ...READERS] }
-const READ: LineRules = { name: '__READ__', rivals: WRITERS }
+export const MUTEX_RULES: WaitingLineRules = { name: 'lock-', rivals: [...WRITERS, ...READERS] }
+const WRITE: WaitingLineRules = { name: '__WRIT__', rivals: [...WRITERS, ...READERS] }
+const READ: WaitingLineRules = { name: '__READ__', rivals: WRITERS }
 
 /**
  * The methods that locks and semaphores have in common. Locks and semaphores are not reentrant: if
  * a client calls `acquire` twice, the second call is treated as if it came from another client.
  */
 export class Acquirable {
-  readonly #line: Pick<Line, 'path' | 'enter' | 'tryEnter'>
+  readonly #line: Pick<WaitingLine, 'path' | 'enter' | 'tryEnter'>
 
-  constructor(line: Pick<Line, 'path' | 'enter' | 'tryEnter'>) {
+  constructor(line: Pick<WaitingLine, 'path' | 'enter' | 'tryEnter'>) {
     this.#line = line
   }
 
@@ -29,12 +29,12 @@ export class Acquirable {
    * Clients are served in the order in which they asked.
    */
   async acquire(options: Waiting = {}): Promise<Hold> {
-    return await this.#line.enter('', signalOf(options, 'acquire', this.#line.path))
+    return await this.#line.enter('', checkedSignalOf(options, 'acquire', this.#line.path))
   }
 
   /** Like `acquire`, but returns undefined instead of waiting for another client. */
   async tryAcquire(options: Waiting = {}): Promise<Hold | undefined> {
-    return await this.#line.tryEnter('', signalOf(options, 'tryAcquire', this.#line.path))
+    return await this.#line.tryEnter('', checkedSignalOf(options, 'tryAcquire', this.#line.path))
   }
 
   /**
@@ -42,8 +42,8 @@ export class Acquirable {
    * if the lock or lease was lost before `work` ended.
    */
   async run<T>(work: (hold: Hold) => Promise<T>, options: Waiting = {}): Promise<T> {
-    checkArgument('work', work, FUNCTION, { operation: 'run', path: this.#line.path })
-    return await runWith(await this.acquire(options), work)
+    checkArgument('work', work, FUNCTION_RULE, { operation: 'run', path: this.#line.path })
+    return await runWhileHolding(await this.acquire(options), work)
   }
 }
 
@@ -54,7 +54,7 @@ export class Acquirable {
 export class Lock extends Acquirable {
   constructor(zk: ZkClient, path: string, options: RecipeOptions = {}) {
     checkRecipe('Lock', path, options)
-    super(new Line(zk, path, MUTEX, options))
+    super(new WaitingLine(zk, path, MUTEX_RULES, options))
   }
 }
 
@@ -68,7 +68,7 @@ export class ReadWriteLock {
 
   constructor(zk: ZkClient, path: string, options: RecipeOptions = {}) {
     checkRecipe('ReadWriteLock', path, options)
-    this.read = new Acquirable(new Line(zk, path, READ, options))
-    this.write = new Acquirable(new Line(zk, path, WRITE, options))
+    this.read = new Acquirable(new WaitingLine(zk, path, READ, options))
+    this.write = new Acquirable(new WaitingLine(zk, path, WRITE, options))
   }
 }

@@ -1,19 +1,25 @@
 import type { Signal } from '../ask.ts'
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
 import type { Watched } from '../options.ts'
-import { hasCode, orAbort, persist, throwIfAborted, unless } from '../persist.ts'
+import {
+  hasErrorCode,
+  ignoreErrorCode,
+  raceWithAbort,
+  retryTransient,
+  throwIfAborted,
+} from '../persist.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import {
+  checkedSignalOf,
   checkRecipe,
-  childrenOf,
   createIfMissing,
+  getChildrenOrEmpty,
   type RecipeOptions,
-  signalOf,
   sortedChildren,
-  untilEvent,
   type Waiting,
+  waitForEvent,
 } from './steps.ts'
 import { WriteWitness } from './witness.ts'
 
@@ -51,13 +57,16 @@ export class Queue {
 
   /** Adds an item at the end. If the signal aborts the call, the item was not added. */
   async offer(data: Data, waiting: Waiting = {}): Promise<void> {
-    const signal = signalOf(waiting, 'offer', this.#path)
+    const signal = checkedSignalOf(waiting, 'offer', this.#path)
     const zk = this.#zk
     const options = this.#options
-    const item = op.create(childOf(this.#path, NAME), data, { sequential: true, acl: options.acl })
+    const item = op.create(childPathOf(this.#path, NAME), data, {
+      sequential: true,
+      acl: options.acl,
+    })
     await this.#offers.inTurn(async write => {
       for (;;) {
-        const isWritten = await unless('noNode', write(item))
+        const isWritten = await ignoreErrorCode('noNode', write(item))
         if (isWritten === true) return
         if (isWritten === undefined)
           await createIfMissing(zk, this.#path, null, 'container', options, signal)
@@ -67,19 +76,19 @@ export class Queue {
 
   /** Removes and returns the first item. Returns undefined if the queue is empty. */
   async poll(options: Waiting = {}): Promise<ZnodeData | undefined> {
-    return await this.#poll(signalOf(options, 'poll', this.#path))
+    return await this.#poll(checkedSignalOf(options, 'poll', this.#path))
   }
 
   /** Removes and returns the first item. If the queue is empty, waits until an item is added. */
   async take(options: Waiting = {}): Promise<ZnodeData> {
-    const signal = signalOf(options, 'take', this.#path)
+    const signal = checkedSignalOf(options, 'take', this.#path)
     for (;;) {
       const item = await this.#poll(signal)
       if (item !== undefined) return item
       const isFilled = async (watched: Watched): Promise<boolean> => {
         return (await sortedChildren(this.#zk, this.#path, this.#options, watched)).some(isItem)
       }
-      await untilEvent(this.#zk, this.#path, isFilled, signal)
+      await waitForEvent(this.#zk, this.#path, isFilled, signal)
     }
   }
 
@@ -89,16 +98,16 @@ export class Queue {
   async #poll(signal: Signal | undefined): Promise<ZnodeData | undefined> {
     for (;;) {
       throwIfAborted(signal)
-      if (this.#known.length === 0) this.#known = await orAbort(this.#names(signal), signal)
+      if (this.#known.length === 0) this.#known = await raceWithAbort(this.#names(signal), signal)
       const name = this.#known.pop()
       if (name === undefined) return undefined
       try {
-        const item = await this.#remove(childOf(this.#path, name), signal)
+        const item = await this.#remove(childPathOf(this.#path, name), signal)
         if (item !== undefined) return item
         this.#known = []
       } catch (error) {
         // Another client has taken the item.
-        if (hasCode(error, 'noNode')) continue
+        if (hasErrorCode(error, 'noNode')) continue
         // The item may still be at the front of the queue, so list the queue again next time.
         this.#known = []
         throw error
@@ -113,13 +122,14 @@ export class Queue {
    */
   async #remove(path: string, signal: Signal | undefined): Promise<ZnodeData | undefined> {
     const read = async (): Promise<ZnodeData> => {
-      const request = persist(this.#zk, () => this.#zk.getData(path), signal)
-      return await orAbort(request, signal)
+      const request = retryTransient(this.#zk, () => this.#zk.getData(path), signal)
+      return await raceWithAbort(request, signal)
     }
     const item = await read()
     return await this.#removals.inTurn(async write => {
       while (!(await write(op.delete(path)))) {
-        if ((await unless('noNode', read()))?.stat.czxid !== item.stat.czxid) return undefined
+        if ((await ignoreErrorCode('noNode', read()))?.stat.czxid !== item.stat.czxid)
+          return undefined
       }
       return item
     }, signal)
@@ -127,7 +137,10 @@ export class Queue {
 
   /** Returns the names of all items in reverse order, so that the oldest is at the end. */
   async #names(signal: Signal | undefined): Promise<string[]> {
-    return (await childrenOf(this.#zk, this.#path, { signal })).filter(isItem).sort().reverse()
+    return (await getChildrenOrEmpty(this.#zk, this.#path, { signal }))
+      .filter(isItem)
+      .sort()
+      .reverse()
   }
 }
 

@@ -1,8 +1,8 @@
-import { COUNT, checkArgument } from '../arguments.ts'
-import { childOf } from '../chroot.ts'
+import { COUNT_RULE, checkArgument } from '../arguments.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { Line } from './line.ts'
-import { Acquirable, MUTEX } from './lock.ts'
+import { WaitingLine } from './line.ts'
+import { Acquirable, MUTEX_RULES } from './lock.ts'
 import { checkRecipe, type RecipeOptions } from './steps.ts'
 
 /**
@@ -12,13 +12,13 @@ import { checkRecipe, type RecipeOptions } from './steps.ts'
 export class Semaphore extends Acquirable {
   constructor(zk: ZkClient, path: string, leases: number, options: RecipeOptions = {}) {
     checkRecipe('Semaphore', path, options)
-    checkArgument('leases', leases, COUNT, { operation: 'Semaphore', path })
+    checkArgument('leases', leases, COUNT_RULE, { operation: 'Semaphore', path })
     const rules = { name: 'lease-', rivals: ['lease-'], places: leases }
-    const holders = new Line(zk, childOf(path, 'leases'), rules, options)
+    const holders = new WaitingLine(zk, childPathOf(path, 'leases'), rules, options)
     // Curator counts every child of the znode `leases` as a granted lease, so waiting clients can't
     // all queue there. They first queue for a separate lock under the znode `locks`. Only the
     // client that holds this lock may create a child of `leases` and wait for a lease.
-    const waiters = new Line(zk, childOf(path, 'locks'), MUTEX, options)
+    const waiters = new WaitingLine(zk, childPathOf(path, 'locks'), MUTEX_RULES, options)
     super({
       path,
       enter: async (data, signal) => {

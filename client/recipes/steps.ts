@@ -3,13 +3,19 @@
  * server refuses it temporarily.
  */
 import { parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
-import { ABORTABLE, checkOptions, LIST } from '../arguments.ts'
+import { ABORTABLE_RULES, checkOptions, LIST_RULE } from '../arguments.ts'
 import type { Signal } from '../ask.ts'
-import { Chroot, childOf } from '../chroot.ts'
+import { Chroot, childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { below, createProtected } from '../compound.ts'
+import { createProtected, retryWithParents } from '../compound.ts'
 import type { Watched } from '../options.ts'
-import { hasCode, orAbort, persist, restore, unless } from '../persist.ts'
+import {
+  hasErrorCode,
+  ignoreErrorCode,
+  raceWithAbort,
+  retryAlsoOverQuota,
+  retryTransient,
+} from '../persist.ts'
 import type { Children } from '../reads.ts'
 import type { Watcher } from '../watches.ts'
 import type { AclEntry, Created, Data, ZnodeData } from '../znodes.ts'
@@ -36,7 +42,7 @@ export const WITNESSES_PATH = '/zkcluster-witnesses'
  * The name of a persistent child that the counter recipe adds to its znode. If that znode is a
  * container, the child keeps the servers from deleting it.
  */
-export const KEEP_NAME = 'zkcluster-keep'
+export const PLACEHOLDER_CHILD_NAME = 'zkcluster-keep'
 
 interface Aborter {
   readonly signal: AbortSignal & Signal
@@ -51,15 +57,19 @@ export const AbortController: new () => Aborter = (
 /** Throws ZkError for wrong arguments of a recipe's constructor. */
 export function checkRecipe(operation: string, path: string, options: RecipeOptions): void {
   new Chroot('').full(operation, path)
-  checkOptions(options, { acl: LIST }, { operation, path })
+  checkOptions(options, { acl: LIST_RULE }, { operation, path })
 }
 
 /**
  * Checks the options of a recipe's method, and returns the signal. Throws the signal's reason if it
  * has already aborted, and ZkError for unknown options.
  */
-export function signalOf(options: Waiting, operation: string, path: string): Signal | undefined {
-  checkOptions(options, ABORTABLE, { operation, path })
+export function checkedSignalOf(
+  options: Waiting,
+  operation: string,
+  path: string,
+): Signal | undefined {
+  checkOptions(options, ABORTABLE_RULES, { operation, path })
   if (options.signal?.aborted === true) throw options.signal.reason
   return options.signal ?? undefined
 }
@@ -68,7 +78,7 @@ export function signalOf(options: Waiting, operation: string, path: string): Sig
  * Waits until `isDone` returns true. It is checked whenever the client's state or `isInDoubt`
  * changes.
  */
-export async function untilClient(
+export async function waitForClientState(
   zk: ZkClient,
   isDone: () => boolean,
   signal: Signal | undefined,
@@ -82,7 +92,7 @@ export async function untilClient(
     check()
   })
   try {
-    await orAbort(done, signal)
+    await raceWithAbort(done, signal)
   } finally {
     for (const off of offs) off()
   }
@@ -94,7 +104,7 @@ export async function untilClient(
  * with `noNode`, because no watch was set in that case. The watch is always removed at the end.
  * Afterwards, the caller must check its condition again, because it may still not hold.
  */
-export async function untilEvent(
+export async function waitForEvent(
   zk: ZkClient,
   path: string,
   arm: (watched: Watched) => Promise<unknown>,
@@ -107,14 +117,14 @@ export async function untilEvent(
   const watch: Watcher = () => wake()
   const offs = [zk.on('expired', () => wake()), zk.on('closed', () => wake())]
   const over = new AbortController()
-  const armed = persist(zk, () => arm({ watch, signal: over.signal }), over.signal).catch(
+  const armed = retryTransient(zk, () => arm({ watch, signal: over.signal }), over.signal).catch(
     (error: unknown) => {
-      if (hasCode(error, 'noNode')) return true
+      if (hasErrorCode(error, 'noNode')) return true
       throw error
     },
   )
   try {
-    await orAbort(
+    await raceWithAbort(
       Promise.race([event, armed.then(result => (result === true ? undefined : event))]),
       signal,
     )
@@ -131,13 +141,13 @@ export async function untilEvent(
  * Runs `request`. If `parent` is missing, creates it and its ancestors as containers and tries
  * again.
  */
-export async function inContainer<T>(
+export async function retryWithContainers<T>(
   zk: ZkClient,
   parent: string,
   { acl }: RecipeOptions,
   request: () => Promise<T>,
 ): Promise<T> {
-  return await below(zk, parent, { mode: 'container', acl }, request)
+  return await retryWithParents(zk, parent, { mode: 'container', acl }, request)
 }
 
 /** Creates a znode and its missing parents. Returns undefined if the znode exists already. */
@@ -150,28 +160,32 @@ export async function createIfMissing(
   signal?: Signal,
 ): Promise<Created | undefined> {
   const create = (): Promise<Created> => zk.create(path, data, { mode, acl: options.acl })
-  const request = persist(zk, () => inContainer(zk, parentOf(path), options, create), signal)
-  return await unless('nodeExists', request)
+  const request = retryTransient(
+    zk,
+    () => retryWithContainers(zk, parentOf(path), options, create),
+    signal,
+  )
+  return await ignoreErrorCode('nodeExists', request)
 }
 
 /** Returns the content of a znode, or undefined if the znode does not exist. */
-export async function contentOf(
+export async function getDataIfExists(
   zk: ZkClient,
   path: string,
   signal?: Signal,
 ): Promise<ZnodeData | undefined> {
-  const request = persist(zk, () => zk.getData(path), signal)
-  return await unless('noNode', request)
+  const request = retryTransient(zk, () => zk.getData(path), signal)
+  return await ignoreErrorCode('noNode', request)
 }
 
 /** Returns the names of the children, or an empty list if the znode does not exist. */
-export async function childrenOf(
+export async function getChildrenOrEmpty(
   zk: ZkClient,
   path: string,
   { watch, signal }: Watched = {},
 ): Promise<readonly string[]> {
-  const request = persist(zk, () => zk.getChildren(path, { watch }), signal)
-  return participantsOf(zk, path, (await unless('noNode', request))?.children ?? [])
+  const request = retryTransient(zk, () => zk.getChildren(path, { watch }), signal)
+  return participantsOf(zk, path, (await ignoreErrorCode('noNode', request))?.children ?? [])
 }
 
 /**
@@ -185,7 +199,11 @@ export async function sortedChildren(
   { watch, signal }: Watched,
 ): Promise<readonly string[]> {
   const list = (): Promise<Children> => zk.getChildren(path, { watch })
-  const { children } = await restore(zk, () => inContainer(zk, path, options, list), signal)
+  const { children } = await retryAlsoOverQuota(
+    zk,
+    () => retryWithContainers(zk, path, options, list),
+    signal,
+  )
   return participantsOf(zk, path, children).sort()
 }
 
@@ -195,13 +213,17 @@ export async function sortedChildren(
  */
 function participantsOf(zk: ZkClient, path: string, names: readonly string[]): string[] {
   return names.filter(name => {
-    const child = childOf(path, name)
-    return name !== KEEP_NAME && child !== WITNESSES_PATH && zk.chroot + child !== SYSTEM_PATH
+    const child = childPathOf(path, name)
+    return (
+      name !== PLACEHOLDER_CHILD_NAME &&
+      child !== WITNESSES_PATH &&
+      zk.chroot + child !== SYSTEM_PATH
+    )
   })
 }
 
 /** Creates an ephemeral sequential znode. A retry after a lost reply doesn't create a duplicate. */
-export async function createOwn(
+export async function createOwnZnode(
   zk: ZkClient,
   parent: string,
   name: string,
@@ -211,20 +233,20 @@ export async function createOwn(
 ): Promise<Created> {
   const kind = { mode: 'ephemeral', sequential: true, acl: options.acl } as const
   const create = (path: string): Promise<Created> => {
-    return inContainer(zk, parent, options, () => zk.create(path, data, kind))
+    return retryWithContainers(zk, parent, options, () => zk.create(path, data, kind))
   }
-  return await createProtected(zk, childOf(parent, name), create, signal)
+  return await createProtected(zk, childPathOf(parent, name), create, signal)
 }
 
 /** Deletes a znode if it is there. */
-export async function remove(zk: ZkClient, path: string, signal?: Signal): Promise<void> {
-  const request = persist(zk, () => zk.delete(path), signal)
-  await unless('noNode', request)
+export async function deleteIfExists(zk: ZkClient, path: string, signal?: Signal): Promise<void> {
+  const request = retryTransient(zk, () => zk.delete(path), signal)
+  await ignoreErrorCode('noNode', request)
 }
 
 /** Deletes an ephemeral znode with a unique name. Its session may have ended already. */
-export async function removeOwn(zk: ZkClient, path: string): Promise<void> {
-  await awaitRemoval(zk, remove(zk, path))
+export async function removeOwnZnode(zk: ZkClient, path: string): Promise<void> {
+  await awaitRemoval(zk, deleteIfExists(zk, path))
 }
 
 /**
@@ -237,11 +259,11 @@ export async function awaitRemoval(zk: ZkClient, removal: Promise<void>): Promis
   const over = new AbortController()
   const isCutOff = (): boolean => zk.state !== 'connected' && zk.isInDoubt
   try {
-    await Promise.race([removal, untilClient(zk, isCutOff, over.signal)])
+    await Promise.race([removal, waitForClientState(zk, isCutOff, over.signal)])
   } catch (error) {
     // If the client is closing or its session has ended, the error doesn't matter, because the
     // ephemeral znode is deleted with the session.
-    if (!hasCode(error, 'closing') && !zk.isOver) throw error
+    if (!hasErrorCode(error, 'closing') && !zk.isOver) throw error
   } finally {
     over.abort()
   }

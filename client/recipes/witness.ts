@@ -3,22 +3,27 @@
  * also changes an ephemeral znode of this client. That znode, the witness, shows whether the write
  * has happened.
  */
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
 import {
-  hasCode,
+  hasErrorCode,
+  ignoreErrorCode,
   isRefusal,
   isRetryable,
-  orAbort,
-  persist,
-  Retry,
+  RetryBackoff,
+  raceWithAbort,
+  retryTransient,
   type Signal,
   throwIfAborted,
-  unless,
 } from '../persist.ts'
-import { contentOf, inContainer, type RecipeOptions, WITNESSES_PATH } from './steps.ts'
+import {
+  getDataIfExists,
+  type RecipeOptions,
+  retryWithContainers,
+  WITNESSES_PATH,
+} from './steps.ts'
 
 /**
  * The two values of a witness znode. A write sets it to `DONE`, and cancelling a lost write sets it
@@ -87,7 +92,7 @@ export class WriteWitness {
     signal: Signal | undefined,
   ): Promise<T> {
     const earlier = this.#last
-    const retry = new Retry(this.#zk, signal)
+    const retry = new RetryBackoff(this.#zk, signal)
     const write: WitnessedWrite = async operation => {
       throwIfAborted(signal)
       let own: Own
@@ -97,7 +102,7 @@ export class WriteWitness {
         // The servers have no memory or quota left to create a witness znode. Send the delete
         // without a witness, because otherwise a full queue could never be emptied to free that
         // space.
-        if (isRefusal(error) && !hasCode(error, 'throttledOp') && this.#isRemoving) {
+        if (isRefusal(error) && !hasErrorCode(error, 'throttledOp') && this.#isRemoving) {
           return await this.#removeUnwitnessed(operation.path, retry)
         }
         if (!isRetryable(this.#zk, error)) throw error
@@ -106,7 +111,7 @@ export class WriteWitness {
       }
       return await this.#write(own, operation, retry)
     }
-    const result = orAbort(earlier, signal).then(() => work(write))
+    const result = raceWithAbort(earlier, signal).then(() => work(write))
     this.#last = Promise.allSettled([earlier, result]).then(() => {})
     return await result
   }
@@ -115,7 +120,7 @@ export class WriteWitness {
    * Deletes a znode without using a witness znode to track the outcome. If the answer is lost and
    * the znode is gone, we can't tell whether this client or another one deleted it.
    */
-  async #removeUnwitnessed(path: string, retry: Retry): Promise<boolean> {
+  async #removeUnwitnessed(path: string, retry: RetryBackoff): Promise<boolean> {
     const zk = this.#zk
     try {
       await zk.delete(path)
@@ -123,7 +128,7 @@ export class WriteWitness {
     } catch (error) {
       if (!isRetryable(zk, error)) throw error
       if (error instanceof ZkError && error.mayHaveHappened) {
-        const stat = persist(zk, () => zk.sync(path).then(() => zk.exists(path)))
+        const stat = retryTransient(zk, () => zk.sync(path).then(() => zk.exists(path)))
         if ((await stat.catch(() => undefined)) === undefined) throw error
       }
       await retry.after(error)
@@ -131,7 +136,7 @@ export class WriteWitness {
     }
   }
 
-  async #write(own: Own, operation: WriteOp<unknown>, retry: Retry): Promise<boolean> {
+  async #write(own: Own, operation: WriteOp<unknown>, retry: RetryBackoff): Promise<boolean> {
     // Don't use a witness znode from an earlier session. It is ephemeral, so it may disappear at
     // any moment.
     if (own.session !== this.#zk.session?.id) return false
@@ -144,7 +149,7 @@ export class WriteWitness {
       if (error instanceof MultiError && error.index === 0 && !isRefusal(error)) {
         // The witness znode can't be used again, because its session has expired or it was deleted.
         isUsable = false
-        if (hasCode(error, 'noNode', 'badVersion')) return false
+        if (hasErrorCode(error, 'noNode', 'badVersion')) return false
       }
       if (!isRetryable(this.#zk, error)) throw error
       if (error instanceof ZkError && error.mayHaveHappened) return await this.#settle(own, error)
@@ -163,12 +168,12 @@ export class WriteWitness {
   async #settle(own: Own, doubt: ZkError): Promise<boolean> {
     const zk = this.#zk
     try {
-      await unless(
+      await ignoreErrorCode(
         'badVersion',
-        persist(zk, () => zk.setData(own.path, VOID, { version: own.version })),
+        retryTransient(zk, () => zk.setData(own.path, VOID, { version: own.version })),
       )
       own.version++
-      const content = await contentOf(zk, own.path)
+      const content = await getDataIfExists(zk, own.path)
       if (content !== undefined) return content.text !== VOID
     } catch (error) {
       // A ZkError means that we couldn't find out whether the write was applied. In that case,
@@ -181,17 +186,22 @@ export class WriteWitness {
 
   async #create(): Promise<Own> {
     const createIn = async (parent: string): Promise<Own> => {
-      const path = childOf(parent, (this.#nextName ??= `_c_${this.#zk.uuid()}`))
+      const path = childPathOf(parent, (this.#nextName ??= `_c_${this.#zk.uuid()}`))
       const kind = { mode: 'ephemeral', acl: this.#options.acl } as const
       const create = (): Promise<unknown> => this.#zk.create(path, DONE, kind)
       // If the znode already exists, an earlier attempt has created it.
-      await unless('nodeExists', inContainer(this.#zk, parent, this.#options, create))
+      await ignoreErrorCode(
+        'nodeExists',
+        retryWithContainers(this.#zk, parent, this.#options, create),
+      )
       this.#nextName = undefined
       return { path, session: this.#zk.session?.id, version: 0 }
     }
     // Create the witness znode in `WITNESSES_PATH` if the ACLs allow it. A child of the recipe's
     // own znode is only the fallback, because Curator would mistake that child for one of the
     // recipe's items.
-    return (await unless('noAuth', createIn(WITNESSES_PATH))) ?? (await createIn(this.#home))
+    return (
+      (await ignoreErrorCode('noAuth', createIn(WITNESSES_PATH))) ?? (await createIn(this.#home))
+    )
   }
 }

@@ -3,20 +3,26 @@
  * reports what has already been deleted.
  */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasCode, unless } from '../persist.ts'
+import { hasErrorCode, ignoreErrorCode } from '../persist.ts'
 import { walkSubtree } from '../walk.ts'
-import { type AclEntry, isOpenFor } from '../znodes.ts'
-import type { Walk } from './job.ts'
+import { type AclEntry, grantsToEveryone } from '../znodes.ts'
+import type { SubtreeWalkOptions } from './job.ts'
 import { SubtreeError, UnfinishedError } from './job.ts'
-import { isHidden } from './read.ts'
-import { BATCH_BYTES, batchesOf, mapMany, probeWrite, unlessGone } from './requests.ts'
+import { isDigestHidden } from './read.ts'
+import {
+  BATCH_BYTES,
+  ignoreDeletedZnode,
+  mapConcurrently,
+  probeWrite,
+  splitIntoBatches,
+} from './requests.ts'
 
 /** Number of znodes that one request deletes, as in zkCli.sh. */
 export const DELETE_BATCH = 1000
@@ -33,20 +39,23 @@ const RESERVED = [SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH]
 const TRIED_CHARACTERS = 200_000
 
 /** Counts the znodes of a subtree. Rejects if the user cannot delete all of them. */
-export async function countDeletable({ zk, progress }: Walk, top: string): Promise<number> {
+export async function countDeletable(
+  { zk, progress }: SubtreeWalkOptions,
+  top: string,
+): Promise<number> {
   if (top === '/' || RESERVED.includes(zk.chroot + top)) {
     throw new SubtreeError(`${top} cannot be deleted`, 'name a znode below it')
   }
   const needsTry = triesOfAcls()
-  const above = await unless('noAuth', unlessGone(zk.getAcl(parentOf(top) || '/')))
+  const above = await ignoreErrorCode('noAuth', ignoreDeletedZnode(zk.getAcl(parentOf(top) || '/')))
   const outside = { needsTry: above === undefined || needsTry(above.acl) }
   let count = 0
   await walkSubtree<typeof outside>(top, {
     enter: async (path, parent = outside) => {
-      const request = unless('noAuth', readFamily(zk, path)).then(
+      const request = ignoreErrorCode('noAuth', readFamily(zk, path)).then(
         each => each ?? ('denied' as const),
       )
-      const found = await (path === top ? request : unlessGone(request))
+      const found = await (path === top ? request : ignoreDeletedZnode(request))
       if (found === undefined) return undefined
       count++
       if (parent.needsTry || found === 'denied') {
@@ -85,13 +94,13 @@ function triesOfAcls(): (acl: readonly AclEntry[]) => boolean {
   const tried = new Set<string>()
   let characters = 0
   return acl => {
-    if (isOpenFor(acl, Perms.delete)) return false
+    if (grantsToEveryone(acl, Perms.delete)) return false
     const key = JSON.stringify(acl)
     if (tried.has(key)) return false
     // The server hides the password hashes in an ACL from clients that may not change the ACL.
     // Don't remember an ACL with hidden hashes, because a different ACL could look the same and
     // would then not be tested.
-    if (!acl.some(isHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
+    if (!acl.some(isDigestHidden) && (characters += key.length) < TRIED_CHARACTERS) tried.add(key)
     return true
   }
 }
@@ -106,7 +115,7 @@ interface Deleting {
 
 /** Returns the number of deleted znodes. */
 export async function deleteSubtree(
-  walk: Walk,
+  walk: SubtreeWalkOptions,
   top: string,
   { batchSize = DELETE_BATCH, confirm }: Deleting = {},
 ): Promise<number> {
@@ -121,7 +130,10 @@ export async function deleteSubtree(
         enter: async path => {
           return {
             state: null,
-            children: await unless('noAuth', unlessGone(ChildNameReader.open(zk, path))),
+            children: await ignoreErrorCode(
+              'noAuth',
+              ignoreDeletedZnode(ChildNameReader.open(zk, path)),
+            ),
           }
         },
         leave: async path => {
@@ -142,7 +154,7 @@ export async function deleteSubtree(
     const { deleted } = batch
     const least = error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
     const part = deleted < total ? `${deleted} of ${total}` : deleted
-    throw new UnfinishedError(error, `${least}${part} znodes of ${shownName(top)} are deleted`)
+    throw new UnfinishedError(error, `${least}${part} znodes of ${escapeName(top)} are deleted`)
   }
 }
 
@@ -181,8 +193,8 @@ class DeleteBatch {
       this.deleted += paths.length
       return true
     } catch (error) {
-      if (!hasCode(error, 'noNode', 'notEmpty')) throw error
-      return (await mapMany(paths, path => this.#deleteOne(path))).at(-1) === true
+      if (!hasErrorCode(error, 'noNode', 'notEmpty')) throw error
+      return (await mapConcurrently(paths, path => this.#deleteOne(path))).at(-1) === true
     }
   }
 
@@ -196,7 +208,7 @@ class DeleteBatch {
       this.deleted++
       return true
     } catch (error) {
-      if (!hasCode(error, 'noNode', 'notEmpty')) throw error
+      if (!hasErrorCode(error, 'noNode', 'notEmpty')) throw error
       return error.code === 'noNode'
     }
   }
@@ -213,7 +225,7 @@ function requestBytes({ chroot }: ZkClient, path: string): number {
  * number of deleted znodes, and its result becomes part of the error message.
  */
 export async function deleteUnchanged(
-  { zk, progress }: Walk,
+  { zk, progress }: SubtreeWalkOptions,
   znodes: readonly { readonly path: string; readonly version: number }[],
   outcome: (deleted: number) => string,
   remedy: string,
@@ -221,14 +233,14 @@ export async function deleteUnchanged(
   let deleted = 0
   try {
     const sizeOf = ({ path }: { path: string }): number => requestBytes(zk, path)
-    for (const batch of batchesOf(znodes.toReversed(), DELETE_BATCH, sizeOf)) {
+    for (const batch of splitIntoBatches(znodes.toReversed(), DELETE_BATCH, sizeOf)) {
       progress?.('deleting', deleted, znodes.length)
       await zk.multi(batch.map(({ path, version }) => op.delete(path, version)))
       deleted += batch.length
     }
   } catch (error) {
-    const cause = hasCode(error, 'badVersion', 'notEmpty', 'noNode')
-      ? new SubtreeError(`Another client has changed ${shownName(error.path ?? '')}`)
+    const cause = hasErrorCode(error, 'badVersion', 'notEmpty', 'noNode')
+      ? new SubtreeError(`Another client has changed ${escapeName(error.path ?? '')}`)
       : error
     throw new UnfinishedError(cause, outcome(deleted), remedy)
   }

@@ -4,10 +4,10 @@ import type { QuotaLimits } from '../quota.ts'
 import type { AclEntry, CreateOptions } from '../znodes.ts'
 import { type AclJson, aclJson, type DataJson, dataJson } from './znode-json.ts'
 
-export const FORMAT = 'zk-export-1'
+export const EXPORT_FORMAT = 'zk-export-1'
 
 /** The properties of a znode that an export or copy preserves. */
-export interface Znode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
+export interface ExportedZnode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
   readonly path: string
   readonly data: Uint8Array | null
   readonly acl: readonly AclEntry[]
@@ -19,22 +19,22 @@ export interface Znode extends Pick<CreateOptions, 'mode' | 'ttlMs'> {
   readonly quota?: QuotaLimits | undefined
 }
 
-export interface ZnodeJson extends DataJson, Omit<Znode, 'data' | 'acl'> {
+export interface ZnodeJson extends DataJson, Omit<ExportedZnode, 'data' | 'acl'> {
   readonly acl: readonly AclJson[]
 }
 
 /** Returns `path` relative to `top`. The top itself becomes '/'. */
-export function belowTop(path: string, top: string): string {
+export function toRelativePath(path: string, top: string): string {
   return top === '/' ? path : path.slice(top.length) || '/'
 }
 
-/** The reverse of `belowTop`: turns a path that is relative to `top` into a full path. */
-export function atTop(top: string, path: string): string {
+/** The reverse of `toRelativePath`: turns a path that is relative to `top` into a full path. */
+export function toFullPath(top: string, path: string): string {
   if (path === '/') return top
   return top === '/' ? path : top + path
 }
 
-type Batches = AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
+type Batches = AsyncIterable<readonly ExportedZnode[]> | Iterable<readonly ExportedZnode[]>
 
 /**
  * Yields the text of the file in parts. Each znode has one line, so that files can be compared and
@@ -42,7 +42,7 @@ type Batches = AsyncIterable<readonly Znode[]> | Iterable<readonly Znode[]>
  * prints nothing.
  */
 export async function* printExport(top: string, batches: Batches): AsyncGenerator<string> {
-  let before = `{\n  "format": "${FORMAT}",\n  "path": ${JSON.stringify(top)},\n  "znodes": [\n`
+  let before = `{\n  "format": "${EXPORT_FORMAT}",\n  "path": ${JSON.stringify(top)},\n  "znodes": [\n`
   for await (const batch of batches) {
     if (batch.length === 0) continue
     yield before + batch.map(znode => `    ${JSON.stringify(jsonOf(znode, top))}`).join(',\n')
@@ -51,7 +51,10 @@ export async function* printExport(top: string, batches: Batches): AsyncGenerato
   yield '\n  ]\n}\n'
 }
 
-function jsonOf({ path, data, acl, mode, ttlMs, sequence, quota }: Znode, top: string): ZnodeJson {
+function jsonOf(
+  { path, data, acl, mode, ttlMs, sequence, quota }: ExportedZnode,
+  top: string,
+): ZnodeJson {
   const kept = { ...dataJson(data), acl: aclJson(acl), mode, ttlMs, sequence, quota }
-  return { path: belowTop(path, top), ...kept }
+  return { path: toRelativePath(path, top), ...kept }
 }

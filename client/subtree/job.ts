@@ -1,23 +1,23 @@
 /** How a long operation on a subtree reports progress, skipped znodes and failures to its user. */
 
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode } from '../persist.ts'
-import { unlessGone } from './requests.ts'
+import { hasErrorCode } from '../persist.ts'
+import { ignoreDeletedZnode } from './requests.ts'
 
 /**
  * Reports that `done` of `total` znodes have been processed, with `what` naming the action. It
  * throws if the user has stopped the command, so call it between requests.
  */
-export type Progress = (what: string, done: number, total: number | undefined) => void
+export type ProgressCallback = (what: string, done: number, total: number | undefined) => void
 
 /** The client and the callbacks of an operation on many znodes. */
-export interface Job {
+export interface SubtreeJob {
   readonly zk: ZkClient
   /** Prints a message for the user, separate from the result. */
   readonly note: (line: string) => void
   /** Shows the command's progress on a terminal. */
-  readonly progress: Progress
+  readonly progress: ProgressCallback
   /**
    * Warns that a znode is skipped because the user lacks a permission. A skipped znode changes the
    * command's exit code.
@@ -29,22 +29,23 @@ export interface Job {
  * The fields of a Job that are needed to walk a subtree. If `skip` is absent, the walk fails when
  * it reaches a znode that the user may not read.
  */
-export type Walk = Pick<Job, 'zk'> & Partial<Pick<Job, 'progress' | 'skip'>>
+export type SubtreeWalkOptions = Pick<SubtreeJob, 'zk'> &
+  Partial<Pick<SubtreeJob, 'progress' | 'skip'>>
 
 /**
  * Waits for a request. Returns undefined if the znode was deleted, or is skipped because the user
  * lacks a permission.
  */
-export async function unlessSkipped<T>(
-  { skip }: Walk,
+export async function ignoreSkippedZnode<T>(
+  { skip }: SubtreeWalkOptions,
   path: string,
   request: Promise<T>,
   reason?: string,
 ): Promise<T | undefined> {
   try {
-    return await unlessGone(request)
+    return await ignoreDeletedZnode(request)
   } catch (error) {
-    if (skip === undefined || !hasCode(error, 'noAuth')) throw error
+    if (skip === undefined || !hasErrorCode(error, 'noAuth')) throw error
     skip(path, reason)
     return undefined
   }
@@ -69,7 +70,7 @@ export class UnfinishedError extends SubtreeError {
   readonly outcome: string
 
   constructor(cause: unknown, outcome: string, advice?: string) {
-    super(`${messageOf(cause)}; ${outcome}`, advice)
+    super(`${errorMessageOf(cause)}; ${outcome}`, advice)
     this.cause = cause
     this.outcome = outcome
   }

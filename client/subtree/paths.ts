@@ -1,14 +1,14 @@
 /** The paths of a subtree, in memory. */
-import { nameOf } from '../../lib/wire/paths.ts'
+import { baseNameOf } from '../../lib/wire/paths.ts'
 import { walkSubtree } from '../walk.ts'
 import type { Watcher } from '../watches.ts'
-import { unlessSkipped, type Walk } from './job.ts'
+import { ignoreSkippedZnode, type SubtreeWalkOptions } from './job.ts'
 
-export interface Branch {
+export interface SubtreeBranch {
   readonly path: string
   readonly name: string
   /** Sorted by name. */
-  readonly children: readonly Branch[]
+  readonly children: readonly SubtreeBranch[]
 }
 
 interface Reading {
@@ -22,24 +22,24 @@ interface Reading {
  * does not exist.
  */
 export async function readSubtree(
-  walk: Walk,
+  walk: SubtreeWalkOptions,
   path: string,
   { watch, depth = Number.POSITIVE_INFINITY }: Reading = {},
-): Promise<Branch> {
-  interface Growing extends Branch {
+): Promise<SubtreeBranch> {
+  interface Growing extends SubtreeBranch {
     readonly level: number
     readonly children: Growing[]
   }
-  const top: Growing = { path, name: nameOf(path), level: 0, children: [] }
+  const top: Growing = { path, name: baseNameOf(path), level: 0, children: [] }
   await walkSubtree<Growing>(path, {
     enter: async (path, parent) => {
       const state = parent
-        ? { path, name: nameOf(path), level: parent.level + 1, children: [] }
+        ? { path, name: baseNameOf(path), level: parent.level + 1, children: [] }
         : top
       parent?.children.push(state)
       if (state.level >= depth) return undefined
       const request = walk.zk.getChildren(path, { watch })
-      const found = await (state === top ? request : unlessSkipped(walk, path, request))
+      const found = await (state === top ? request : ignoreSkippedZnode(walk, path, request))
       return { state, children: found?.children.toSorted() }
     },
     progress: count => walk.progress?.('listing', count, undefined),
@@ -48,7 +48,7 @@ export async function readSubtree(
 }
 
 /** Returns all paths, with parents before their children. */
-export function pathsOf(top: Branch): readonly string[] {
+export function subtreePaths(top: SubtreeBranch): readonly string[] {
   const branches = [top]
   // The loop also visits the branches that it appends, so it walks the whole tree level by level.
   for (const branch of branches) for (const child of branch.children) branches.push(child)
@@ -58,7 +58,7 @@ export function pathsOf(top: Branch): readonly string[] {
 /**
  * The paths in the order of `ls -R`: first the children of a znode, then the subtree of each child.
  */
-export function listedPaths(top: Branch): readonly string[] {
+export function listedPaths(top: SubtreeBranch): readonly string[] {
   const paths = [top.path]
   const open = [top]
   for (let branch = open.pop(); branch !== undefined; branch = open.pop()) {

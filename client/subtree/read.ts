@@ -1,26 +1,26 @@
 /** Reads the data, ACLs and quotas of a subtree, for exports and copies. */
 
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { orLostAcl } from '../../lib/wire/lost-acl.ts'
 import {
   isWithin,
-  LIMITS_NAME,
   parentOf,
+  pathLimitedByQuota,
+  QUOTA_LIMITS_NAME,
   QUOTA_PATH,
-  quotaSubject,
   SYSTEM_PATH,
 } from '../../lib/wire/paths.ts'
 import type { ZkClient } from '../client.ts'
-import { hasCode } from '../persist.ts'
+import { hasErrorCode } from '../persist.ts'
 import type { QuotaLimits } from '../quota.ts'
 import type { AclEntry } from '../znodes.ts'
-import { atTop, belowTop, type Znode } from './export-file.ts'
-import { type Job, SubtreeError } from './job.ts'
-import { pathsOf, readSubtree } from './paths.ts'
-import { unlessGone, valueBatches } from './requests.ts'
-import { sequenceOf } from './sequence.ts'
+import { type ExportedZnode, toFullPath, toRelativePath } from './export-file.ts'
+import { SubtreeError, type SubtreeJob } from './job.ts'
+import { readSubtree, subtreePaths } from './paths.ts'
+import { ignoreDeletedZnode, valueBatches } from './requests.ts'
+import { sequenceCounterOf } from './sequence.ts'
 
-export interface ReadZnode extends Znode {
+export interface ReadZnode extends ExportedZnode {
   readonly version: number
 }
 
@@ -31,7 +31,7 @@ export interface ReadZnode extends Znode {
  * modes to clients.
  */
 export async function* readZnodes(
-  job: Job,
+  job: SubtreeJob,
   top: string,
   onEphemeral: (path: string) => void,
 ): AsyncGenerator<readonly ReadZnode[]> {
@@ -39,10 +39,10 @@ export async function* readZnodes(
   const leftOut = new Set<string>()
   const leaveOut = (path: string, reason?: string): void => {
     leftOut.add(path)
-    if (isCopied(path, top)) skip(path, reason)
+    if (isIncludedInCopy(path, top)) skip(path, reason)
   }
   const tree = await readSubtree({ ...job, skip: leaveOut }, top)
-  const paths = pathsOf(tree).filter(path => isCopied(path, top))
+  const paths = subtreePaths(tree).filter(path => isIncludedInCopy(path, top))
   const quotas = await readableQuotas(job, top)
   let done = 0
   for await (const batch of valueBatches(zk, paths)) {
@@ -71,33 +71,36 @@ async function readZnode(
   quota: QuotaLimits | undefined,
 ): Promise<ReadZnode | Obstacle> {
   try {
-    const found = await unlessGone(Promise.all([zk.getData(path), zk.getAcl(path)]))
+    const found = await ignoreDeletedZnode(Promise.all([zk.getData(path), zk.getAcl(path)]))
     if (found === undefined) return 'gone'
     const [{ data, stat }, { acl }] = found
     if (stat.ephemeralOwner !== 0n) return 'ephemeral'
-    if (acl.some(isHidden)) return 'hidden'
-    const sequence = sequenceOf(stat) || undefined
+    if (acl.some(isDigestHidden)) return 'hidden'
+    const sequence = sequenceCounterOf(stat) || undefined
     return { path, data, acl: orLostAcl(acl), sequence, quota, version: stat.version }
   } catch (error) {
-    if (hasCode(error, 'noAuth')) return 'denied'
+    if (hasErrorCode(error, 'noAuth')) return 'denied'
     throw error
   }
 }
 
 function topError(top: string, obstacle: Obstacle): SubtreeError {
-  if (obstacle !== 'hidden') return new SubtreeError(`${shownName(top)} is ephemeral, or has gone`)
+  if (obstacle !== 'hidden') return new SubtreeError(`${escapeName(top)} is ephemeral, or has gone`)
   return new SubtreeError(
-    `The ACL of ${shownName(top)} is partly hidden: a copy would lock its users out`,
+    `The ACL of ${escapeName(top)} is partly hidden: a copy would lock its users out`,
     'log in as a user with the permission `a`: ZK_AUTH=digest:user:password',
   )
 }
 
-async function readableQuotas(job: Job, top: string): Promise<ReadonlyMap<string, QuotaLimits>> {
+async function readableQuotas(
+  job: SubtreeJob,
+  top: string,
+): Promise<ReadonlyMap<string, QuotaLimits>> {
   try {
     return await quotasWithin(job.zk, top)
   } catch (error) {
-    if (!hasCode(error, 'noAuth', 'marshallingError')) throw error
-    job.note(`Quotas are left out: ${shownName(error.message)}`)
+    if (!hasErrorCode(error, 'noAuth', 'marshallingError')) throw error
+    job.note(`Quotas are left out: ${escapeName(error.message)}`)
     return new Map()
   }
 }
@@ -106,7 +109,7 @@ async function readableQuotas(job: Job, top: string): Promise<ReadonlyMap<string
  * Checks whether `path` should be included when the subtree at `top` is copied. Paths in /zookeeper
  * are included only if `top` itself is in /zookeeper.
  */
-export function isCopied(path: string, top: string): boolean {
+export function isIncludedInCopy(path: string, top: string): boolean {
   return isWithin(top, SYSTEM_PATH) || !isWithin(path, SYSTEM_PATH)
 }
 
@@ -114,7 +117,7 @@ export function isCopied(path: string, top: string): boolean {
  * Whether the server has hidden the hash of a digest user, which it does for clients that may not
  * change the ACL.
  */
-export function isHidden({ scheme, id }: AclEntry): boolean {
+export function isDigestHidden({ scheme, id }: AclEntry): boolean {
   return scheme === 'digest' && id.endsWith(':x')
 }
 
@@ -125,13 +128,15 @@ export async function quotasWithin(
 ): Promise<ReadonlyMap<string, QuotaLimits>> {
   const root = zk.withChroot('')
   const chroot = zk.chroot || '/'
-  const tree = await unlessGone(readSubtree({ zk: root }, atTop(QUOTA_PATH, atTop(chroot, top))))
+  const tree = await ignoreDeletedZnode(
+    readSubtree({ zk: root }, toFullPath(QUOTA_PATH, toFullPath(chroot, top))),
+  )
   const quotas = new Map<string, QuotaLimits>()
-  for (const path of tree === undefined ? [] : pathsOf(tree)) {
-    const subject = quotaSubject(path, LIMITS_NAME)
+  for (const path of tree === undefined ? [] : subtreePaths(tree)) {
+    const subject = pathLimitedByQuota(path, QUOTA_LIMITS_NAME)
     if (subject === undefined || subject === '') continue
     const quota = await root.getQuota(subject)
-    if (quota !== undefined) quotas.set(belowTop(subject, chroot), quota.limits)
+    if (quota !== undefined) quotas.set(toRelativePath(subject, chroot), quota.limits)
   }
   return quotas
 }

@@ -6,13 +6,13 @@
 import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
-import { unless } from '../persist.ts'
+import { ignoreErrorCode } from '../persist.ts'
 
 const AT_ONCE = 200
 const PROBE_PATH = '/zk-probe'
 
 /** Maps the items in parallel, AT_ONCE at a time. The results keep the order of the items. */
-export async function mapMany<T, R>(
+export async function mapConcurrently<T, R>(
   items: readonly T[],
   work: (item: T) => Promise<R>,
   progress?: (done: number) => void,
@@ -34,18 +34,18 @@ export async function* valueBatches(
   paths: readonly string[],
 ): AsyncGenerator<readonly string[]> {
   for (let at = 0; at < paths.length; at += AT_ONCE) {
-    const sized = await mapMany(paths.slice(at, at + AT_ONCE), async path => {
-      const stat = await unless('noAuth', zk.exists(path))
+    const sized = await mapConcurrently(paths.slice(at, at + AT_ONCE), async path => {
+      const stat = await ignoreErrorCode('noAuth', zk.exists(path))
       return { path, bytes: path.length + (stat?.dataLength ?? 0) }
     })
-    for (const batch of batchesOf(sized, AT_ONCE, ({ bytes }) => bytes))
+    for (const batch of splitIntoBatches(sized, AT_ONCE, ({ bytes }) => bytes))
       yield batch.map(({ path }) => path)
   }
 }
 
 /** Returns undefined if the znode was deleted in the meantime. */
-export async function unlessGone<T>(request: Promise<T>): Promise<T | undefined> {
-  return await unless('noNode', request)
+export async function ignoreDeletedZnode<T>(request: Promise<T>): Promise<T | undefined> {
+  return await ignoreErrorCode('noNode', request)
 }
 
 /**
@@ -67,7 +67,7 @@ export async function probeWrite(
 }
 
 /** Splits items into groups that fit into one request. */
-export function batchesOf<T>(
+export function splitIntoBatches<T>(
   items: readonly T[],
   countMax: number,
   sizeOf: (item: T) => number,

@@ -1,7 +1,7 @@
 /** Reads and raises a znode's sequence counter, which numbers its sequential children. */
 
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { childOf } from '../chroot.ts'
+import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
 
@@ -9,7 +9,7 @@ import { op } from '../multi.ts'
  * Computes a znode's sequence counter from its stat. The counter is the number of children ever
  * created, whereas `cversion` also counts deletes.
  */
-export function sequenceOf({ cversion, numChildren }: Stat): number {
+export function sequenceCounterOf({ cversion, numChildren }: Stat): number {
   return ((cversion + numChildren) >>> 0) / 2
 }
 
@@ -19,14 +19,14 @@ export function sequenceOf({ cversion, numChildren }: Stat): number {
  * counters. Very large numbers are ignored, because they are more likely timestamps or ids than
  * sequence numbers.
  */
-export function sequenceAfter(path: string): number {
+export function lowestCounterAfter(path: string): number {
   const digits = /000\d{7}$/.exec(path.slice(-10))?.[0]
   return digits === undefined ? 0 : Number(digits) + 1
 }
 
 /**
- * Returns how many bytes one step of `raiseSequence` adds to the transaction log: two records, each
- * with the path of the temporary child.
+ * Returns how many bytes one step of `raiseSequenceCounter` adds to the transaction log: two
+ * records, each with the path of the temporary child.
  */
 export function logBytesPerStep(path: string): number {
   return 60 + 2 * `${path}/zk-12345678`.length
@@ -40,19 +40,19 @@ const REQUEST_BYTES = 400_000
  * function repeatedly creates and deletes a child. Each create is in the same transaction as its
  * delete. The function can safely be called again after a failure.
  */
-export async function raiseSequence(
+export async function raiseSequenceCounter(
   zk: ZkClient,
   path: string,
   wanted: number,
   onRest: (rest: number) => void,
 ): Promise<void> {
-  const child = childOf(path, `zk-${zk.uuid().slice(0, 8)}`)
+  const child = childPathOf(path, `zk-${zk.uuid().slice(0, 8)}`)
   const step = [op.create(child), op.delete(child)]
   const stepBytes = 6 * (zk.chroot + child).length + 80
   const maxSteps = Math.min(STEPS_AT_ONCE, Math.ceil(REQUEST_BYTES / stepBytes))
   for (;;) {
     const stat = await zk.exists(path)
-    const rest = stat === undefined ? 0 : wanted - sequenceOf(stat)
+    const rest = stat === undefined ? 0 : wanted - sequenceCounterOf(stat)
     if (rest <= 0) return
     onRest(rest)
     await zk.multi(Array.from({ length: Math.min(rest, maxSteps) }, () => step).flat())

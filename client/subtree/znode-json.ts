@@ -3,7 +3,7 @@
 import { isSameBytes } from '../../lib/base/bytes.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { decodeUtf8, hasReplacementCharacter, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import type { AclEntry } from '../znodes.ts'
 
 export interface DataJson {
@@ -15,11 +15,11 @@ export interface DataJson {
 export function dataJson(data: Uint8Array | null): DataJson {
   if (data === null) return { data }
   const text = decodeUtf8(data, 0, data.length)
-  const isText = !hasReplacement(text) || isSameBytes(plainUtf8Bytes(text), data)
+  const isText = !hasReplacementCharacter(text) || isSameBytes(plainUtf8Bytes(text), data)
   return isText ? { data: text } : { base64: encodeBase64(data) }
 }
 
-export const LETTERS: readonly (readonly [letter: string, bit: number])[] = [
+export const PERMISSION_LETTERS: readonly (readonly [letter: string, bit: number])[] = [
   ['c', Perms.create],
   ['d', Perms.delete],
   ['r', Perms.read],
@@ -28,7 +28,7 @@ export const LETTERS: readonly (readonly [letter: string, bit: number])[] = [
 ]
 
 export function permsText(perms: number): string {
-  return LETTERS.map(([letter, bit]) => ((perms & bit) === 0 ? '' : letter)).join('')
+  return PERMISSION_LETTERS.map(([letter, bit]) => ((perms & bit) === 0 ? '' : letter)).join('')
 }
 
 export interface AclJson {

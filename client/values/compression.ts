@@ -3,8 +3,8 @@
  * Curator use gzip, and Solr uses zlib. The callers supply the algorithms, because Node.js and
  * browsers have different ones.
  */
-import { shownBytes } from '../../lib/base/amounts.ts'
-import { viewOf } from '../../lib/wire/views.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
 
 export type Compression = 'gzip' | 'zlib'
 
@@ -15,7 +15,7 @@ export type Compression = 'gzip' | 'zlib'
 export const DECOMPRESSED_MAX_BYTES: number = 64 << 20
 
 /** A value without its compression. */
-export interface Content {
+export interface DecompressedValue {
   /** The decompressed bytes, or the value itself if `compression` is undefined. */
   readonly bytes: Uint8Array
   readonly compression: Compression | undefined
@@ -24,7 +24,7 @@ export interface Content {
 }
 
 /** The result of decompressing at most `DECOMPRESSED_MAX_BYTES`. */
-export type Inflated = Uint8Array | 'tooLarge' | 'invalid'
+export type InflateResult = Uint8Array | 'tooLarge' | 'invalid'
 
 export interface CompressedStream {
   readonly compression: Compression
@@ -44,7 +44,7 @@ const SOLR_SIZE_MASK = 2_018_370_979
 const SOLR_TRAILER_BYTES = 8
 
 /** Returns the compressed stream in a value, or undefined if the value has no such header. */
-export function compressedIn(data: Uint8Array): CompressedStream | undefined {
+export function findCompressedStream(data: Uint8Array): CompressedStream | undefined {
   const [first, second = 0, third] = data
   if (first === 0x1f && second === 0x8b && third === 8) return { compression: 'gzip', stream: data }
   if (first !== ZLIB_METHOD || !ZLIB_FLAGS.includes(second)) return undefined
@@ -52,7 +52,7 @@ export function compressedIn(data: Uint8Array): CompressedStream | undefined {
   return { compression: 'zlib', stream }
 }
 
-export function plainContent(data: Uint8Array): Content {
+export function plainContent(data: Uint8Array): DecompressedValue {
   return { bytes: data, compression: undefined, fault: undefined }
 }
 
@@ -60,11 +60,11 @@ export function plainContent(data: Uint8Array): Content {
 export function inflatedContent(
   data: Uint8Array,
   compression: Compression,
-  inflated: Inflated,
-): Content {
+  inflated: InflateResult,
+): DecompressedValue {
   if (typeof inflated !== 'string') return { bytes: inflated, compression, fault: undefined }
   if (inflated === 'tooLarge') {
-    const fault = `is compressed with ${compression}, and expands to more than ${shownBytes(DECOMPRESSED_MAX_BYTES)}`
+    const fault = `is compressed with ${compression}, and expands to more than ${formatBytes(DECOMPRESSED_MAX_BYTES)}`
     return { ...plainContent(data), fault }
   }
   // One of the zlib headers is `x^`, with which ordinary text can begin.
@@ -77,14 +77,18 @@ export function inflatedContent(
  * the header of the fastest level, and fails on well-compressed data that lacks its trailer. The
  * level in a header is only informative, so the old header suits any stream.
  */
-export function framedLike(old: Uint8Array, stream: Uint8Array, contentBytes: number): Uint8Array {
+export function frameLikeOriginal(
+  old: Uint8Array,
+  stream: Uint8Array,
+  contentBytes: number,
+): Uint8Array {
   if (old[0] !== ZLIB_METHOD) return stream
   const hasTrailer = hasSolrTrailer(old)
   const data = new Uint8Array(stream.length + (hasTrailer ? SOLR_TRAILER_BYTES : 0))
   data.set(stream)
   data.set(old.subarray(0, 2))
   if (hasTrailer) {
-    const view = viewOf(data)
+    const view = dataViewOf(data)
     view.setInt32(stream.length, contentBytes)
     view.setInt32(stream.length + 4, contentBytes ^ SOLR_SIZE_MASK)
   }
@@ -94,6 +98,6 @@ export function framedLike(old: Uint8Array, stream: Uint8Array, contentBytes: nu
 function hasSolrTrailer(data: Uint8Array): boolean {
   const at = data.length - SOLR_TRAILER_BYTES
   if (at < 2) return false
-  const view = viewOf(data)
+  const view = dataViewOf(data)
   return (view.getInt32(at) ^ SOLR_SIZE_MASK) === view.getInt32(at + 4)
 }

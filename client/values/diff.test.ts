@@ -1,10 +1,10 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
-import { diffOf } from './diff.ts'
+import { diffLines } from './diff.ts'
 
 const shown = (before: string, after: string): string =>
-  diffOf(before, after)
+  diffLines(before, after)
     .map(({ sign, text }) => sign + text)
     .join('\n')
 
@@ -20,7 +20,7 @@ test('both texts can be read from a diff', () => {
     fc.property(text, text, (a, b) => {
       // Without equal lines left out: each line beside a changed one is near.
       const [before, after] = [a, b].map(lines => lines.map(line => `${line}\nx`).join('\n'))
-      const lines = diffOf(before!, after!)
+      const lines = diffLines(before!, after!)
       if (lines.some(({ sign }) => sign === '…')) return
       const read = (without: string): string =>
         lines
@@ -35,14 +35,14 @@ test('both texts can be read from a diff', () => {
 test('texts without a common line are compared in less than a second', () => {
   const many = (word: string): string =>
     Array.from({ length: 20_000 }, (_, i) => word + i).join('\n')
-  equal(diffOf(many('a'), many('b')).length, 40_000)
+  equal(diffLines(many('a'), many('b')).length, 40_000)
 })
 
 test('a few distant changes in a long text are shown alone', () => {
   const segment = (i: number, state = 'ONLINE') => `"segment_${i}": {\n"Server_1": "${state}"\n},`
   const before = Array.from({ length: 20_000 }, (_, i) => segment(i))
   const after = before.with(7, segment(7, 'OFFLINE')).toSpliced(19_000, 1).toSpliced(9000, 0, 'new')
-  const changed = diffOf(before.join('\n'), after.join('\n')).filter(({ sign }) =>
+  const changed = diffLines(before.join('\n'), after.join('\n')).filter(({ sign }) =>
     '+-'.includes(sign),
   )
   deepEqual(
@@ -65,7 +65,7 @@ test('a diff of long texts leads from the old lines to the new ones, also if lin
     fc.property(fc.array(fc.tuple(place, place), { maxLength: 20 }), moves => {
       const after = ['first', ...before, 'last']
       for (const [from, to] of moves) after.splice(to, 0, ...after.splice(from, 1))
-      const lines = diffOf(before.join('\n'), after.join('\n'))
+      const lines = diffLines(before.join('\n'), after.join('\n'))
       const withSign = (wanted: string) =>
         new Set(lines.filter(({ sign }) => sign === wanted).map(({ text }) => text))
       const [removed, added] = [withSign('-'), withSign('+')]

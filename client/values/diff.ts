@@ -21,7 +21,7 @@ const SPLITS_MAX = 3
 /** How many equal lines are shown around a change. */
 const CONTEXT = 3
 
-export function diffOf(before: string, after: string): readonly DiffLine[] {
+export function diffLines(before: string, after: string): readonly DiffLine[] {
   const diff = new Diff()
   diff.compare(before.split('\n'), after.split('\n'), SPLITS_MAX)
   return diff.finish()

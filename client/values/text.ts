@@ -1,23 +1,25 @@
 /** Recognises text, JSON and XML in a value, and indents them for reading. */
 import { isSameBytes } from '../../lib/base/bytes.ts'
-import { decodeUtf8, hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { decodeUtf8, hasReplacementCharacter, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
-export type Format = 'JSON' | 'XML'
+export type TextFormat = 'JSON' | 'XML'
 
 /** Decodes the data, or returns undefined if it isn't valid UTF-8. */
-export function textOf(data: Uint8Array): string | undefined {
+export function decodeIfUtf8(data: Uint8Array): string | undefined {
   const text = decodeUtf8(data, 0, data.length)
-  return !hasReplacement(text) || isSameBytes(plainUtf8Bytes(text), data) ? text : undefined
+  return !hasReplacementCharacter(text) || isSameBytes(plainUtf8Bytes(text), data)
+    ? text
+    : undefined
 }
 
 /** The format that a text seems to have, judged by its beginning. The text may be invalid. */
-export function formatOf(text: string): Format | undefined {
+export function guessTextFormat(text: string): TextFormat | undefined {
   if (/^\s*[[{]/.test(text)) return 'JSON'
   return /^\s*<[\p{L}_?!]/u.test(text) ? 'XML' : undefined
 }
 
 /** Explains why a text isn't valid JSON. Returns undefined if it is valid. */
-export function jsonFault(text: string): string | undefined {
+export function jsonSyntaxProblem(text: string): string | undefined {
   try {
     JSON.parse(text.replace(/^\uFEFF/, ''))
     return undefined
@@ -39,8 +41,8 @@ const INDENTS = Array.from({ length: INDENT_MAX + 1 }, (_, depth) => '  '.repeat
  * Returns JSON with one value per line, and XML that was on a single line with one element per
  * line. Returns undefined for any other text, and for a text that is too large.
  */
-export function indented(text: string): string | undefined {
-  const format = text.length > INDENTED_INPUT_MAX ? undefined : formatOf(text)
+export function prettyPrint(text: string): string | undefined {
+  const format = text.length > INDENTED_INPUT_MAX ? undefined : guessTextFormat(text)
   if (format === undefined) return undefined
   const isJson = format === 'JSON'
   if (
@@ -61,7 +63,7 @@ export function indented(text: string): string | undefined {
     }
   }
   // Validate last, so that the limit on lines also limits the objects that parsing creates.
-  return isJson && jsonFault(text) !== undefined ? undefined : lines.join('\n')
+  return isJson && jsonSyntaxProblem(text) !== undefined ? undefined : lines.join('\n')
 }
 
 /** Removes all whitespace between the tokens of valid JSON. */

@@ -17,11 +17,11 @@ import { Compartment, EditorState, type Extension, type Text, Transaction } from
 import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { parseXml } from '@rgrove/parse-xml'
-import { type Format, jsonFault } from '../../client/values/text.ts'
+import { jsonSyntaxProblem, type TextFormat } from '../../client/values/text.ts'
 
 export interface EditorOptions {
   readonly text: string
-  readonly format: Format | undefined
+  readonly format: TextFormat | undefined
   readonly label: string
   readonly isReadOnly: boolean
   /** Called after each edit, with whether the text now differs from the initial one. */
@@ -57,7 +57,7 @@ const THEME = EditorView.theme({
   '.cm-searchMatch': { background: 'color-mix(in srgb, var(--warn) 30%, transparent)' },
 })
 
-const LANGUAGES: Readonly<Record<Format, () => Extension>> = {
+const LANGUAGES: Readonly<Record<TextFormat, () => Extension>> = {
   JSON: json,
   XML: () => xml({ autoCloseTags: false }),
 }
@@ -152,8 +152,8 @@ export class CodeEditor {
 }
 
 /** Explains why a text isn't valid in a format. Returns undefined if it is valid. */
-export function syntaxFault(format: Format, text: string): string | undefined {
-  if (format === 'JSON') return jsonFault(text)
+export function syntaxFault(format: TextFormat, text: string): string | undefined {
+  if (format === 'JSON') return jsonSyntaxProblem(text)
   try {
     // A document type can define entities, which the parser doesn't read.
     parseXml(text, { ignoreUndefinedEntities: text.includes('<!DOCTYPE') })

@@ -3,11 +3,11 @@ import { useEffect, useMemo, useState } from 'preact/hooks'
 import {
   type CompressedStream,
   type Compression,
-  type Content,
-  compressedIn,
   DECOMPRESSED_MAX_BYTES,
-  framedLike,
-  type Inflated,
+  type DecompressedValue,
+  findCompressedStream,
+  frameLikeOriginal,
+  type InflateResult,
   inflatedContent,
   plainContent,
 } from '../../client/values/compression.ts'
@@ -20,9 +20,9 @@ const FORMATS: Readonly<Record<Compression, CompressionFormat>> = { gzip: 'gzip'
 const PIECE_BYTES = 16 << 10
 const EMPTY = new Uint8Array(0)
 
-export async function decompress(value: Uint8Array | null): Promise<Content> {
+export async function decompress(value: Uint8Array | null): Promise<DecompressedValue> {
   const data = value ?? EMPTY
-  const found = compressedIn(data)
+  const found = findCompressedStream(data)
   if (found === undefined) return plainContent(data)
   return inflatedContent(data, found.compression, await inflate(found))
 }
@@ -34,19 +34,24 @@ export async function compressLike(
   bytes: Uint8Array,
 ): Promise<Uint8Array> {
   const stream = inPieces(bytes).pipeThrough(new CompressionStream(FORMATS[compression]))
-  return framedLike(old, new Uint8Array(await new Response(stream).arrayBuffer()), bytes.length)
+  return frameLikeOriginal(
+    old,
+    new Uint8Array(await new Response(stream).arrayBuffer()),
+    bytes.length,
+  )
 }
 
 /**
  * A hook that returns the content of a value. While a compressed value is being decompressed, it
  * returns the previous content, so that the page doesn't flicker, or undefined if there is none.
  */
-export function useContent(value: Uint8Array | null): Content | undefined {
+export function useContent(value: Uint8Array | null): DecompressedValue | undefined {
   const plain = useMemo(
-    () => (compressedIn(value ?? EMPTY) === undefined ? plainContent(value ?? EMPTY) : undefined),
+    () =>
+      findCompressedStream(value ?? EMPTY) === undefined ? plainContent(value ?? EMPTY) : undefined,
     [value],
   )
-  const [decompressed, setDecompressed] = useState<Content | undefined>(undefined)
+  const [decompressed, setDecompressed] = useState<DecompressedValue | undefined>(undefined)
   const [queue] = useState(() => ({ newest: value, done: Promise.resolve() }))
   useEffect(() => {
     // Decompress one value at a time, and skip those that were replaced in the meantime.
@@ -58,7 +63,7 @@ export function useContent(value: Uint8Array | null): Content | undefined {
   return plain ?? decompressed
 }
 
-async function inflate({ compression, stream }: CompressedStream): Promise<Inflated> {
+async function inflate({ compression, stream }: CompressedStream): Promise<InflateResult> {
   const pieces: Uint8Array<ArrayBuffer>[] = []
   let length = 0
   try {

@@ -5,8 +5,8 @@
 
 import type { Member } from '../../lib/wire/live.ts'
 import { fallbackMembers } from '../state/ensemble.ts'
-import type { Live } from '../state/live.ts'
-import { hashOf, routeOf } from '../state/route.ts'
+import type { LiveEnsembleState } from '../state/live.ts'
+import { parseRoute, urlHashOf } from '../state/route.ts'
 import type { Store } from './store.ts'
 
 /**
@@ -17,22 +17,22 @@ const MOVE_AFTER_MS = 3000
 const PROBE_MS = 1500
 
 /**
- * The number of active `holdPage` calls. While there are any, the page doesn't redirect, because
- * unsaved input would be lost.
+ * The number of active `preventRedirect` calls. While there are any, the page doesn't redirect,
+ * because unsaved input would be lost.
  */
 let held = 0
 
 /** Prevents the redirect to another member until the returned function is called. */
-export function holdPage(): () => void {
+export function preventRedirect(): () => void {
   held++
   return () => void held--
 }
 
-export function addressAt({ admin }: Member, hash: string): string {
+export function dashboardUrlOf({ admin }: Member, hash: string): string {
   return `${admin}/dashboard/${hash}`
 }
 
-export function moveWhenLost(live: Store<Live>): void {
+export function redirectWhenMemberIsLost(live: Store<LiveEnsembleState>): void {
   let alarm: ReturnType<typeof setTimeout> | undefined
   live.listen(({ link }) => {
     if (link !== 'lost') {
@@ -47,8 +47,8 @@ export function moveWhenLost(live: Store<Live>): void {
       alarm = setTimeout(() => void tryToMove(), MOVE_AFTER_MS)
       return
     }
-    const { view, path } = routeOf(location.hash)
-    location.assign(addressAt(fallback, hashOf(view, path, live.value.self)))
+    const { view, path } = parseRoute(location.hash)
+    location.assign(dashboardUrlOf(fallback, urlHashOf(view, path, live.value.self)))
   }
 }
 
@@ -60,7 +60,7 @@ async function firstThatAnswers(members: readonly Member[]): Promise<Member | un
   for (const member of members) {
     try {
       const signal = AbortSignal.timeout(PROBE_MS)
-      await fetch(addressAt(member, ''), { mode: 'no-cors', cache: 'no-store', signal })
+      await fetch(dashboardUrlOf(member, ''), { mode: 'no-cors', cache: 'no-store', signal })
       return member
     } catch {
       // This member is unreachable, so try the next one.

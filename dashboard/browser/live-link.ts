@@ -10,7 +10,13 @@ import type {
   TopQuestion,
   WatchRow,
 } from '../../lib/wire/live.ts'
-import { type Live, lost, NOTHING, received, sampled } from '../state/live.ts'
+import {
+  addChartSample,
+  applyLiveMessage,
+  INITIAL_LIVE_STATE,
+  type LiveEnsembleState,
+  markLinkLost,
+} from '../state/live.ts'
 import { Store } from './store.ts'
 
 const RETRY_MS = 500
@@ -36,7 +42,7 @@ interface Waiting {
 }
 
 export class LiveLink {
-  readonly live: Store<Live> = new Store(NOTHING)
+  readonly live: Store<LiveEnsembleState> = new Store(INITIAL_LIVE_STATE)
   readonly #url: string
   readonly #waiting = new Map<number, Waiting>()
   #socket: WebSocket | undefined = undefined
@@ -50,7 +56,7 @@ export class LiveLink {
 
   start(): void {
     this.#dial()
-    setInterval(() => this.live.set(sampled(this.live.value, Date.now())), SAMPLE_MS)
+    setInterval(() => this.live.set(addChartSample(this.live.value, Date.now())), SAMPLE_MS)
   }
 
   /** Sends a query. Rejects if the connection is lost before the answer arrives. */
@@ -81,7 +87,7 @@ export class LiveLink {
 
   #take(message: LiveMessage): void {
     if (message.type !== 'answer') {
-      this.live.set(received(this.live.value, message))
+      this.live.set(applyLiveMessage(this.live.value, message))
       return
     }
     const waiting = this.#waiting.get(message.id ?? 0)
@@ -117,7 +123,7 @@ export class LiveLink {
     clearTimeout(this.#silence)
     for (const { reject } of this.#waiting.values()) reject(new Error('the member is gone'))
     this.#waiting.clear()
-    this.live.set(lost(this.live.value))
+    this.live.set(markLinkLost(this.live.value))
     setTimeout(() => this.#dial(), RETRY_MS)
   }
 }

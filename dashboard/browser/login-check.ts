@@ -2,9 +2,9 @@
  * Looks for evidence that the password of a digest user is right. Servers accept every digest
  * password: a wrong password simply gives the session a different identity, which no ACL names.
  */
-import { childOf } from '../../client/chroot.ts'
+import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/persist.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { foldersAbove } from '../state/tree.ts'
@@ -19,7 +19,7 @@ const AT_ONCE = 50
  * tree from the root. Returns undefined if the logged-in session can see more, which proves that
  * the password is right. Otherwise returns a message that says why the password may be wrong.
  */
-export async function doubtAbout(
+export async function findPasswordDoubt(
   user: string,
   member: ZkClient,
   anonymous: ZkClient,
@@ -42,7 +42,7 @@ export async function doubtAbout(
     // permission and we still see `user:x`, the password must be wrong.
     if (own.some(({ id, perms }) => id === `${user}:x` && perms & Perms.admin)) wrong ??= path
     const { children = [] } = (await member.getChildren(path).catch(() => undefined)) ?? {}
-    for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childOf(path, name))
+    for (const name of children.slice(0, CHILDREN_MAX)) paths.add(childPathOf(path, name))
   }
   for (let at = 0; at < Math.min(paths.size, ZNODES_MAX); ) {
     const batch = [...paths].slice(at, at + AT_ONCE)
@@ -62,10 +62,10 @@ async function aclOf(zk: ZkClient, path: string): Promise<readonly AclEntry[] | 
   try {
     return (await zk.getAcl(path)).acl
   } catch (error) {
-    if (hasCode(error, 'noNode')) return 'gone'
+    if (hasErrorCode(error, 'noNode')) return 'gone'
     // A closed session counts as denied, because servers that require a login close anonymous
     // sessions.
-    if (hasCode(error, 'noAuth', 'sessionClosedRequireSaslAuth') || zk.isOver) return 'denied'
+    if (hasErrorCode(error, 'noAuth', 'sessionClosedRequireSaslAuth') || zk.isOver) return 'denied'
     throw error
   }
 }

@@ -3,11 +3,16 @@
  */
 import md5 from 'node-forge/lib/md5.js'
 import { ZkClient } from '../../client/client.ts'
-import { type ClientPorts, Driver, type LinkEvents, type Transport } from '../../client/driver.ts'
+import {
+  type ClientPorts,
+  type LinkEvents,
+  SessionDriver,
+  type Transport,
+} from '../../client/driver.ts'
 import { authInfoOf, type SaslUser } from '../../client/login.ts'
-import { hasCode } from '../../client/persist.ts'
-import { framesOf } from '../state/frames.ts'
-import { doubtAbout } from './login-check.ts'
+import { hasErrorCode } from '../../client/persist.ts'
+import { splitIntoMessages } from '../state/frames.ts'
+import { findPasswordDoubt } from './login-check.ts'
 
 const SESSION_MS = 20_000
 
@@ -52,7 +57,8 @@ class WebSocketTransport implements Transport {
   }
 
   send(bytes: Uint8Array): void {
-    for (const frame of framesOf(bytes)) this.#socket?.send(frame as Uint8Array<ArrayBuffer>)
+    for (const frame of splitIntoMessages(bytes))
+      this.#socket?.send(frame as Uint8Array<ArrayBuffer>)
   }
 }
 
@@ -100,7 +106,10 @@ function openSession(endpoint: Endpoint, login?: Login): ZkClient {
     sasl: isSasl === true ? { user, password } : undefined,
     auth: isSasl === false ? [authInfoOf('digest', `${user}:${password}`, asked)] : [],
   }
-  const driver = new Driver(options, { ...PORTS, transport: new WebSocketTransport(endpoint.url) })
+  const driver = new SessionDriver(options, {
+    ...PORTS,
+    transport: new WebSocketTransport(endpoint.url),
+  })
   driver.start()
   return new ZkClient(driver)
 }
@@ -147,10 +156,10 @@ export class PageSession {
       if (!login.isSasl && selected !== undefined) await this.#check(login, client, selected)
     } catch (error) {
       void client.close()
-      if (hasCode(error, 'sessionClosedRequireSaslAuth') && !login.isSasl) {
+      if (hasErrorCode(error, 'sessionClosedRequireSaslAuth') && !login.isSasl) {
         throw new Error('The servers rejected this login. They may require SASL.', { cause: error })
       }
-      if (!hasCode(error, 'authFailed', 'sessionClosedRequireSaslAuth')) throw error
+      if (!hasErrorCode(error, 'authFailed', 'sessionClosedRequireSaslAuth')) throw error
       throw new Error('Wrong user or password.', { cause: error })
     }
     this.logOut()
@@ -160,7 +169,7 @@ export class PageSession {
 
   async #check({ user }: Login, client: ZkClient, selected: string): Promise<void> {
     const anonymous = openSession(this.#endpoint)
-    const doubt = await doubtAbout(user, client, anonymous, selected).finally(
+    const doubt = await findPasswordDoubt(user, client, anonymous, selected).finally(
       () => void anonymous.close(),
     )
     if (doubt !== undefined) throw new DoubtError(doubt)

@@ -1,11 +1,11 @@
 /** The selected znode, kept up to date by a watch. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { persist } from '../../client/persist.ts'
-import { unlessGone } from '../../client/subtree/requests.ts'
+import { retryTransient } from '../../client/persist.ts'
+import { ignoreDeletedZnode } from '../../client/subtree/requests.ts'
 import type { AclEntry, ZnodeData } from '../../client/znodes.ts'
 
-export interface Found {
+export interface ZnodeWithAcl {
   readonly znode: ZnodeData
   readonly acl: readonly AclEntry[]
 }
@@ -15,14 +15,16 @@ export async function* followZnode(
   zk: ZkClient,
   path: string,
   signal: AbortSignal,
-): AsyncGenerator<Found | undefined, void, undefined> {
+): AsyncGenerator<ZnodeWithAcl | undefined, void, undefined> {
   for await (const znode of zk.follow(path, { signal })) {
     if (znode === undefined) {
       yield undefined
       continue
     }
     // The znode may have been deleted since its data was read.
-    const answer = await unlessGone(persist(zk, () => zk.getAcl(path, { signal }), signal))
+    const answer = await ignoreDeletedZnode(
+      retryTransient(zk, () => zk.getAcl(path, { signal }), signal),
+    )
     yield answer && { znode, acl: answer.acl }
   }
 }

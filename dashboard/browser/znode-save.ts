@@ -1,25 +1,28 @@
 /** Checks an edited value, and turns it into the bytes to store. */
-import type { Content } from '../../client/values/compression.ts'
-import { formatOf, textOf } from '../../client/values/text.ts'
-import { shownCount } from '../../lib/base/amounts.ts'
+import type { DecompressedValue } from '../../client/values/compression.ts'
+import { decodeIfUtf8, guessTextFormat } from '../../client/values/text.ts'
+import { formatCount } from '../../lib/base/amounts.ts'
 import { isSameBytes } from '../../lib/base/bytes.ts'
 import { plainUtf8Bytes } from '../../lib/wire/utf8.ts'
-import { bytesOfDraft, type Draft } from '../state/znode-text.ts'
+import { bytesOfDraft, type EditorDraft } from '../state/znode-text.ts'
 import { compressLike } from './compression.ts'
 
 /** The value that an edit replaces. */
-export interface Replaced {
+export interface ReplacedValue {
   readonly data: Uint8Array | null
-  readonly content: Content
+  readonly content: DecompressedValue
 }
 
 /** The parts of a setData request other than the path and the data. */
 const REQUEST_BYTES = 20
 
 /** Returns a warning if the draft would replace valid JSON or XML with something invalid. */
-export async function syntaxWarning(old: Content, draft: Draft): Promise<string | undefined> {
-  const before = textOf(old.bytes) ?? ''
-  const format = formatOf(before)
+export async function syntaxWarning(
+  old: DecompressedValue,
+  draft: EditorDraft,
+): Promise<string | undefined> {
+  const before = decodeIfUtf8(old.bytes) ?? ''
+  const format = guessTextFormat(before)
   if (format === undefined || draft.as === 'hex') return undefined
   const { syntaxFault } = await import('./code-editor.ts')
   const fault = syntaxFault(format, draft.text)
@@ -29,8 +32,8 @@ export async function syntaxWarning(old: Content, draft: Draft): Promise<string 
 
 /** Returns the bytes to store, compressed like the old value. Throws if the draft is invalid. */
 export async function dataToSave(
-  { data, content }: Replaced,
-  draft: Draft,
+  { data, content }: ReplacedValue,
+  draft: EditorDraft,
 ): Promise<Uint8Array | null> {
   const bytes = bytesOfDraft(draft)
   if (bytes === undefined) throw new Error('Enter the data as pairs of hex digits.')
@@ -45,7 +48,7 @@ export function checkSize(path: string, data: Uint8Array | null, requestMaxBytes
   const maxBytes = requestMaxBytes - REQUEST_BYTES - plainUtf8Bytes(path).length
   if (data === null || data.length <= maxBytes) return
   throw new Error(
-    `The value was not saved. It has ${shownCount(data.length)} bytes, but the lowest ` +
-      `jute.maxbuffer of the members leaves room for ${shownCount(maxBytes)}.`,
+    `The value was not saved. It has ${formatCount(data.length)} bytes, but the lowest ` +
+      `jute.maxbuffer of the members leaves room for ${formatCount(maxBytes)}.`,
   )
 }

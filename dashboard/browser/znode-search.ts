@@ -1,13 +1,13 @@
 /** Finds znodes by name in the whole tree. The search reports progress, and can be stopped. */
 
-import { childOf } from '../../client/chroot.ts'
+import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
-import { type Entered, walkSubtree } from '../../client/walk.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { hasErrorCode } from '../../client/persist.ts'
+import { type EnteredZnode, walkSubtree } from '../../client/walk.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { Store } from './store.ts'
 
-export interface Search {
+export interface SearchState {
   readonly words: string
   readonly isRunning: boolean
   /** The matching paths, in the order in which they were found. */
@@ -30,7 +30,7 @@ const SEEN_MAX = 2_000_000
 const PUBLISH_MS = 150
 
 export class ZnodeSearch {
-  readonly search: Store<Search>
+  readonly search: Store<SearchState>
   readonly #zk: ZkClient
   readonly #wanted: string
   readonly #stop = new AbortController()
@@ -38,7 +38,7 @@ export class ZnodeSearch {
   constructor(zk: ZkClient, words: string) {
     this.#zk = zk
     this.#wanted = words.toLowerCase()
-    this.search = new Store<Search>({
+    this.search = new Store<SearchState>({
       words,
       isRunning: true,
       found: [],
@@ -61,7 +61,7 @@ export class ZnodeSearch {
       const { words } = this.search.value
       this.search.set({ words, isRunning, found: [...found], seen, hidden, fault })
     }
-    const enter = async (path: string): Promise<Entered<null> | undefined> => {
+    const enter = async (path: string): Promise<EnteredZnode<null> | undefined> => {
       try {
         const { children } = await this.#zk.getChildren(path)
         seen += children.length
@@ -69,12 +69,12 @@ export class ZnodeSearch {
           // Stop at the limit even within one znode's children. There may be 100,000 matches among
           // them, and the page can't draw that many links.
           if (found.length >= FOUND_MAX) break
-          if (name.toLowerCase().includes(this.#wanted)) found.push(childOf(path, name))
+          if (name.toLowerCase().includes(this.#wanted)) found.push(childPathOf(path, name))
         }
         return { state: null, children }
       } catch (error) {
-        if (hasCode(error, 'noAuth')) hidden++
-        else if (!hasCode(error, 'noNode')) throw error
+        if (hasErrorCode(error, 'noAuth')) hidden++
+        else if (!hasErrorCode(error, 'noNode')) throw error
         return undefined
       }
     }
@@ -90,7 +90,7 @@ export class ZnodeSearch {
     try {
       await walkSubtree('/', { enter, progress, atOnce: AT_ONCE })
     } catch (error) {
-      if (!this.#stop.signal.aborted) fault = messageOf(error)
+      if (!this.#stop.signal.aborted) fault = errorMessageOf(error)
     }
     publish(false)
   }

@@ -1,16 +1,16 @@
 /** The expanded part of the znode tree, kept up to date by watches. */
 import type { ZkClient } from '../../client/client.ts'
 import { isWatchRefusal } from '../../client/errors.ts'
-import { hasCode, persist } from '../../client/persist.ts'
+import { hasErrorCode, retryTransient } from '../../client/persist.ts'
 import type { Children } from '../../client/reads.ts'
 import type { WatchEvent } from '../../client/watches.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { type Folders, foldersAbove, sortedNames } from '../state/tree.ts'
+import { foldersAbove, type OpenFolders, sortedNames } from '../state/tree.ts'
 import { Store } from './store.ts'
 
-export interface Tree {
-  readonly folders: Folders
+export interface TreeState {
+  readonly folders: OpenFolders
   /** The stats of the visible rows. */
   readonly stats: ReadonlyMap<string, Stat>
   readonly fault: string | undefined
@@ -24,7 +24,7 @@ const REREAD_MS = 500
 const REREAD_MS_PER_CHILD = 0.05
 
 export class ZnodeTree {
-  readonly tree: Store<Tree> = new Store<Tree>({
+  readonly tree: Store<TreeState> = new Store<TreeState>({
     folders: new Map(),
     stats: new Map(),
     fault: undefined,
@@ -53,12 +53,12 @@ export class ZnodeTree {
 
   async open(path: string): Promise<void> {
     try {
-      const { children } = await persist(this.#zk, () => this.#list(path))
+      const { children } = await retryTransient(this.#zk, () => this.#list(path))
       this.#set(folders => folders.set(path, sortedNames(children)))
     } catch (error) {
       this.#set(folders => folders.delete(path))
-      if (hasCode(error, 'noNode')) return
-      this.tree.set({ ...this.tree.value, fault: messageOf(error) })
+      if (hasErrorCode(error, 'noNode')) return
+      this.tree.set({ ...this.tree.value, fault: errorMessageOf(error) })
     }
   }
 
@@ -109,7 +109,7 @@ export class ZnodeTree {
     try {
       return await this.#zk.exists(path)
     } catch (error) {
-      if (hasCode(error, 'noAuth')) return undefined
+      if (hasErrorCode(error, 'noAuth')) return undefined
       throw error
     }
   }

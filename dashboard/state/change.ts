@@ -1,17 +1,17 @@
 /** Describes the change between two successive values of a znode. */
 
-import { type Change, changeOf } from '../../client/values/change.ts'
-import type { Content } from '../../client/values/compression.ts'
-import type { Past } from './history.ts'
+import { compareValues, type ValueChange } from '../../client/values/change.ts'
+import type { DecompressedValue } from '../../client/values/compression.ts'
+import type { PastValue } from './history.ts'
 
-export interface PastContent extends Pick<Past, 'version'> {
-  readonly content: Content
+export interface PastContent extends Pick<PastValue, 'version'> {
+  readonly content: DecompressedValue
 }
 
-export function changeBetween(before: PastContent, after: PastContent): Change {
+export function changeBetween(before: PastContent, after: PastContent): ValueChange {
   if (before.content.bytes.length + after.content.bytes.length === 0) {
     if (after.version === null) return 'The znode was deleted. It had no data.'
     if (before.version === null) return 'The znode was created again, without data.'
   }
-  return changeOf(before.content, after.content)
+  return compareValues(before.content, after.content)
 }

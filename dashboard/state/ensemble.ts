@@ -1,32 +1,32 @@
 /** Interprets the state of the members: quorum, lag, and advice. */
 import { imbalanceText } from '../../lib/base/rebalance.ts'
-import { shownText } from '../../lib/base/shown.ts'
+import { escapeText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
 import {
   DELAY_REMEDIES,
   type DelayFinding,
-  findingText,
+  describeDelayFinding,
   mergedFindings,
   shouldHaveClients,
 } from '../../lib/wire/slow-members.ts'
-import type { Live, Sample } from './live.ts'
-import { shownFigure, shownShare } from './load.ts'
+import type { ChartSample, LiveEnsembleState } from './live.ts'
+import { formatFigure, formatShare } from './load.ts'
 import { sizeWarning } from './sizes.ts'
 
-export interface Quorum {
+export interface QuorumCounts {
   readonly voters: number
   /** The number of active voters: the leader and the voters that follow it. */
   readonly active: number
   readonly needed: number
 }
 
-export function quorumOf(members: readonly Member[]): Quorum {
+export function countQuorum(members: readonly Member[]): QuorumCounts {
   const voters = members.filter(({ isVoter }) => isVoter)
   const active = voters.filter(({ role }) => role === 'leading' || role === 'following').length
   return { voters: voters.length, active, needed: Math.floor(voters.length / 2) + 1 }
 }
 
-export function leaderOf(members: readonly Member[]): Member | undefined {
+export function findLeader(members: readonly Member[]): Member | undefined {
   return members.find(({ role }) => role === 'leading')
 }
 
@@ -42,8 +42,11 @@ const UNCOUNTED = 10
  * moments, so the result is 0 if the lag amounts to no more than about two seconds of writes.
  * Returns undefined if the lag is unknown, or if the member is in another epoch.
  */
-export function lagOf(member: Member, members: readonly Member[]): number | undefined {
-  const zxid = leaderOf(members)?.zxid
+export function transactionsBehindLeader(
+  member: Member,
+  members: readonly Member[],
+): number | undefined {
+  const zxid = findLeader(members)?.zxid
   if (typeof zxid !== 'string' || member.zxid === null) return undefined
   const [own, first] = [BigInt(member.zxid), BigInt(zxid)]
   if (own >> 32n !== first >> 32n) return undefined
@@ -52,7 +55,7 @@ export function lagOf(member: Member, members: readonly Member[]): number | unde
   return behind <= perSecond * 2 + UNCOUNTED ? 0 : behind
 }
 
-export interface Advice {
+export interface EnsembleAdvice {
   readonly tone: 'good' | 'busy' | 'warn' | 'bad'
   /** A description of the problem, or of the healthy state. */
   readonly text: string
@@ -67,7 +70,7 @@ const FSYNC_SAMPLES = 10
  * The page warns when this fraction of the memory is in use. The alert ZkMemoryFillsUp has the same
  * threshold.
  */
-export const MEMORY_NEAR = 0.8
+export const MEMORY_WARNING_SHARE = 0.8
 const SLOW_LOOP_MS = 200
 const FAR_BEHIND = 1000
 const LITTLE_DISK_BYTES: number = 2 ** 30
@@ -76,7 +79,7 @@ const OTHER_ADDRESS =
   'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.'
 
 /** Returns the most serious problem of the ensemble, with advice on what to do about it. */
-export function adviceOf(live: Live): Advice {
+export function mostUrgentAdvice(live: LiveEnsembleState): EnsembleAdvice {
   const { link, members } = live
   if (members.length === 0) return advice('busy', 'Waiting for data from this member.')
   if (link === 'lost') {
@@ -84,8 +87,8 @@ export function adviceOf(live: Live): Advice {
     return advice('warn', 'This member is not responding.', action)
   }
   return (
-    twoEnsembles(members) ??
-    noQuorum(live) ??
+    splitBrainAdvice(members) ??
+    lostQuorumAdvice(live) ??
     electing(members) ??
     problemAdvice(members) ??
     delayAdvice(members) ??
@@ -97,10 +100,10 @@ export function adviceOf(live: Live): Advice {
 }
 
 /** Returns the advice for a split brain, if a member has detected a second ensemble. */
-export function twoEnsembles(members: readonly Member[]): Advice | undefined {
+export function splitBrainAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
   const witness = members.find(({ split }) => split !== undefined)
   if (witness === undefined) return undefined
-  const action = `Member ${witness.id} reports: ${shownText(witness.split ?? '')}.`
+  const action = `Member ${witness.id} reports: ${escapeText(witness.split ?? '')}.`
   return advice('bad', 'Split brain: there are two ensembles.', action)
 }
 
@@ -119,10 +122,14 @@ const ELECTION_SAMPLES = 5
  * Returns the advice for a lost quorum. Returns undefined if the ensemble can write, if it is only
  * in a short election, or if its state is unknown.
  */
-export function noQuorum({ link, members, samples }: Live): Advice | undefined {
+export function lostQuorumAdvice({
+  link,
+  members,
+  samples,
+}: LiveEnsembleState): EnsembleAdvice | undefined {
   if (link !== 'live' || members.length === 0) return undefined
-  const { voters, needed } = quorumOf(members)
-  const hasLeader = leaderOf(members) !== undefined
+  const { voters, needed } = countQuorum(members)
+  const hasLeader = findLeader(members) !== undefined
   // While there is a leader, a voter that appears to be down doesn't count as absent, because it
   // may just be behind a firewall. If too many voters had really failed, the leader would have
   // stepped down. A hung voter does count as absent, because the leader doesn't notice it until
@@ -150,7 +157,8 @@ export function noQuorum({ link, members, samples }: Live): Advice | undefined {
     )
   }
   const last = samples.slice(-ELECTION_SAMPLES)
-  const isLeaderless = ({ members }: Sample): boolean => members.length > 0 && !leaderOf(members)
+  const isLeaderless = ({ members }: ChartSample): boolean =>
+    members.length > 0 && !findLeader(members)
   if (last.filter(isLeaderless).length < ELECTION_SAMPLES) return undefined
   const action = 'Clients cannot write. Read the logs, and check the ports between the members.'
   return advice(
@@ -160,8 +168,8 @@ export function noQuorum({ link, members, samples }: Live): Advice | undefined {
   )
 }
 
-function electing(members: readonly Member[]): Advice | undefined {
-  if (leaderOf(members) !== undefined) return undefined
+function electing(members: readonly Member[]): EnsembleAdvice | undefined {
+  if (findLeader(members) !== undefined) return undefined
   const down = members.filter(({ isVoter, role }) => isVoter && role === 'down')
   const text = `${down.length === 0 ? 'The members' : `${downText(down)} The others`} are electing a leader.`
   return advice(
@@ -181,7 +189,9 @@ export function memberProblems(
       ['is short of memory', memoryTrouble],
     ] as const
     return problems.flatMap(([what, reason]) => {
-      return reason === undefined ? [] : [{ title: `${capital(nameOf(id))} ${what}`, reason }]
+      return reason === undefined
+        ? []
+        : [{ title: `${capitalize(memberNameOf(id))} ${what}`, reason }]
     })
   })
 }
@@ -191,16 +201,16 @@ export function memberProblems(
  * member's role, because a disk problem can be the cause: a member that waits for its disk doesn't
  * look for a leader.
  */
-function problemAdvice(members: readonly Member[]): Advice | undefined {
+function problemAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
   const [first] = memberProblems(members)
   return first && advice('warn', `${first.title}.`, 'See the message above for details.')
 }
 
-function missing(members: readonly Member[]): Advice | undefined {
+function missing(members: readonly Member[]): EnsembleAdvice | undefined {
   const down = members.filter(({ role }) => role === 'down')
   if (down.length > 0) {
     const text = downText(down)
-    const { active, needed } = quorumOf(members)
+    const { active, needed } = countQuorum(members)
     const start = `Check the logs, and start ${down.length === 1 ? 'it' : 'them'} again.`
     if (!down.some(({ isVoter }) => isVoter)) return advice('warn', text, start)
     const isLast = active <= needed
@@ -219,12 +229,12 @@ function missing(members: readonly Member[]): Advice | undefined {
   }
   const unseen = members.find(({ refusal }) => refusal !== null)
   if (unseen !== undefined) {
-    const reason = shownText(unseen.refusal ?? '')
+    const reason = escapeText(unseen.refusal ?? '')
     return advice('warn', `No metrics from member ${unseen.id}: ${reason}.`, OTHER_ADDRESS)
   }
   const looking = members.filter(({ role }) => role === 'looking')
   if (looking.length === 0) return silent(members)
-  const text = `${capital(named(looking, 'and'))} ${looking.length === 1 ? 'is' : 'are'} looking for the leader.`
+  const text = `${capitalize(named(looking, 'and'))} ${looking.length === 1 ? 'is' : 'are'} looking for the leader.`
   return advice(
     'warn',
     text,
@@ -233,38 +243,38 @@ function missing(members: readonly Member[]): Advice | undefined {
 }
 
 function downText(down: readonly Member[]): string {
-  return `${capital(named(down, 'and'))} ${down.length === 1 ? 'is' : 'are'} down.`
+  return `${capitalize(named(down, 'and'))} ${down.length === 1 ? 'is' : 'are'} down.`
 }
 
-function silent(members: readonly Member[]): Advice | undefined {
+function silent(members: readonly Member[]): EnsembleAdvice | undefined {
   const unknown = members.filter(({ role }) => role === 'unknown')
   if (unknown.length === 0) return undefined
   const verb = unknown.length === 1 ? 'is running, but does' : 'are running, but do'
-  const text = `${capital(named(unknown, 'and'))} ${verb} not report a role.`
+  const text = `${capitalize(named(unknown, 'and'))} ${verb} not report a role.`
   return advice('warn', text, 'Enable the AdminServer there, or allow the four-letter word srvr.')
 }
 
 /** Returns the slow members and links, combining the findings of all members. */
-export function delaysOf(members: readonly Member[]): readonly DelayFinding[] {
+export function delayFindingsOf(members: readonly Member[]): readonly DelayFinding[] {
   return mergedFindings(members.flatMap(member => member.slow ?? []))
 }
 
-function delayAdvice(members: readonly Member[]): Advice | undefined {
-  const all = delaysOf(members)
+function delayAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
+  const all = delayFindingsOf(members)
   const finding = all.find(({ kind }) => kind !== 'quorumPort') ?? all[0]
   // An unreachable quorum port does no harm until its member becomes the leader. So skip this
   // advice if there is a more urgent problem, such as a member that is down.
   if (finding === undefined || (finding.kind === 'quorumPort' && missing(members))) return undefined
-  return advice('warn', findingText(finding), DELAY_REMEDIES[finding.kind])
+  return advice('warn', describeDelayFinding(finding), DELAY_REMEDIES[finding.kind])
 }
 
-function slow({ members, samples }: Live): Advice | undefined {
+function slow({ members, samples }: LiveEnsembleState): EnsembleAdvice | undefined {
   const behind = members.filter(member => {
-    return !member.isSynced || (lagOf(member, members) ?? 0) > FAR_BEHIND
+    return !member.isSynced || (transactionsBehindLeader(member, members) ?? 0) > FAR_BEHIND
   })
   if (behind.length > 0) {
     const verb = behind.length === 1 ? 'is' : 'are'
-    const text = `${capital(named(behind, 'and'))} ${verb} behind the leader.`
+    const text = `${capitalize(named(behind, 'and'))} ${verb} behind the leader.`
     return advice(
       'busy',
       text,
@@ -274,7 +284,7 @@ function slow({ members, samples }: Live): Advice | undefined {
   const onFullDisk = members.find(isShortOfDisk)
   if (onFullDisk !== undefined) {
     const { id, disk } = onFullDisk
-    const text = `The disk of ${nameOf(id)} is nearly full: ${shownFigure(disk.freeBytes, 'bytes')} left.`
+    const text = `The disk of ${memberNameOf(id)} is nearly full: ${formatFigure(disk.freeBytes, 'bytes')} left.`
     return advice(
       'warn',
       text,
@@ -282,8 +292,9 @@ function slow({ members, samples }: Live): Advice | undefined {
     )
   }
   for (const { id, memory } of members) {
-    if (memory === undefined || memory.treeBytes < memory.treeMaxBytes * MEMORY_NEAR) continue
-    const text = `The znodes use ${shownShare(memory.treeBytes, memory.treeMaxBytes)} on ${nameOf(id)}.`
+    if (memory === undefined || memory.treeBytes < memory.treeMaxBytes * MEMORY_WARNING_SHARE)
+      continue
+    const text = `The znodes use ${formatShare(memory.treeBytes, memory.treeMaxBytes)} on ${memberNameOf(id)}.`
     return advice(
       'warn',
       text,
@@ -293,7 +304,7 @@ function slow({ members, samples }: Live): Advice | undefined {
   for (const member of members) {
     const flushMs = recentFlushMs(member, samples)
     if (flushMs <= SLOW_FSYNC_MS) continue
-    const text = `The disk of ${nameOf(member.id)} is slow: a flush takes ${shownFigure(flushMs, 'ms')}.`
+    const text = `The disk of ${memberNameOf(member.id)} is slow: a flush takes ${formatFigure(flushMs, 'ms')}.`
     return advice(
       'warn',
       text,
@@ -302,7 +313,7 @@ function slow({ members, samples }: Live): Advice | undefined {
   }
   const late = members.find(({ eventLoopMs }) => (eventLoopMs.p99 ?? 0) > SLOW_LOOP_MS)
   if (late === undefined) return undefined
-  const text = `${capital(nameOf(late.id))} is short of CPU: requests are delayed by ${shownFigure(late.eventLoopMs.p99, 'ms')}.`
+  const text = `${capitalize(memberNameOf(late.id))} is short of CPU: requests are delayed by ${formatFigure(late.eventLoopMs.p99, 'ms')}.`
   return advice('warn', text, 'Give it more CPU, or move clients to other members.')
 }
 
@@ -310,7 +321,7 @@ function slow({ members, samples }: Live): Advice | undefined {
  * Returns the median of a member's recent flush times, or 0 if there were no flushes. The median
  * ignores a single slow flush on a busy disk.
  */
-function recentFlushMs(member: Member, samples: readonly Sample[]): number {
+function recentFlushMs(member: Member, samples: readonly ChartSample[]): number {
   const earlier = samples.slice(-FSYNC_SAMPLES).flatMap(({ members }) => members)
   const reports = new Set([member, ...earlier.filter(({ id }) => id === member.id)])
   const times = [...reports].flatMap(({ fsyncMs }) => fsyncMs.recent ?? []).sort((a, b) => a - b)
@@ -326,13 +337,13 @@ function isShortOfDisk({ disk: { freeBytes, sizeBytes } }: Member): boolean {
   return freeBytes < Math.min(LITTLE_DISK_BYTES, sizeBytes / 8)
 }
 
-function sizeAdvice(members: readonly Member[]): Advice | undefined {
+function sizeAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
   const warning = sizeWarning(members)
   return warning && advice('warn', warning.text, warning.action)
 }
 
-function healthy(members: readonly Member[]): Advice {
-  const { active, needed, voters } = quorumOf(members)
+function healthy(members: readonly Member[]): EnsembleAdvice {
+  const { active, needed, voters } = countQuorum(members)
   if (voters === 1) {
     const action = 'To tolerate a failure, you need three voters.'
     return advice('good', 'The only voter is running.', action)
@@ -354,11 +365,11 @@ function healthy(members: readonly Member[]): Advice {
  * warning, because the imbalance may be intended. For example, clients may be meant to use only the
  * observers.
  */
-function withImbalance(good: Advice, members: readonly Member[]): Advice {
+function withImbalance(good: EnsembleAdvice, members: readonly Member[]): EnsembleAdvice {
   const text = imbalanceText(
     members.flatMap(({ id, connections }) => (connections === null ? [] : [{ id, connections }])),
   )
-  const delays = delaysOf(members)
+  const delays = delayFindingsOf(members)
   if (text === undefined || !members.every(({ id }) => shouldHaveClients(id, delays))) return good
   return {
     ...good,
@@ -366,12 +377,12 @@ function withImbalance(good: Advice, members: readonly Member[]): Advice {
   }
 }
 
-function advice(tone: Advice['tone'], text: string, action?: string): Advice {
+function advice(tone: EnsembleAdvice['tone'], text: string, action?: string): EnsembleAdvice {
   return { tone, text, action }
 }
 
 /** Returns a member's name. A standalone server has the id 0. */
-export function nameOf(id: number): string {
+export function memberNameOf(id: number): string {
   return id === 0 ? 'this server' : `member ${id}`
 }
 
@@ -383,7 +394,7 @@ function named(members: readonly Member[], word: 'and' | 'or'): string {
   return `${word === 'or' ? 'member' : 'members'} ${ids.join(', ')} ${word} ${last}`
 }
 
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1)
 }
 
@@ -391,7 +402,7 @@ export function capital(text: string): string {
  * Returns the members to whose dashboard the page can redirect if its own member fails, starting
  * with the leader. Only http and https addresses are accepted, because the browser will open them.
  */
-export function fallbackMembers({ members, self }: Live): readonly Member[] {
+export function fallbackMembers({ members, self }: LiveEnsembleState): readonly Member[] {
   return members
     .filter(({ id, role, admin }) => {
       return id !== self && role !== 'down' && /^https?:\/\//.test(admin ?? '')

@@ -4,7 +4,7 @@ import { intAt } from '../../lib/wire/reader.ts'
 export const MESSAGE_MAX_BYTES: number = 1 << 20
 
 /** Splits a batch of length-prefixed requests into messages, each with at most one request. */
-export function framesOf(bytes: Uint8Array): readonly Uint8Array[] {
+export function splitIntoMessages(bytes: Uint8Array): readonly Uint8Array[] {
   const frames: Uint8Array[] = []
   for (let at = 0; at < bytes.length; ) {
     const end = at + 4 + intAt(bytes, at)

@@ -1,6 +1,6 @@
 /** The values of a znode since the page began to watch it. */
 
-export interface Past {
+export interface PastValue {
   readonly atMs: number
   /** The znode's version, or null if it was deleted. */
   readonly version: number | null
@@ -14,7 +14,7 @@ const BYTES_MAX = 8 << 20
 /**
  * Adds a value to the front of the history. A change of only the ACL or the children adds nothing.
  */
-export function remembered(past: readonly Past[], now: Past): readonly Past[] {
+export function addToHistory(past: readonly PastValue[], now: PastValue): readonly PastValue[] {
   const [last] = past
   if (last !== undefined && last.mzxid === now.mzxid && last.version === now.version) return past
   let bytes = 0

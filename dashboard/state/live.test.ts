@@ -1,36 +1,57 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { shownDuration } from '../../lib/base/amounts.ts'
+import { formatDuration } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
 import { member } from '../testing/members.ts'
-import { adviceOf, fallbackMembers, lagOf, noQuorum, quorumOf } from './ensemble.ts'
-import { type Live, lost, NOTHING, received, sampled } from './live.ts'
-import { columnsOf, METRICS, reportedMetrics, shownFigure } from './load.ts'
+import {
+  countQuorum,
+  fallbackMembers,
+  lostQuorumAdvice,
+  mostUrgentAdvice,
+  transactionsBehindLeader,
+} from './ensemble.ts'
+import {
+  addChartSample,
+  applyLiveMessage,
+  INITIAL_LIVE_STATE,
+  type LiveEnsembleState,
+  markLinkLost,
+} from './live.ts'
+import { chartColumns, formatFigure, METRICS, reportedMetrics } from './load.ts'
 
-function liveOf(members: readonly Member[]): Live {
-  return received(NOTHING, { type: 'state', self: 1, isWritable: true, members, events: [] })
+function liveOf(members: readonly Member[]): LiveEnsembleState {
+  return applyLiveMessage(INITIAL_LIVE_STATE, {
+    type: 'state',
+    self: 1,
+    isWritable: true,
+    members,
+    events: [],
+  })
 }
 
 const THREE = [member(1, 'leading'), member(2, 'following'), member(3, 'following')]
 
 test('a message updates the members that it contains, and new events come first', () => {
   const changed = member(2, 'down')
-  let live = received(liveOf(THREE), { type: 'members', members: [changed] })
+  let live = applyLiveMessage(liveOf(THREE), { type: 'members', members: [changed] })
   deepEqual(live.members, [THREE[0], changed, THREE[2]])
   for (const atMs of [1, 2]) {
-    live = received(live, { type: 'event', event: { atMs, member: atMs, kind: 'down', text: '' } })
+    live = applyLiveMessage(live, {
+      type: 'event',
+      event: { atMs, member: atMs, kind: 'down', text: '' },
+    })
   }
   deepEqual(
     live.events.map(({ atMs }) => atMs),
     [2, 1],
   )
-  equal(lost(live).link, 'lost')
-  equal(lost(NOTHING).link, 'waiting')
+  equal(markLinkLost(live).link, 'lost')
+  equal(markLinkLost(INITIAL_LIVE_STATE).link, 'waiting')
 })
 
 test('of simultaneous events, the last comes first', () => {
   const events = ['one', 'two'].map(text => ({ atMs: 5, member: 1, kind: 'role', text }) as const)
-  const live = received(NOTHING, {
+  const live = applyLiveMessage(INITIAL_LIVE_STATE, {
     type: 'state',
     self: 1,
     isWritable: false,
@@ -44,32 +65,35 @@ test('of simultaneous events, the last comes first', () => {
 })
 
 test('samples become columns of the chart, with a gap while the connection is lost', () => {
-  const live = sampled(lost(sampled(liveOf(THREE), 1000)), 2000)
-  deepEqual(columnsOf(live.samples, [1, 3], METRICS.connections), [
+  const live = addChartSample(markLinkLost(addChartSample(liveOf(THREE), 1000)), 2000)
+  deepEqual(chartColumns(live.samples, [1, 3], METRICS.connections), [
     [1, 2],
     [12, null],
     [36, null],
   ])
   let long = live
-  for (let i = 0; i < 700; i++) long = sampled(long, i)
+  for (let i = 0; i < 700; i++) long = addChartSample(long, i)
   equal(long.samples.length, 600)
 })
 
 test('quorum and lag', () => {
   const observer = member(4, 'observing')
-  deepEqual(quorumOf([...THREE, observer]), { voters: 3, active: 3, needed: 2 })
+  deepEqual(countQuorum([...THREE, observer]), { voters: 3, active: 3, needed: 2 })
   const behind = member(2, 'following', { zxid: '0x300000002' })
   const idle = { writesPerSecond: 0 }
   const leader = member(1, 'leading', idle)
-  equal(lagOf(behind, [leader, member(3, 'following', idle)]), 64)
+  equal(transactionsBehindLeader(behind, [leader, member(3, 'following', idle)]), 64)
   // Reports of one second, and clients that write through another member than the leader.
-  equal(lagOf(behind, [leader, member(3, 'following', { writesPerSecond: 32 })]), 0)
-  equal(lagOf(member(2, 'following', { zxid: '0x200000002' }), THREE), undefined)
+  equal(
+    transactionsBehindLeader(behind, [leader, member(3, 'following', { writesPerSecond: 32 })]),
+    0,
+  )
+  equal(transactionsBehindLeader(member(2, 'following', { zxid: '0x200000002' }), THREE), undefined)
 })
 
 test('the advice names the problem and the remedy', () => {
   const said = (...members: readonly Member[]): string => {
-    const { tone, text, action } = adviceOf(liveOf(members))
+    const { tone, text, action } = mostUrgentAdvice(liveOf(members))
     return `${tone}: ${text} ${action}`
   }
   const [one, two, three] = THREE as [Member, Member, Member]
@@ -120,11 +144,11 @@ test('the advice names the problem and the remedy', () => {
     said(member(0, 'leading', { eventLoopMs: { p99: 900 } })).split('.')[0],
     'warn: This server is short of CPU: requests are delayed by 900 ms',
   )
-  equal(adviceOf(lost(liveOf(THREE))).text, 'This member is not responding.')
+  equal(mostUrgentAdvice(markLinkLost(liveOf(THREE))).text, 'This member is not responding.')
 })
 
 test('no quorum: voters hang, are silent, wait for a decision, or elect without end', () => {
-  const said = (...members: readonly Member[]) => noQuorum(liveOf(members))?.text
+  const said = (...members: readonly Member[]) => lostQuorumAdvice(liveOf(members))?.text
   const hung = [2, 3].map(id => member(id, 'down', { isHung: true }))
   const few = 'No quorum: 1 of 3 voters is responding, but 2 are needed.'
   for (const role of ['leading', 'following', 'looking'] as const) {
@@ -135,16 +159,19 @@ test('no quorum: voters hang, are silent, wait for a decision, or elect without 
   const waiting = [1, 2].map(id => member(id, 'looking', { refusal: 'two histories' }))
   equal(said(...waiting, member(3, 'looking')), 'No quorum: members 1 and 2 refuse to join.')
   let live = liveOf([1, 2, 3].map(id => member(id, 'looking')))
-  equal(noQuorum(live), undefined)
-  for (let i = 0; i < 5; i++) live = sampled(live, i)
-  equal(noQuorum(live)?.text, 'No quorum: 3 voters are running, but they cannot elect a leader.')
+  equal(lostQuorumAdvice(live), undefined)
+  for (let i = 0; i < 5; i++) live = addChartSample(live, i)
+  equal(
+    lostQuorumAdvice(live)?.text,
+    'No quorum: 3 voters are running, but they cannot elect a leader.',
+  )
 })
 
 test('repeated events are folded, and elections stay', () => {
   let live = liveOf(THREE)
   for (let atMs = 0; atMs < 1000; atMs++) {
     const kind = atMs % 400 === 0 ? 'election' : atMs % 2 === 0 ? 'down' : 'up'
-    live = received(live, { type: 'event', event: { atMs, member: 2, kind, text: kind } })
+    live = applyLiveMessage(live, { type: 'event', event: { atMs, member: 2, kind, text: kind } })
   }
   deepEqual(
     live.events.map(({ text, repeats }) => `${text} ${repeats?.count ?? 1}`),
@@ -155,7 +182,7 @@ test('repeated events are folded, and elections stay', () => {
 test('the lag is exact in an epoch after a restore, where zxids exceed 2^53', () => {
   const at = (zxid: string) => ({ zxid, writesPerSecond: 0 })
   const leader = member(1, 'leading', at('0x1d905c000000021'))
-  equal(lagOf(member(2, 'following', at('0x1d905c000000002')), [leader]), 31)
+  equal(transactionsBehindLeader(member(2, 'following', at('0x1d905c000000002')), [leader]), 31)
 })
 
 test('the page can move to running members with a dashboard, the leader first', () => {
@@ -181,15 +208,15 @@ test('the table has the metrics that a member reports', () => {
 })
 
 test('figures', () => {
-  equal(shownFigure(183_000, 'bytes'), '179 KiB')
-  equal(shownFigure(2.14, 'ms'), '2.1 ms')
-  equal(shownFigure(null, 'ms'), '–')
-  equal(shownDuration(8_000_000), '2 h 13 min')
+  equal(formatFigure(183_000, 'bytes'), '179 KiB')
+  equal(formatFigure(2.14, 'ms'), '2.1 ms')
+  equal(formatFigure(null, 'ms'), '–')
+  equal(formatDuration(8_000_000), '2 h 13 min')
 })
 
 test('a split comes before all other advice', () => {
   const members = THREE.map(each => ({ ...each, split: 'both accept writes', diskTrouble: 'full' }))
-  const { tone, text, action } = adviceOf(liveOf(members))
+  const { tone, text, action } = mostUrgentAdvice(liveOf(members))
   equal(
     `${tone}: ${text} ${action}`,
     'bad: Split brain: there are two ensembles. Member 1 reports: both accept writes.',
@@ -198,7 +225,7 @@ test('a split comes before all other advice', () => {
 
 test('the advice names a large imbalance of clients', () => {
   const isNamed = (members: readonly Member[]): boolean =>
-    /unevenly: member 3 has 36 .* zk rebalance/.test(adviceOf(liveOf(members)).action ?? '')
+    /unevenly: member 3 has 36 .* zk rebalance/.test(mostUrgentAdvice(liveOf(members)).action ?? '')
   equal(isNamed(THREE), false)
   equal(isNamed([...THREE, member(4, 'observing', { connections: 0 })]), true)
   equal(isNamed([...THREE, member(4, 'observing', { connections: null })]), false)

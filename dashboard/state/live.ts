@@ -1,7 +1,7 @@
 /** The state of the ensemble in the page, computed from the received messages. */
-import { type LiveEvent, type LiveMessage, type Member, withEvent } from '../../lib/wire/live.ts'
+import { addLiveEvent, type LiveEvent, type LiveMessage, type Member } from '../../lib/wire/live.ts'
 
-export interface Live {
+export interface LiveEnsembleState {
   /**
    * The state of the connection. It is `waiting` until the first report arrives, and `lost` after
    * the connection has broken. The last report then stays on the page.
@@ -14,11 +14,11 @@ export interface Live {
   readonly members: readonly Member[]
   /** The events, newest first. */
   readonly events: readonly LiveEvent[]
-  readonly samples: readonly Sample[]
+  readonly samples: readonly ChartSample[]
 }
 
 /** The state of all members at one time, for the chart. */
-export interface Sample {
+export interface ChartSample {
   readonly atMs: number
   readonly members: readonly Member[]
 }
@@ -26,7 +26,7 @@ export interface Sample {
 /** The number of samples that are kept: ten minutes, at one sample a second. */
 const SAMPLES_MAX = 600
 
-export const NOTHING: Live = {
+export const INITIAL_LIVE_STATE: LiveEnsembleState = {
   link: 'waiting',
   self: undefined,
   isWritable: false,
@@ -36,7 +36,7 @@ export const NOTHING: Live = {
 }
 
 /** Applies a message to the state. Unknown messages, which a newer member may send, are ignored. */
-export function received(live: Live, message: LiveMessage): Live {
+export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage): LiveEnsembleState {
   switch (message.type) {
     case 'state': {
       const { self, isWritable, members, events } = message
@@ -49,18 +49,18 @@ export function received(live: Live, message: LiveMessage): Live {
       return { ...live, members: byId([...others, ...message.members]) }
     }
     case 'event':
-      return { ...live, events: withEvent(live.events, message.event) }
+      return { ...live, events: addLiveEvent(live.events, message.event) }
     default:
       return live
   }
 }
 
-export function lost(live: Live): Live {
+export function markLinkLost(live: LiveEnsembleState): LiveEnsembleState {
   return live.link === 'live' ? { ...live, link: 'lost' } : live
 }
 
 /** Adds a sample, once a second. While the connection is lost, the chart has a gap. */
-export function sampled(live: Live, atMs: number): Live {
+export function addChartSample(live: LiveEnsembleState, atMs: number): LiveEnsembleState {
   const members = live.link === 'live' ? live.members : []
   return { ...live, samples: [...live.samples.slice(1 - SAMPLES_MAX), { atMs, members }] }
 }

@@ -1,8 +1,8 @@
 /** The metrics of the chart, as columns of numbers. */
 
-import { shownBytes } from '../../lib/base/amounts.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
-import type { Sample } from './live.ts'
+import type { ChartSample } from './live.ts'
 
 export interface Metric {
   readonly name: string
@@ -28,7 +28,7 @@ export type MetricName =
   | 'disk'
 
 export const METRICS: Readonly<Record<MetricName, Metric>> = {
-  requests: { name: 'Requests', unit: '/s', of: requestsOf },
+  requests: { name: 'Requests', unit: '/s', of: requestsPerSecondOf },
   writes: { name: 'Writes', unit: '/s', of: member => member.writesPerSecond },
   utilization: { name: 'Utilization', unit: '%', of: member => member.utilizationPercent ?? null },
   latency: { name: 'Latency, p99', unit: 'ms', of: member => member.latencyMs.p99 },
@@ -59,7 +59,7 @@ export function reportedMetrics(members: readonly Member[]): readonly MetricName
   return names.filter(name => members.some(member => METRICS[name].of(member) !== null))
 }
 
-export function requestsOf({ readsPerSecond, writesPerSecond }: Member): number | null {
+export function requestsPerSecondOf({ readsPerSecond, writesPerSecond }: Member): number | null {
   if (readsPerSecond === null && writesPerSecond === null) return null
   return (readsPerSecond ?? 0) + (writesPerSecond ?? 0)
 }
@@ -68,8 +68,8 @@ export function requestsOf({ readsPerSecond, writesPerSecond }: Member): number 
  * Returns the chart's data: first a column with the times in seconds since 1970, then a column for
  * each member. Unknown values are null.
  */
-export function columnsOf(
-  samples: readonly Sample[],
+export function chartColumns(
+  samples: readonly ChartSample[],
   ids: readonly number[],
   metric: Metric,
 ): readonly [readonly number[], ...(readonly (number | null)[])[]] {
@@ -82,13 +82,13 @@ export function columnsOf(
   return [samples.map(({ atMs }) => atMs / 1000), ...columns]
 }
 
-export function shownShare(bytes: number, maxBytes: number): string {
-  return `${shownBytes(bytes)} of ${shownBytes(maxBytes)}`
+export function formatShare(bytes: number, maxBytes: number): string {
+  return `${formatBytes(bytes)} of ${formatBytes(maxBytes)}`
 }
 
-export function shownFigure(value: number | null, unit: Metric['unit']): string {
+export function formatFigure(value: number | null, unit: Metric['unit']): string {
   if (value === null) return '–'
-  if (unit === 'bytes') return shownBytes(value)
+  if (unit === 'bytes') return formatBytes(value)
   return `${rounded(value)}${unit === 'ms' ? ' ms' : unit}`
 }
 

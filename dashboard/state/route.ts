@@ -16,7 +16,7 @@ export interface Route {
 
 const MOVED = /\?from=(\d{1,10})$/
 
-export function routeOf(hash: string): Route {
+export function parseRoute(hash: string): Route {
   const moved = MOVED.exec(hash)?.[1]
   const [, view = '', ...names] = hash.replace(MOVED, '').split('/')
   return {
@@ -26,7 +26,7 @@ export function routeOf(hash: string): Route {
   }
 }
 
-export function hashOf(view: View, path: string = '/', movedFrom?: number): string {
+export function urlHashOf(view: View, path: string = '/', movedFrom?: number): string {
   const names = path === '/' ? '' : path.split('/').map(encodeURIComponent).join('/')
   return `#/${view}${names}${movedFrom === undefined ? '' : `?from=${movedFrom}`}`
 }

@@ -1,17 +1,17 @@
 /** Compares the largest value and the largest list of children with `jute.maxbuffer`. */
-import { shownBytes } from '../../lib/base/amounts.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
 import type { Member, ZnodeSizes } from '../../lib/wire/live.ts'
 
 /** The default of `jute.maxbuffer`, in servers and in Java clients. */
 export const DEFAULT_MAX_BUFFER = 0xfffff
 /** The page warns at this share of the limit. The alert ZkValueNearLimit has the same threshold. */
-export const SIZE_NEAR = 0.8
+export const SIZE_WARNING_SHARE = 0.8
 
 /**
  * Combines the members' reports. The lowest limit counts, because every member must be able to
  * replicate a write. Returns undefined if no member reports sizes.
  */
-export function sizesOf(members: readonly Member[]): ZnodeSizes | undefined {
+export function combineSizeReports(members: readonly Member[]): ZnodeSizes | undefined {
   const all = members.flatMap(({ sizes }) => sizes ?? [])
   if (all.length === 0) return undefined
   return {
@@ -23,11 +23,11 @@ export function sizesOf(members: readonly Member[]): ZnodeSizes | undefined {
 
 /** The size of the largest request that the page may send. */
 export function requestMaxBytes(members: readonly Member[]): number {
-  return sizesOf(members)?.maxBufferBytes ?? DEFAULT_MAX_BUFFER
+  return combineSizeReports(members)?.maxBufferBytes ?? DEFAULT_MAX_BUFFER
 }
 
-export function shareText(bytes: number, limitBytes: number): string {
-  return `${Math.floor((100 * bytes) / limitBytes)} % of ${shownBytes(limitBytes)}`
+export function shareOfLimitText(bytes: number, limitBytes: number): string {
+  return `${Math.floor((100 * bytes) / limitBytes)} % of ${formatBytes(limitBytes)}`
 }
 
 /**
@@ -37,19 +37,19 @@ export function shareText(bytes: number, limitBytes: number): string {
 export function sizeWarning(
   members: readonly Member[],
 ): { readonly text: string; readonly action: string } | undefined {
-  const sizes = sizesOf(members)
+  const sizes = combineSizeReports(members)
   if (sizes === undefined) return undefined
   const { maxBufferBytes, valueBytes, childListBytes } = sizes
-  if (valueBytes > maxBufferBytes * SIZE_NEAR) {
+  if (valueBytes > maxBufferBytes * SIZE_WARNING_SHARE) {
     return {
-      text: `A znode is close to jute.maxbuffer: its value has ${shareText(valueBytes, maxBufferBytes)}.`,
+      text: `A znode is close to jute.maxbuffer: its value has ${shareOfLimitText(valueBytes, maxBufferBytes)}.`,
       action: 'A write above the limit fails with ConnectionLoss. Run zk doctor to find the znode.',
     }
   }
   const listMaxBytes = Math.max(maxBufferBytes, DEFAULT_MAX_BUFFER)
-  if (childListBytes <= listMaxBytes * SIZE_NEAR) return undefined
+  if (childListBytes <= listMaxBytes * SIZE_WARNING_SHARE) return undefined
   return {
-    text: `A list of children is close to jute.maxbuffer: it has ${shareText(childListBytes, listMaxBytes)}.`,
+    text: `A list of children is close to jute.maxbuffer: it has ${shareOfLimitText(childListBytes, listMaxBytes)}.`,
     action:
       'Java clients cannot read a list above their own limit. Run zk doctor to find the znode.',
   }

@@ -1,11 +1,11 @@
 /** The tree of znodes as rows. Only open folders have been read. */
-import { childOf } from '../../client/chroot.ts'
-import { nameOf, parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
+import { childPathOf } from '../../client/chroot.ts'
+import { baseNameOf, parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 
 /** Maps the path of each open folder (an expanded znode) to the sorted names of its children. */
-export type Folders = ReadonlyMap<string, readonly string[]>
+export type OpenFolders = ReadonlyMap<string, readonly string[]>
 
-export interface Row {
+export interface TreeRow {
   readonly path: string
   readonly name: string
   readonly depth: number
@@ -21,8 +21,8 @@ export function sortedNames(names: readonly string[]): readonly string[] {
  * Returns the rows of the open folders. With a `filter`, it keeps only the rows whose name contains
  * that text, ignoring case, and their parents.
  */
-export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
-  const rows: Row[] = []
+export function treeRowsOf(folders: OpenFolders, filter: string = ''): readonly TreeRow[] {
+  const rows: TreeRow[] = []
   const wanted = filter.toLowerCase()
   const isWanted = (name: string): boolean => name.toLowerCase().includes(wanted)
   const open = openNames(folders)
@@ -32,9 +32,9 @@ export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
     const at = rows.length
     rows.push({ path, name, depth, isOpen: names !== undefined })
     for (const child of names ?? []) {
-      if (openHere?.has(child) === true) visit(childOf(path, child), child, depth + 1)
+      if (openHere?.has(child) === true) visit(childPathOf(path, child), child, depth + 1)
       else if (wanted === '' || isWanted(child)) {
-        rows.push({ path: childOf(path, child), name: child, depth: depth + 1, isOpen: false })
+        rows.push({ path: childPathOf(path, child), name: child, depth: depth + 1, isOpen: false })
       }
     }
     if (wanted !== '' && depth > 0 && rows.length === at + 1 && !isWanted(name)) rows.pop()
@@ -44,7 +44,7 @@ export function rowsOf(folders: Folders, filter: string = ''): readonly Row[] {
 }
 
 /** The parent folder: `/` for `/a`. */
-export function folderOf(path: string): string {
+export function parentFolderOf(path: string): string {
   return parentOf(path) || '/'
 }
 
@@ -52,7 +52,7 @@ export function folderOf(path: string): string {
  * Returns the paths that aren't below another of the paths. /zookeeper and the znodes below it are
  * left out.
  */
-export function topsOf(paths: readonly string[]): readonly string[] {
+export function topmostPaths(paths: readonly string[]): readonly string[] {
   const all = new Set(paths)
   return paths.filter(path => {
     const isSystem = path === SYSTEM_PATH || path.startsWith(`${SYSTEM_PATH}/`)
@@ -64,13 +64,13 @@ export function topsOf(paths: readonly string[]): readonly string[] {
  * Groups the names of the open folders by their parent. A caller can then check by name whether a
  * child is open. For 100,000 children, that is ten times as fast as checking by full path.
  */
-function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
+function openNames(folders: OpenFolders): ReadonlyMap<string, ReadonlySet<string>> {
   const open = new Map<string, Set<string>>()
   for (const path of folders.keys()) {
     if (path === '/') continue
-    const parent = folderOf(path)
+    const parent = parentFolderOf(path)
     const names = open.get(parent) ?? new Set()
-    open.set(parent, names.add(nameOf(path)))
+    open.set(parent, names.add(baseNameOf(path)))
   }
   return open
 }
@@ -80,8 +80,8 @@ function openNames(folders: Folders): ReadonlyMap<string, ReadonlySet<string>> {
  * rarely reads `row.path`. That path is a concatenated string, which JavaScript engines assemble
  * only when it is first read.
  */
-export function lineOf(rows: readonly Row[], path: string): number {
-  const wanted = nameOf(path) || '/'
+export function rowIndexOf(rows: readonly TreeRow[], path: string): number {
+  const wanted = baseNameOf(path) || '/'
   return rows.findIndex(row => row.name === wanted && row.path === path)
 }
 
@@ -91,13 +91,18 @@ export function foldersAbove(path: string): readonly string[] {
   return ['/', ...names.map((_, i) => `/${names.slice(0, i + 1).join('/')}`)]
 }
 
-export interface Slice {
+export interface RowRange {
   readonly from: number
   readonly to: number
 }
 
 /** Returns the range of the visible rows, plus a few rows above and below. */
-export function visibleRows(count: number, topPx: number, heightPx: number, rowPx: number): Slice {
+export function visibleRows(
+  count: number,
+  topPx: number,
+  heightPx: number,
+  rowPx: number,
+): RowRange {
   const from = Math.max(0, Math.floor(topPx / rowPx) - 8)
   return { from, to: Math.min(count, Math.ceil((topPx + heightPx) / rowPx) + 8) }
 }

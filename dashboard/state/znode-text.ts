@@ -1,10 +1,16 @@
 /** Edits the data of znodes as text or hex, without any unintended change of bytes. */
 
-import { compactJson, formatOf, indented, jsonFault, textOf } from '../../client/values/text.ts'
+import {
+  compactJson,
+  decodeIfUtf8,
+  guessTextFormat,
+  jsonSyntaxProblem,
+  prettyPrint,
+} from '../../client/values/text.ts'
 import { plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
 /** The content of an editor, and how it is converted back to bytes. */
-export interface Draft {
+export interface EditorDraft {
   /** `indented` is JSON that is stored without whitespace, and only shown with indentation. */
   readonly as: 'text' | 'hex' | 'indented'
   readonly text: string
@@ -15,8 +21,8 @@ export interface Draft {
   readonly lineEnd: '\n' | '\r\n'
 }
 
-export function draftOf(data: Uint8Array): Draft {
-  const text = textOf(data)
+export function draftFromBytes(data: Uint8Array): EditorDraft {
+  const text = decodeIfUtf8(data)
   if (text === undefined) return { as: 'hex', text: hexOf(data), lineEnd: '\n' }
   if (text.includes('\r\n') && !/(?<!\r)\n|\r(?!\n)/.test(text)) {
     return { as: 'text', text: text.replaceAll('\r\n', '\n'), lineEnd: '\r\n' }
@@ -28,21 +34,21 @@ export function draftOf(data: Uint8Array): Draft {
  * Indents a draft for editing. That is possible only for JSON without any whitespace, because only
  * then does removing the whitespace restore every part that the user hasn't changed.
  */
-export function indentedDraft({ as, text, lineEnd }: Draft): Draft | undefined {
-  if (as !== 'text' || formatOf(text) !== 'JSON' || text.includes('\n')) return undefined
-  const lines = indented(text)
+export function indentedDraft({ as, text, lineEnd }: EditorDraft): EditorDraft | undefined {
+  if (as !== 'text' || guessTextFormat(text) !== 'JSON' || text.includes('\n')) return undefined
+  const lines = prettyPrint(text)
   if (lines === undefined || lines === text || compactJson(lines) !== text) return undefined
   return { as: 'indented', text: lines, lineEnd }
 }
 
 /** The text that a draft stores. Invalid JSON stays as it is, because its tokens are unclear. */
-export function storedText({ as, text, lineEnd }: Draft): string {
-  if (as === 'indented' && jsonFault(text) === undefined) return compactJson(text)
+export function storedText({ as, text, lineEnd }: EditorDraft): string {
+  if (as === 'indented' && jsonSyntaxProblem(text) === undefined) return compactJson(text)
   return lineEnd === '\n' ? text : text.replaceAll('\n', lineEnd)
 }
 
 /** Converts a draft back to bytes. Returns undefined if it should be hex but isn't valid. */
-export function bytesOfDraft(draft: Draft): Uint8Array | undefined {
+export function bytesOfDraft(draft: EditorDraft): Uint8Array | undefined {
   if (draft.as !== 'hex') return plainUtf8Bytes(storedText(draft))
   const digits = draft.text.replaceAll(/\s/g, '')
   if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) return undefined
@@ -61,9 +67,11 @@ function hexOf(data: Uint8Array): string {
 }
 
 /** The names of the permissions, in the order of their bits in `perms`. */
-export const PERMS: readonly string[] = ['read', 'write', 'create', 'delete', 'admin']
+export const PERMISSION_NAMES: readonly string[] = ['read', 'write', 'create', 'delete', 'admin']
 
 export function permsText(perms: number): string {
-  const names = PERMS.filter((_, bit) => (perms & (1 << bit)) !== 0)
-  return names.length === PERMS.length ? 'do everything' : names.join(', ') || 'do nothing'
+  const names = PERMISSION_NAMES.filter((_, bit) => (perms & (1 << bit)) !== 0)
+  return names.length === PERMISSION_NAMES.length
+    ? 'do everything'
+    : names.join(', ') || 'do nothing'
 }

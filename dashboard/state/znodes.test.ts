@@ -1,16 +1,16 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { framesOf } from './frames.ts'
-import { hashOf, routeOf } from './route.ts'
-import { foldersAbove, lineOf, rowsOf, visibleRows } from './tree.ts'
-import { bytesOfDraft, draftOf, indentedDraft, permsText } from './znode-text.ts'
+import { splitIntoMessages } from './frames.ts'
+import { parseRoute, urlHashOf } from './route.ts'
+import { foldersAbove, rowIndexOf, treeRowsOf, visibleRows } from './tree.ts'
+import { bytesOfDraft, draftFromBytes, indentedDraft, permsText } from './znode-text.ts'
 
 test('the address contains the view and the znode, with any name', () => {
   for (const path of ['/', '/a/b', '/a b/ü?from=3#', '/%zz/<img>']) {
-    deepEqual(routeOf(hashOf('znodes', path, 2)), { view: 'znodes', path, movedFrom: 2 })
+    deepEqual(parseRoute(urlHashOf('znodes', path, 2)), { view: 'znodes', path, movedFrom: 2 })
   }
-  deepEqual(routeOf('#/znodes/%zz'), { view: 'znodes', path: '/%zz', movedFrom: undefined })
-  equal(routeOf('#/strange').view, 'ensemble')
+  deepEqual(parseRoute('#/znodes/%zz'), { view: 'znodes', path: '/%zz', movedFrom: undefined })
+  equal(parseRoute('#/strange').view, 'ensemble')
 })
 
 test('the tree has rows for open folders', () => {
@@ -19,10 +19,10 @@ test('the tree has rows for open folders', () => {
     ['/a', ['Xy', 'z']],
   ])
   const lines = (filter?: string): readonly string[] =>
-    rowsOf(folders, filter).map(({ path }) => path)
+    treeRowsOf(folders, filter).map(({ path }) => path)
   deepEqual(lines(), ['/', '/a', '/a/Xy', '/a/z', '/b', '/zookeeper'])
   deepEqual(
-    ['/', '/a/z', '/b/z'].map(path => lineOf(rowsOf(folders), path)),
+    ['/', '/a/z', '/b/z'].map(path => rowIndexOf(treeRowsOf(folders), path)),
     [0, 3, -1],
   )
   deepEqual(lines('x'), ['/', '/a', '/a/Xy'])
@@ -33,7 +33,7 @@ test('the tree has rows for open folders', () => {
 
 test('of 100,000 rows, only the visible ones are drawn', () => {
   const names = Array.from({ length: 100_000 }, (_, i) => String(i))
-  const rows = rowsOf(new Map([['/', names]]))
+  const rows = treeRowsOf(new Map([['/', names]]))
   const { from, to } = visibleRows(rows.length, 32 * 50_000, 640, 32)
   deepEqual([from, to], [49_992, 50_028])
 })
@@ -43,14 +43,14 @@ test('an edit that changes nothing saves the same bytes', () => {
     new TextEncoder().encode(text),
   )
   for (const data of [...values, Uint8Array.of(0xff, 0, 0x80)]) {
-    deepEqual([...(bytesOfDraft(draftOf(data)) ?? [])], [...data])
+    deepEqual([...(bytesOfDraft(draftFromBytes(data)) ?? [])], [...data])
   }
-  equal(draftOf(new TextEncoder().encode('a\r\nb\r\n')).text, 'a\nb\n')
+  equal(draftFromBytes(new TextEncoder().encode('a\r\nb\r\n')).text, 'a\nb\n')
   equal(bytesOfDraft({ as: 'hex', text: '0', lineEnd: '\n' }), undefined)
 })
 
 test('JSON is indented for editing only if saving restores the unchanged parts', () => {
-  const indent = (text: string) => indentedDraft(draftOf(new TextEncoder().encode(text)))
+  const indent = (text: string) => indentedDraft(draftFromBytes(new TextEncoder().encode(text)))
   const draft = indent('{"id":12345678901234567890,"a b":[1.0,"\\u00fc"]}')!
   const saved = bytesOfDraft({ ...draft, text: draft.text.replace('1.0', '2.0') })
   equal(new TextDecoder().decode(saved), '{"id":12345678901234567890,"a b":[2.0,"\\u00fc"]}')
@@ -66,7 +66,7 @@ test('permissions are described in words', () => {
 })
 
 test('each request is sent in a separate message', () => {
-  const frames = framesOf(Uint8Array.of(0, 0, 0, 1, 7, 0, 0, 0, 2, 8, 9))
+  const frames = splitIntoMessages(Uint8Array.of(0, 0, 0, 1, 7, 0, 0, 0, 2, 8, 9))
   deepEqual(
     frames.map(frame => [...frame]),
     [

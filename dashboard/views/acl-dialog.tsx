@@ -2,15 +2,15 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
-import { isHidden } from '../../client/subtree/read.ts'
+import { hasErrorCode } from '../../client/persist.ts'
+import { isDigestHidden } from '../../client/subtree/read.ts'
 import type { AclEntry } from '../../client/znodes.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { useDraft } from '../browser/drafts.ts'
 import { lockOutQuestion } from '../state/lock-out.ts'
-import { PERMS } from '../state/znode-text.ts'
+import { PERMISSION_NAMES } from '../state/znode-text.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
 /** An example of an id, by scheme. */
@@ -57,9 +57,9 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
       ({ acl, stat }) => {
         setBase({ acl, version: stat.aversion })
         setAcl(acl)
-        if (acl.some(isHidden)) setFault(FAULTS.noAuth)
+        if (acl.some(isDigestHidden)) setFault(FAULTS.noAuth)
       },
-      (error: unknown) => setFault(messageOf(error)),
+      (error: unknown) => setFault(errorMessageOf(error)),
     )
   }, [zk, path])
   useDraft(base !== undefined && acl !== base.acl)
@@ -69,7 +69,7 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
     try {
       await zk.setAcl(path, acl, { version: base?.version })
     } catch (error) {
-      if (!hasCode(error, 'badVersion', 'noAuth', 'invalidAcl')) throw error
+      if (!hasErrorCode(error, 'badVersion', 'noAuth', 'invalidAcl')) throw error
       throw new Error(FAULTS[error.code as keyof typeof FAULTS], { cause: error })
     }
     onDone()
@@ -77,7 +77,7 @@ export function AclDialog({ zk, path, onClose, onDone }: AclProps): JSX.Element 
   const hasAdmin = acl.some(({ perms }) => (perms & Perms.admin) !== 0)
   return (
     <Dialog
-      title={`ACL of ${shownName(path)}`}
+      title={`ACL of ${escapeName(path)}`}
       action="Save"
       isDangerous={!hasAdmin}
       isReady={acl.length > 0 && fault === undefined}
@@ -132,7 +132,7 @@ function EntryFields({ name, entry, onChange }: EntryProps): JSX.Element {
       >
         {[...new Set([...Object.keys(SCHEMES), scheme])].map(each => (
           <option key={each} value={each}>
-            {shownName(each)}
+            {escapeName(each)}
           </option>
         ))}
       </select>
@@ -156,7 +156,7 @@ function EntryFields({ name, entry, onChange }: EntryProps): JSX.Element {
         Remove
       </button>
       <p>
-        {PERMS.map((word, bit) => (
+        {PERMISSION_NAMES.map((word, bit) => (
           <label key={word} class="check">
             <input
               type="checkbox"

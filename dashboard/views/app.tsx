@@ -1,15 +1,15 @@
 /** The frame around the views, with the state of the connection. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { hasDraft } from '../browser/drafts.ts'
-import { addressAt } from '../browser/fallback.ts'
+import { dashboardUrlOf } from '../browser/fallback.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useStore } from '../browser/store.ts'
 import type { PageSession } from '../browser/zk.ts'
-import { capital, fallbackMembers, nameOf, noQuorum } from '../state/ensemble.ts'
-import type { Live } from '../state/live.ts'
-import { hashOf, type Route, routeOf, VIEWS } from '../state/route.ts'
+import { capitalize, fallbackMembers, lostQuorumAdvice, memberNameOf } from '../state/ensemble.ts'
+import type { LiveEnsembleState } from '../state/live.ts'
+import { parseRoute, type Route, urlHashOf, VIEWS } from '../state/route.ts'
 import { Alerts } from './alerts.tsx'
 import { Dialog } from './dialog.tsx'
 import { EnsembleView } from './ensemble.tsx'
@@ -29,17 +29,17 @@ export function App({ link, session }: AppProps): JSX.Element {
   return (
     <>
       <header class="bar">
-        <a class="brand" href={hashOf('ensemble')}>
+        <a class="brand" href={urlHashOf('ensemble')}>
           zkcluster
         </a>
         <nav aria-label="Views">
           {VIEWS.map(view => (
             <a
               key={view}
-              href={hashOf(view)}
+              href={urlHashOf(view)}
               aria-current={view === route.view ? 'page' : undefined}
             >
-              {capital(view)}
+              {capitalize(view)}
             </a>
           ))}
         </nav>
@@ -66,7 +66,7 @@ export function App({ link, session }: AppProps): JSX.Element {
           onAction={leave}
           onClose={stay}
         >
-          <p>Your changes to {shownName(route.path)} are not saved.</p>
+          <p>Your changes to {escapeName(route.path)} are not saved.</p>
         </Dialog>
       )}
     </>
@@ -90,10 +90,10 @@ interface Routing {
 function useRoute(): Routing {
   const [hash, setHash] = useState(location.hash)
   const [wanted, setWanted] = useState<string | undefined>(undefined)
-  const route = routeOf(hash)
+  const route = parseRoute(hash)
   useLayoutEffect(() => {
     const changed = (): void => {
-      const { view, path } = routeOf(location.hash)
+      const { view, path } = parseRoute(location.hash)
       if (!hasDraft() || (view === route.view && path === route.path)) return setHash(location.hash)
       setWanted(location.hash)
       history.replaceState(null, '', hash)
@@ -114,9 +114,9 @@ const LINK_TEXTS = {
   lost: 'Reconnecting…',
 } as const
 
-function LinkState({ live }: { readonly live: Live }): JSX.Element {
+function LinkState({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
   const { link, self } = live
-  const isBad = noQuorum(live) !== undefined
+  const isBad = lostQuorumAdvice(live) !== undefined
   return (
     <p class={`link-state ${isBad ? 'bad' : link}`} role="status">
       {isBad ? 'No quorum' : LINK_TEXTS[link]}
@@ -129,15 +129,15 @@ function LinkState({ live }: { readonly live: Live }): JSX.Element {
  * Shows links to the other members' dashboards. The links help users who don't want to wait for the
  * automatic redirect. They also help when the page can't check which members are running.
  */
-function FallbackLinks({ live }: { readonly live: Live }): JSX.Element {
+function FallbackLinks({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
   const others = fallbackMembers(live)
   return (
     <p class="notice" role="status">
-      {capital(nameOf(live.self ?? 0))} is not responding. The dashboard will retry
+      {capitalize(memberNameOf(live.self ?? 0))} is not responding. The dashboard will retry
       {others.map((member, i) => (
         <span key={member.id}>
           {i === 0 ? ', and then switch to another member: ' : ', '}
-          <a href={addressAt(member, location.hash)}>member {member.id}</a>
+          <a href={dashboardUrlOf(member, location.hash)}>member {member.id}</a>
         </span>
       ))}
       . If this continues, <a href="./">reload the page</a>.
@@ -150,14 +150,14 @@ function Moved({
   live,
 }: {
   readonly route: Route
-  readonly live: Live
+  readonly live: LiveEnsembleState
 }): JSX.Element | null {
   const { movedFrom, view, path } = route
   if (movedFrom === undefined || live.self === undefined) return null
   return (
     <p class="notice" role="status">
       Member {movedFrom} stopped responding, so the dashboard has switched to member {live.self}.
-      You may need to log in again. <a href={hashOf(view, path)}>Got it</a>
+      You may need to log in again. <a href={urlHashOf(view, path)}>Got it</a>
     </p>
   )
 }

@@ -1,8 +1,8 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { shownText } from '../../lib/base/shown.ts'
-import { holdPage } from '../browser/fallback.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { escapeText } from '../../lib/base/shown.ts'
+import { preventRedirect } from '../browser/fallback.ts'
 
 export interface DialogProps {
   readonly title: string
@@ -25,7 +25,7 @@ export function Dialog(props: DialogProps): JSX.Element {
   const { isBusy, fault, run } = useAction(onAction)
   useEffect(() => {
     element.current!.showModal()
-    return holdPage()
+    return preventRedirect()
   }, [])
   return (
     <dialog ref={element} aria-label={title} onClose={onClose}>
@@ -57,7 +57,7 @@ export function Fault({ text }: { readonly text: string | undefined }): JSX.Elem
   if (text === undefined) return null
   return (
     <p class="fault" role="alert">
-      {shownText(text)}
+      {escapeText(text)}
     </p>
   )
 }
@@ -79,7 +79,7 @@ export function useAction(action: () => Promise<void>): Action {
       await action()
       return true
     } catch (error) {
-      setFault(messageOf(error))
+      setFault(errorMessageOf(error))
       return false
     } finally {
       setBusy(false)

@@ -1,22 +1,22 @@
 /** The view of the ensemble: its members, current problems, and recent events. */
 import type { JSX } from 'preact'
-import { shownDuration } from '../../lib/base/amounts.ts'
-import { shownName } from '../../lib/base/shown.ts'
-import type { LiveEvent, Member, Memory, Role } from '../../lib/wire/live.ts'
+import { formatDuration } from '../../lib/base/amounts.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import type { LiveEvent, Member, MemoryFigures, Role } from '../../lib/wire/live.ts'
 import { isCutLink } from '../../lib/wire/slow-members.ts'
-import { addressAt } from '../browser/fallback.ts'
+import { dashboardUrlOf } from '../browser/fallback.ts'
 import {
-  adviceOf,
-  capital,
-  delaysOf,
-  lagOf,
-  leaderOf,
-  MEMORY_NEAR,
-  nameOf,
-  quorumOf,
+  capitalize,
+  countQuorum,
+  delayFindingsOf,
+  findLeader,
+  MEMORY_WARNING_SHARE,
+  memberNameOf,
+  mostUrgentAdvice,
+  transactionsBehindLeader,
 } from '../state/ensemble.ts'
-import type { Live } from '../state/live.ts'
-import { clockTime, requestsOf, shownFigure, shownShare } from '../state/load.ts'
+import type { LiveEnsembleState } from '../state/live.ts'
+import { clockTime, formatFigure, formatShare, requestsPerSecondOf } from '../state/load.ts'
 import { LargestZnodes } from './largest-znodes.tsx'
 
 const ROLES: Readonly<Record<Role, string>> = {
@@ -28,8 +28,8 @@ const ROLES: Readonly<Record<Role, string>> = {
   unknown: 'Unknown role',
 }
 
-export function EnsembleView({ live }: { readonly live: Live }): JSX.Element {
-  const { tone, text, action } = adviceOf(live)
+export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
+  const { tone, text, action } = mostUrgentAdvice(live)
   return (
     <>
       <section class={`advice ${tone}`} aria-live="polite">
@@ -51,7 +51,7 @@ export function EnsembleView({ live }: { readonly live: Live }): JSX.Element {
 }
 
 function QuorumMeter({ members }: { readonly members: readonly Member[] }): JSX.Element {
-  const { voters, active, needed } = quorumOf(members)
+  const { voters, active, needed } = countQuorum(members)
   const spare = active - needed
   const margin = spare < 0 ? `${-spare} missing` : `${spare} to spare`
   return (
@@ -68,8 +68,8 @@ function QuorumMeter({ members }: { readonly members: readonly Member[] }): JSX.
   )
 }
 
-function Picture({ live: { members, self } }: { readonly live: Live }): JSX.Element {
-  const leader = leaderOf(members)
+function Picture({ live: { members, self } }: { readonly live: LiveEnsembleState }): JSX.Element {
+  const leader = findLeader(members)
   const others = members.filter(member => member !== leader)
   return (
     <div class={`picture ${others.length > 4 ? 'tall' : ''}`}>
@@ -99,16 +99,16 @@ function Picture({ live: { members, self } }: { readonly live: Live }): JSX.Elem
 function linkOf(member: Member, members: readonly Member[]): readonly [string, string] {
   if (member.role === 'down') return ['broken', 'disconnected']
   if (member.role === 'unknown') return ['behind', 'no report']
-  if (member.role === 'looking' || leaderOf(members) === undefined) return ['broken', 'looking']
-  const ends = [member.id, leaderOf(members)?.id]
-  const slow = delaysOf(members).find(({ kind, member: named, others }) => {
+  if (member.role === 'looking' || findLeader(members) === undefined) return ['broken', 'looking']
+  const ends = [member.id, findLeader(members)?.id]
+  const slow = delayFindingsOf(members).find(({ kind, member: named, others }) => {
     if (kind === 'link') return [named, ...others].every(id => ends.includes(id))
     return kind === 'quorumPort' ? named === member.id : ends.includes(named)
   })
   if (slow?.kind === 'quorumPort') return ['behind', 'port closed']
   if (slow !== undefined && isCutLink(slow)) return ['broken', 'no answer']
-  if (slow !== undefined) return ['behind', `slow, ${shownFigure(slow.delayMs, 'ms')}`]
-  const lag = lagOf(member, members)
+  if (slow !== undefined) return ['behind', `slow, ${formatFigure(slow.delayMs, 'ms')}`]
+  const lag = transactionsBehindLeader(member, members)
   if (!member.isSynced) return ['behind', 'syncing']
   if (lag === undefined) return ['close', 'connected']
   return lag === 0 ? ['close', 'in sync'] : ['behind', `${lag.toLocaleString('en')} behind`]
@@ -123,14 +123,14 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
   const { id, role, address, admin, isVoter } = member
   const title = member.isHung === true ? 'Not responding' : ROLES[role]
   return (
-    <article class={`member ${role}`} aria-label={capital(nameOf(id))}>
+    <article class={`member ${role}`} aria-label={capitalize(memberNameOf(id))}>
       <h2>
         {id > 0 && <b>{id}</b>} {id > 0 ? title : 'Standalone server'}
         {isVoter || role === 'observing' ? '' : ' (observer)'}
       </h2>
       {address !== null && (
-        <p class="address" title={shownName(address)}>
-          {shownName(address)}
+        <p class="address" title={escapeName(address)}>
+          {escapeName(address)}
         </p>
       )}
       {role !== 'down' && <Figures member={member} />}
@@ -138,7 +138,7 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
       {isSelf && <p class="whose">Serves this dashboard</p>}
       {!isSelf && role !== 'down' && /^https?:/.test(admin ?? '') && (
         <p class="whose">
-          <a href={addressAt(member, location.hash)}>Open its dashboard</a>
+          <a href={dashboardUrlOf(member, location.hash)}>Open its dashboard</a>
         </p>
       )}
     </article>
@@ -149,41 +149,41 @@ function Figures({ member }: { readonly member: Member }): JSX.Element {
   return (
     <dl>
       <dt>Connections</dt>
-      <dd>{shownFigure(member.connections, '')}</dd>
+      <dd>{formatFigure(member.connections, '')}</dd>
       <dt>Requests</dt>
-      <dd>{shownFigure(requestsOf(member), '/s')}</dd>
+      <dd>{formatFigure(requestsPerSecondOf(member), '/s')}</dd>
       {member.utilizationPercent !== undefined && (
         <>
           <dt>Utilization</dt>
           <dd title="The share of its available CPU that the member uses">
-            {shownFigure(member.utilizationPercent, '%')}
+            {formatFigure(member.utilizationPercent, '%')}
           </dd>
         </>
       )}
       <dt>Latency, p99</dt>
-      <dd title="99 % of requests are faster">{shownFigure(member.latencyMs.p99, 'ms')}</dd>
+      <dd title="99 % of requests are faster">{formatFigure(member.latencyMs.p99, 'ms')}</dd>
       <dt>Uptime</dt>
-      <dd>{shownDuration(member.uptimeMs)}</dd>
+      <dd>{formatDuration(member.uptimeMs)}</dd>
     </dl>
   )
 }
 
-function MemoryMeters({ memory }: { readonly memory: Memory }): JSX.Element {
+function MemoryMeters({ memory }: { readonly memory: MemoryFigures }): JSX.Element {
   const { clientsBytes, clientsMaxBytes, treeBytes, treeMaxBytes } = memory
   return (
     <div class="memory">
       <p>
-        Memory limit <span>{shownFigure(memory.limitBytes, 'bytes')}</span>
+        Memory limit <span>{formatFigure(memory.limitBytes, 'bytes')}</span>
       </p>
       <label title="When the znodes reach this limit, the member rejects new data">
-        Znodes <span>{shownShare(treeBytes, treeMaxBytes)}</span>
-        <meter value={treeBytes / treeMaxBytes} high={MEMORY_NEAR} />
+        Znodes <span>{formatShare(treeBytes, treeMaxBytes)}</span>
+        <meter value={treeBytes / treeMaxBytes} high={MEMORY_WARNING_SHARE} />
       </label>
       {/* No limit is shown here, because clients may use whatever the znodes leave free. */}
       {clientsBytes !== null && clientsMaxBytes !== null && (
         <label title="Connections, watches and buffers can use any memory that the znodes leave free">
-          Used by clients <span>{shownFigure(clientsBytes, 'bytes')}</span>
-          <meter value={clientsBytes / clientsMaxBytes} high={MEMORY_NEAR} />
+          Used by clients <span>{formatFigure(clientsBytes, 'bytes')}</span>
+          <meter value={clientsBytes / clientsMaxBytes} high={MEMORY_WARNING_SHARE} />
         </label>
       )}
     </div>
@@ -200,7 +200,7 @@ function Timeline({ events }: { readonly events: readonly LiveEvent[] }): JSX.El
           <li key={`${event.atMs} ${event.member} ${event.text}`} class={`event ${event.kind}`}>
             <time dateTime={new Date(event.atMs).toISOString()}>{clockTime(event.atMs)}</time>
             <span>
-              {shownName(event.text)}
+              {escapeName(event.text)}
               {event.repeats && (
                 <small>
                   {event.repeats.count} times since {clockTime(event.repeats.sinceMs)}

@@ -3,12 +3,12 @@ import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
 import { printExport } from '../../client/subtree/export-file.ts'
-import type { Job } from '../../client/subtree/job.ts'
+import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { readZnodes } from '../../client/subtree/read.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { shownName } from '../../lib/base/shown.ts'
-import { nameOf } from '../../lib/wire/paths.ts'
-import { shownFigure } from '../state/load.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import { baseNameOf } from '../../lib/wire/paths.ts'
+import { formatFigure } from '../state/load.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
 const NOTES_MAX = 200
@@ -36,20 +36,22 @@ export function ExportDialog({ zk, path, onClose }: ExportProps): JSX.Element {
   const [fault, setFault] = useState<string | undefined>(undefined)
   useEffect(() => {
     const closed = new AbortController()
-    const progress: Job['progress'] = (what, done) => {
+    const progress: SubtreeJob['progress'] = (what, done) => {
       closed.signal.throwIfAborted()
       setState(`${done.toLocaleString('en')} znodes, ${what}…`)
     }
-    exportOf(zk, path, progress).then(setExported, (error: unknown) => setFault(messageOf(error)))
+    exportOf(zk, path, progress).then(setExported, (error: unknown) =>
+      setFault(errorMessageOf(error)),
+    )
     return () => closed.abort()
   }, [zk, path])
   const { file, notes = [] } = exported ?? {}
   return (
     <Dialog
-      title={`Export ${shownName(path)}`}
+      title={`Export ${escapeName(path)}`}
       action="Download"
       isReady={file !== undefined}
-      onAction={async () => file && download(file, `${nameOf(path) || 'root'}.json`)}
+      onAction={async () => file && download(file, `${baseNameOf(path) || 'root'}.json`)}
       onClose={onClose}
     >
       <Fault text={fault} />
@@ -57,13 +59,13 @@ export function ExportDialog({ zk, path, onClose }: ExportProps): JSX.Element {
         <p role="status">
           {file === undefined
             ? state
-            : `${shownFigure(file.size, 'bytes')} with data and ACLs, for zk import.`}
+            : `${formatFigure(file.size, 'bytes')} with data and ACLs, for zk import.`}
         </p>
       )}
       {notes.length > 0 && <p class="fault">The export is incomplete:</p>}
       <ul class="paths">
         {notes.slice(0, NOTES_MAX).map(note => (
-          <li key={note}>{shownName(note)}</li>
+          <li key={note}>{escapeName(note)}</li>
         ))}
         {notes.length > NOTES_MAX && <li>and {notes.length - NOTES_MAX} more</li>}
       </ul>
@@ -71,10 +73,15 @@ export function ExportDialog({ zk, path, onClose }: ExportProps): JSX.Element {
   )
 }
 
-async function exportOf(zk: ZkClient, top: string, progress: Job['progress']): Promise<Exported> {
+async function exportOf(
+  zk: ZkClient,
+  top: string,
+  progress: SubtreeJob['progress'],
+): Promise<Exported> {
   const notes: string[] = []
   const note = (line: string): void => void notes.push(line)
-  const skip: Job['skip'] = (path, reason = 'you may not read it') => note(`${path}: ${reason}`)
+  const skip: SubtreeJob['skip'] = (path, reason = 'you may not read it') =>
+    note(`${path}: ${reason}`)
   const znodes = readZnodes({ zk, progress, note, skip }, top, path => note(`${path}: ephemeral`))
   // Collect the parts as blobs, because browsers can move large blobs from memory to disk.
   const parts: Blob[] = []

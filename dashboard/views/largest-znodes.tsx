@@ -1,11 +1,16 @@
 /** Meters for the largest value and the largest list of children. */
 import type { JSX } from 'preact'
-import { shownBytes } from '../../lib/base/amounts.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
-import { DEFAULT_MAX_BUFFER, SIZE_NEAR, shareText, sizesOf } from '../state/sizes.ts'
+import {
+  combineSizeReports,
+  DEFAULT_MAX_BUFFER,
+  SIZE_WARNING_SHARE,
+  shareOfLimitText,
+} from '../state/sizes.ts'
 
 export function LargestZnodes(props: { readonly members: readonly Member[] }): JSX.Element | null {
-  const sizes = sizesOf(props.members)
+  const sizes = combineSizeReports(props.members)
   if (sizes === undefined) return null
   const { maxBufferBytes, valueBytes, childListBytes } = sizes
   return (
@@ -37,15 +42,15 @@ interface MeterProps {
 function SizeMeter({ name, bytes, limitBytes, limit }: MeterProps): JSX.Element {
   const share =
     bytes === 0
-      ? `far below ${shownBytes(limitBytes)}`
-      : `${shownBytes(bytes)}, ${shareText(bytes, limitBytes)}`
+      ? `far below ${formatBytes(limitBytes)}`
+      : `${formatBytes(bytes)}, ${shareOfLimitText(bytes, limitBytes)}`
   return (
     <label title="zk doctor names the znodes that are close to the limit">
       {name}{' '}
       <span>
         {share} ({limit})
       </span>
-      <meter value={bytes / limitBytes} high={SIZE_NEAR} />
+      <meter value={bytes / limitBytes} high={SIZE_WARNING_SHARE} />
     </label>
   )
 }

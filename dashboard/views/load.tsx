@@ -5,22 +5,22 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import type { Live } from '../state/live.ts'
+import type { LiveEnsembleState } from '../state/live.ts'
 import {
+  chartColumns,
   clockTime,
-  columnsOf,
+  formatFigure,
   METRICS,
   type Metric,
   type MetricName,
   reportedMetrics,
-  shownFigure,
 } from '../state/load.ts'
 
 const COLORS = 8
 const HEIGHT_PX = 320
 const SPAN_MIN_SECONDS = 60
 
-export function LoadView({ live }: { readonly live: Live }): JSX.Element {
+export function LoadView({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
   const [name, setName] = useState<MetricName>('requests')
   const { members, samples } = live
   const ids = members.map(({ id }) => id)
@@ -54,7 +54,9 @@ export function LoadView({ live }: { readonly live: Live }): JSX.Element {
                   </button>
                 </th>
                 {members.map(member => (
-                  <td key={member.id}>{shownFigure(METRICS[key].of(member), METRICS[key].unit)}</td>
+                  <td key={member.id}>
+                    {formatFigure(METRICS[key].of(member), METRICS[key].unit)}
+                  </td>
                 ))}
               </tr>
             ))}
@@ -68,14 +70,14 @@ export function LoadView({ live }: { readonly live: Live }): JSX.Element {
 interface ChartProps {
   readonly ids: readonly number[]
   readonly metric: Metric
-  readonly samples: Live['samples']
+  readonly samples: LiveEnsembleState['samples']
 }
 
 function Chart({ ids, metric, samples }: ChartProps): JSX.Element {
   const holder = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | undefined>(undefined)
   const isDark = useDark()
-  const data = columnsOf(samples, ids, metric) as unknown as uPlot.AlignedData
+  const data = chartColumns(samples, ids, metric) as unknown as uPlot.AlignedData
   useEffect(() => {
     const element = holder.current!
     const made = new uPlot(optionsOf(element, ids, metric), data, element)
@@ -117,7 +119,7 @@ function optionsOf(element: HTMLElement, ids: readonly number[], metric: Metric)
       {
         ...axis,
         size: 72,
-        values: (_, ticks) => ticks.map(tick => shownFigure(tick, metric.unit)),
+        values: (_, ticks) => ticks.map(tick => formatFigure(tick, metric.unit)),
       },
     ],
     series: [

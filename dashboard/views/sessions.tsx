@@ -1,12 +1,12 @@
 /** Lists of sessions, watches and recent expiries, one page of rows at a time. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownDuration } from '../../lib/base/amounts.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { formatDuration } from '../../lib/base/amounts.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { LiveAnswer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { clockTime } from '../state/load.ts'
-import { hashOf } from '../state/route.ts'
+import { urlHashOf } from '../state/route.ts'
 
 const ROWS = 100
 const REFRESH_MS = 5000
@@ -32,14 +32,14 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
         ask={from => link.ask({ ask: 'sessions', from, count: ROWS, filter })}
         isLive={isLive}
         row={row => [
-          <code>{shownName(row.session)}</code>,
-          shownName(row.address),
+          <code>{escapeName(row.session)}</code>,
+          escapeName(row.address),
           row.member || '–',
-          shownDuration(row.idleMs),
-          shownDuration(row.timeoutMs),
+          formatDuration(row.idleMs),
+          formatDuration(row.timeoutMs),
           row.ephemerals ?? '–',
           row.watches ?? '–',
-          shownName(row.user ?? '–'),
+          escapeName(row.user ?? '–'),
         ]}
       />
       <Pages
@@ -51,8 +51,8 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
         ask={from => link.ask({ ask: 'watches', from, count: ROWS, path })}
         isLive={isLive}
         row={row => [
-          <a href={hashOf('znodes', row.path)}>{shownName(row.path)}</a>,
-          <code>{shownName(row.session)}</code>,
+          <a href={urlHashOf('znodes', row.path)}>{escapeName(row.path)}</a>,
+          <code>{escapeName(row.session)}</code>,
           row.member || '–',
           row.isOfChildren ? 'children' : 'data',
         ]}
@@ -67,13 +67,13 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
         isLive={isLive}
         row={row => [
           clockTime(row.atMs),
-          <code>{shownName(row.session)}</code>,
-          shownName(row.client ?? '–'),
-          shownName(row.identity ?? '–'),
+          <code>{escapeName(row.session)}</code>,
+          escapeName(row.client ?? '–'),
+          escapeName(row.identity ?? '–'),
           row.member || '–',
-          shownDuration(row.timeoutMs),
+          formatDuration(row.timeoutMs),
           row.ephemerals,
-          <span class="cause">{shownName(row.why)}</span>,
+          <span class="cause">{escapeName(row.why)}</span>,
         ]}
       />
     </div>
@@ -121,14 +121,14 @@ function Pages<Row>(props: PagesProps<Row>): JSX.Element {
       )}
       {missing.map(({ member, reason }) => (
         <p key={member} class="gap">
-          No data from member {member}: {shownName(reason)}.
+          No data from member {member}: {escapeName(reason)}.
         </p>
       ))}
       {users.length > 0 && (
         <p class="hint">
           By user:{' '}
           {users
-            .map(({ user, sessions }) => `${shownName(user)} (${sessions.toLocaleString('en')})`)
+            .map(({ user, sessions }) => `${escapeName(user)} (${sessions.toLocaleString('en')})`)
             .join(', ')}
         </p>
       )}

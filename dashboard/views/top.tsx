@@ -1,24 +1,24 @@
 /** Shows the users, clients and paths that cause the most load in the whole ensemble. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import {
-  FIGURES,
-  type Figure,
+  LOAD_FIGURES,
+  type LoadFigure,
+  type LoadRanking,
+  type LoadRates,
   NO_USER,
-  type Rates,
   shownPath,
-  type Top,
 } from '../../lib/wire/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { capital } from '../state/ensemble.ts'
-import { shownFigure } from '../state/load.ts'
-import { hashOf } from '../state/route.ts'
+import { capitalize } from '../state/ensemble.ts'
+import { formatFigure } from '../state/load.ts'
+import { urlHashOf } from '../state/route.ts'
 
 const ROWS = 15
 const REFRESH_MS = 2000
 
-const MEANINGS: Readonly<Record<Figure, string>> = {
+const MEANINGS: Readonly<Record<LoadFigure, string>> = {
   requests: 'Reads and writes',
   writes: 'Requests that change znodes',
   bytes: 'Bytes of requests, replies and events',
@@ -32,7 +32,7 @@ interface TopProps {
 }
 
 export function TopView({ link, isLive }: TopProps): JSX.Element {
-  const [by, setBy] = useState<Figure>('requests')
+  const [by, setBy] = useState<LoadFigure>('requests')
   const top = useTop(link, isLive, by)
   const shared = { by, onBy: setBy, isMeasured: top?.isMeasured === true }
   return (
@@ -44,7 +44,7 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
       )}
       {top?.missing.map(({ member, reason }) => (
         <p key={member} class="gap">
-          No data from member {member}: {shownName(reason)}.
+          No data from member {member}: {escapeName(reason)}.
         </p>
       ))}
       {top?.users !== undefined && (
@@ -53,7 +53,7 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
           title="Users"
           heads={['User']}
           rows={top.users}
-          cells={({ user }) => [shownName(user ?? NO_USER)]}
+          cells={({ user }) => [escapeName(user ?? NO_USER)]}
         />
       )}
       <Ranking
@@ -62,10 +62,10 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
         heads={['Address', 'Session', 'Member', 'User']}
         rows={top?.clients ?? []}
         cells={({ address, session, member, user }) => [
-          shownName(address),
-          session === null ? 'several' : <code>{shownName(session)}</code>,
+          escapeName(address),
+          session === null ? 'several' : <code>{escapeName(session)}</code>,
           member || '–',
-          shownName(user ?? '–'),
+          escapeName(user ?? '–'),
         ]}
       />
       <Ranking
@@ -74,8 +74,8 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
         heads={['Path']}
         rows={top?.paths ?? []}
         cells={row => [
-          <a href={hashOf('znodes', row.path)} title={shownName(shownPath(row))}>
-            {shownName(shownPath(row))}
+          <a href={urlHashOf('znodes', row.path)} title={escapeName(shownPath(row))}>
+            {escapeName(shownPath(row))}
           </a>,
         ]}
       />
@@ -88,12 +88,12 @@ interface RankingProps<Row> {
   readonly heads: readonly string[]
   readonly rows: readonly Row[]
   readonly cells: (row: Row) => readonly ComponentChildren[]
-  readonly by: Figure
-  readonly onBy: (by: Figure) => void
+  readonly by: LoadFigure
+  readonly onBy: (by: LoadFigure) => void
   readonly isMeasured: boolean
 }
 
-function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
+function Ranking<Row extends LoadRates>(props: RankingProps<Row>): JSX.Element {
   const { title, heads, rows, cells, by, onBy, isMeasured } = props
   return (
     <section class="panel ranking" aria-label={title}>
@@ -107,7 +107,7 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
                   {head}
                 </th>
               ))}
-              {FIGURES.map(name => (
+              {LOAD_FIGURES.map(name => (
                 <th
                   key={name}
                   scope="col"
@@ -115,7 +115,7 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
                   aria-sort={name === by ? 'descending' : undefined}
                 >
                   <button type="button" title={MEANINGS[name]} onClick={() => onBy(name)}>
-                    {capital(name)}/s{name === by && <span aria-hidden="true"> ▾</span>}
+                    {capitalize(name)}/s{name === by && <span aria-hidden="true"> ▾</span>}
                   </button>
                 </th>
               ))}
@@ -127,9 +127,9 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
                 {cells(row).map((cell, at) => (
                   <td key={heads[at]}>{cell}</td>
                 ))}
-                {FIGURES.map(name => (
+                {LOAD_FIGURES.map(name => (
                   <td key={name} class="figure">
-                    {shownFigure(row[name], name === 'bytes' ? 'bytes' : '')}
+                    {formatFigure(row[name], name === 'bytes' ? 'bytes' : '')}
                   </td>
                 ))}
               </tr>
@@ -146,8 +146,8 @@ function Ranking<Row extends Rates>(props: RankingProps<Row>): JSX.Element {
  * Polls the ranking only while the browser tab is visible, because the members keep counting
  * requests by client and path for as long as they are polled.
  */
-function useTop(link: LiveLink, isLive: boolean, by: Figure): Top | undefined {
-  const [top, setTop] = useState<Top | undefined>(undefined)
+function useTop(link: LiveLink, isLive: boolean, by: LoadFigure): LoadRanking | undefined {
+  const [top, setTop] = useState<LoadRanking | undefined>(undefined)
   useEffect(() => {
     if (!isLive) return undefined
     let isCurrent = true

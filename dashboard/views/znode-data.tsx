@@ -1,11 +1,11 @@
 /** The data of a znode, as its application reads it. */
 import type { JSX } from 'preact'
 import { useMemo, useState } from 'preact/hooks'
-import type { Content } from '../../client/values/compression.ts'
-import { formatOf, indented, textOf } from '../../client/values/text.ts'
-import { shownBytes } from '../../lib/base/amounts.ts'
+import type { DecompressedValue } from '../../client/values/compression.ts'
+import { decodeIfUtf8, guessTextFormat, prettyPrint } from '../../client/values/text.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
 import { hexDump } from '../../lib/base/hex-dump.ts'
-import { shownText } from '../../lib/base/shown.ts'
+import { escapeText } from '../../lib/base/shown.ts'
 import { useContent } from '../browser/compression.ts'
 import { CodeBox } from './code-box.tsx'
 
@@ -23,7 +23,10 @@ export function ZnodeData({ data }: { readonly data: Uint8Array | null }): JSX.E
   return <Shapes data={data} content={content} />
 }
 
-function Shapes(props: { readonly data: Uint8Array; readonly content: Content }): JSX.Element {
+function Shapes(props: {
+  readonly data: Uint8Array
+  readonly content: DecompressedValue
+}): JSX.Element {
   const { data, content } = props
   const [chosen, setChosen] = useState<Shape | undefined>(undefined)
   const [isWhole, setWhole] = useState(false)
@@ -50,16 +53,16 @@ function Shapes(props: { readonly data: Uint8Array; readonly content: Content })
       </p>
       {content.compression !== undefined && (
         <p class="hint">
-          Compressed with {content.compression}, from {shownBytes(length)} to{' '}
-          {shownBytes(data.length)}.
+          Compressed with {content.compression}, from {formatBytes(length)} to{' '}
+          {formatBytes(data.length)}.
         </p>
       )}
       {content.fault !== undefined && <p class="hint">The value {content.fault}.</p>}
       {isLong && isWhole ? (
-        <CodeBox key={shape} text={text} format={formatOf(text)} label="Data" isReadOnly />
+        <CodeBox key={shape} text={text} format={guessTextFormat(text)} label="Data" isReadOnly />
       ) : (
         <pre class="data" tabIndex={0}>
-          {shownText(text)}
+          {escapeText(text)}
         </pre>
       )}
       {isLong && !isWhole && (
@@ -76,14 +79,14 @@ const HEX_MAX_BYTES = 8 << 20
 const INDENT_AGAIN_MAX_BYTES = 1 << 20
 
 /** The formats that fit the data, best first. Each is cut to `limit` when it is shown. */
-function shapesOf({ bytes }: Content): ReadonlyMap<Shape, (limit: number) => string> {
+function shapesOf({ bytes }: DecompressedValue): ReadonlyMap<Shape, (limit: number) => string> {
   const shapes = new Map<Shape, (limit: number) => string>()
-  const text = textOf(bytes)
+  const text = decodeIfUtf8(bytes)
   if (text !== undefined) {
     // Indenting megabytes takes a while, so skip it if the application has already done it.
     const isIndented =
       bytes.length > INDENT_AGAIN_MAX_BYTES && /^.*\r?\n[ \t]/.test(text.slice(0, 200))
-    const [format, lines] = [formatOf(text), isIndented ? undefined : indented(text)]
+    const [format, lines] = [guessTextFormat(text), isIndented ? undefined : prettyPrint(text)]
     if (format !== undefined && lines !== undefined)
       shapes.set(format, limit => lines.slice(0, limit))
     shapes.set('Text', limit => text.slice(0, limit))
@@ -91,7 +94,7 @@ function shapesOf({ bytes }: Content): ReadonlyMap<Shape, (limit: number) => str
   shapes.set('Hex', limit => {
     const dump = hexDump(bytes.subarray(0, Math.min(limit, HEX_MAX_BYTES)))
     const isCut = Math.min(limit, bytes.length) > HEX_MAX_BYTES
-    return isCut ? `${dump}\nOnly the first ${shownBytes(HEX_MAX_BYTES)} are shown.` : dump
+    return isCut ? `${dump}\nOnly the first ${formatBytes(HEX_MAX_BYTES)} are shown.` : dump
   })
   return shapes
 }

@@ -3,16 +3,16 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { hasCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/persist.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { type Found, followZnode } from '../browser/znode-follow.ts'
-import { type Past, remembered } from '../state/history.ts'
+import { followZnode, type ZnodeWithAcl } from '../browser/znode-follow.ts'
+import { addToHistory, type PastValue } from '../state/history.ts'
 import { requestMaxBytes } from '../state/sizes.ts'
-import { folderOf } from '../state/tree.ts'
+import { parentFolderOf } from '../state/tree.ts'
 import { AclDialog } from './acl-dialog.tsx'
 import { Fault } from './dialog.tsx'
 import { ExportDialog } from './export-dialog.tsx'
@@ -54,7 +54,7 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
   return (
     <section class="panel details" aria-label="Selected znode">
       <header class="tools">
-        <h1>{shownName(path)}</h1>
+        <h1>{escapeName(path)}</h1>
         {found !== undefined && doing !== 'edit' && (
           <p class="buttons">
             {isWritable && button('edit', 'Edit')}
@@ -104,7 +104,7 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
           zk={zk}
           paths={[path]}
           onClose={stop}
-          onDone={() => onSelect(folderOf(path))}
+          onDone={() => onSelect(parentFolderOf(path))}
         />
       )}
     </section>
@@ -117,15 +117,15 @@ function useZnode(
   path: string,
   aclChanges: number,
 ): {
-  readonly found: Found | undefined
+  readonly found: ZnodeWithAcl | undefined
   /** The current znode, or its last state if it was deleted. */
-  readonly last: Found | undefined
-  readonly past: readonly Past[]
+  readonly last: ZnodeWithAcl | undefined
+  readonly past: readonly PastValue[]
   readonly fault: string | undefined
 } {
-  const [past, setPast] = useState<readonly Past[]>([])
-  const [found, setFound] = useState<Found | undefined>(undefined)
-  const [last, setLast] = useState<Found | undefined>(undefined)
+  const [past, setPast] = useState<readonly PastValue[]>([])
+  const [found, setFound] = useState<ZnodeWithAcl | undefined>(undefined)
+  const [last, setLast] = useState<ZnodeWithAcl | undefined>(undefined)
   const [fault, setFault] = useState<string | undefined>(undefined)
   useEffect(() => {
     const controller = new AbortController()
@@ -133,7 +133,7 @@ function useZnode(
     const follow = async (): Promise<void> => {
       for await (const now of followZnode(zk, path, signal)) {
         if (signal.aborted) return
-        setPast(before => remembered(before, pastOf(now?.znode)))
+        setPast(before => addToHistory(before, pastOf(now?.znode)))
         setFound(now)
         setLast(before => now ?? before)
         setFault(now === undefined ? 'There is no such znode.' : undefined)
@@ -141,16 +141,16 @@ function useZnode(
     }
     follow().catch((error: unknown) => {
       if (signal.aborted) return
-      setFault(hasCode(error, 'noAuth') ? REFUSED : messageOf(error))
+      setFault(hasErrorCode(error, 'noAuth') ? REFUSED : errorMessageOf(error))
       // After a logout, data that only the logged-in user may read must not stay on the page.
-      if (hasCode(error, 'noAuth')) setFound(undefined)
+      if (hasErrorCode(error, 'noAuth')) setFound(undefined)
     })
     return () => controller.abort()
   }, [zk, path, aclChanges])
   return { found, last, past, fault }
 }
 
-function pastOf(znode: ZnodeData | undefined): Past {
+function pastOf(znode: ZnodeData | undefined): PastValue {
   const { version = null, mzxid = 0n } = znode?.stat ?? {}
   return { atMs: Date.now(), version, mzxid, data: znode?.data ?? null }
 }

@@ -1,14 +1,14 @@
 /** Dialogs that create and delete znodes. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { childOf } from '../../client/chroot.ts'
+import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
-import { pathsOf, readSubtree } from '../../client/subtree/paths.ts'
-import { mapMany, unlessGone } from '../../client/subtree/requests.ts'
+import { readSubtree, subtreePaths } from '../../client/subtree/paths.ts'
+import { ignoreDeletedZnode, mapConcurrently } from '../../client/subtree/requests.ts'
 import { CREATOR_ONLY, type CreateOptions, OPEN } from '../../client/znodes.ts'
-import { messageOf } from '../../lib/base/error-message.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { Dialog } from './dialog.tsx'
 
 export interface ChangeProps {
@@ -34,12 +34,12 @@ export function CreateDialog({ zk, path, onClose, onDone }: ChangeProps): JSX.El
   const options = KINDS[kind]?.[1] ?? {}
   return (
     <Dialog
-      title={`New znode below ${shownName(path)}`}
+      title={`New znode below ${escapeName(path)}`}
       action="Create"
       isReady={name !== '' || options.sequential === true}
       onAction={async () => {
         const acl = isOwn ? CREATOR_ONLY : OPEN
-        const created = await zk.create(childOf(path, name), data, { ...options, acl })
+        const created = await zk.create(childPathOf(path, name), data, { ...options, acl })
         onDone(created.path)
       }}
       onClose={onClose}
@@ -98,7 +98,9 @@ interface Preview {
 }
 
 async function previewOf(zk: ZkClient, tops: readonly string[]): Promise<Preview> {
-  const counts = await mapMany(tops, top => unlessGone(zk.getAllChildrenNumber(top)))
+  const counts = await mapConcurrently(tops, top =>
+    ignoreDeletedZnode(zk.getAllChildrenNumber(top)),
+  )
   const there = tops.filter((_, i) => counts[i] !== undefined)
   const count = counts.reduce<number>(
     (sum, below) => sum + (below === undefined ? 0 : below + 1),
@@ -109,8 +111,8 @@ async function previewOf(zk: ZkClient, tops: readonly string[]): Promise<Preview
   for (const top of there) {
     if (paths.length >= SHOWN_MAX) break
     const depth = count > READ_MAX ? 1 : undefined
-    const branch = await unlessGone(readSubtree({ zk, skip: () => {} }, top, { depth }))
-    if (branch !== undefined) paths.push(...pathsOf(branch).slice(0, SHOWN_MAX))
+    const branch = await ignoreDeletedZnode(readSubtree({ zk, skip: () => {} }, top, { depth }))
+    if (branch !== undefined) paths.push(...subtreePaths(branch).slice(0, SHOWN_MAX))
   }
   return { count, paths: paths.slice(0, SHOWN_MAX) }
 }
@@ -129,11 +131,11 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
   const { count = 0, paths = [] } = preview ?? {}
   const [first = ''] = tops
   useEffect(() => {
-    previewOf(zk, tops).then(setPreview, (error: unknown) => setFault(messageOf(error)))
+    previewOf(zk, tops).then(setPreview, (error: unknown) => setFault(errorMessageOf(error)))
   }, [zk])
   return (
     <Dialog
-      title={`Delete ${tops.length === 1 ? shownName(first) : 'all search results'}`}
+      title={`Delete ${tops.length === 1 ? escapeName(first) : 'all search results'}`}
       action={count > 1 ? `Delete ${count.toLocaleString('en')} znodes` : 'Delete'}
       isDangerous
       isReady={preview !== undefined}
@@ -143,7 +145,7 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
           setPreview(now)
           throw new Error('Other clients changed this subtree. Check the list again.')
         }
-        for (const top of tops) await unlessGone(deleteSubtree({ zk }, top))
+        for (const top of tops) await ignoreDeletedZnode(deleteSubtree({ zk }, top))
         onDone()
       }}
       onClose={onClose}
@@ -156,7 +158,7 @@ export function DeleteDialog({ zk, paths: tops, onClose, onDone }: DeleteProps):
       </p>
       <ul class="paths">
         {paths.map(each => (
-          <li key={each}>{shownName(each)}</li>
+          <li key={each}>{escapeName(each)}</li>
         ))}
         {count > paths.length && <li>and {(count - paths.length).toLocaleString('en')} more</li>}
       </ul>

@@ -1,15 +1,15 @@
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { formatOf, jsonFault } from '../../client/values/text.ts'
+import { guessTextFormat, jsonSyntaxProblem } from '../../client/values/text.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
-import { shownText } from '../../lib/base/shown.ts'
+import { escapeText } from '../../lib/base/shown.ts'
 import type { CodeEditor } from '../browser/code-editor.ts'
 import { decompress } from '../browser/compression.ts'
 import { useDraft } from '../browser/drafts.ts'
-import { holdPage } from '../browser/fallback.ts'
-import { checkSize, dataToSave, type Replaced, syntaxWarning } from '../browser/znode-save.ts'
-import { type Draft, draftOf, indentedDraft, storedText } from '../state/znode-text.ts'
+import { preventRedirect } from '../browser/fallback.ts'
+import { checkSize, dataToSave, type ReplacedValue, syntaxWarning } from '../browser/znode-save.ts'
+import { draftFromBytes, type EditorDraft, indentedDraft, storedText } from '../state/znode-text.ts'
 import { CodeBox } from './code-box.tsx'
 import { Fault, useAction } from './dialog.tsx'
 
@@ -33,7 +33,7 @@ export function ZnodeEditor(props: EditorProps): JSX.Element {
   const open = async ({ data, stat }: ZnodeData): Promise<void> =>
     setOpened({ data, stat, content: await decompress(data) })
   useEffect(() => void open(latest), [])
-  useEffect(holdPage, [])
+  useEffect(preventRedirect, [])
   if (opened === undefined) return <p class="hint">Opening…</p>
   return (
     <EditForm
@@ -45,7 +45,7 @@ export function ZnodeEditor(props: EditorProps): JSX.Element {
   )
 }
 
-interface Opened extends Replaced, Pick<ZnodeData, 'stat'> {}
+interface Opened extends ReplacedValue, Pick<ZnodeData, 'stat'> {}
 
 interface FormProps extends EditorProps {
   readonly opened: Opened
@@ -57,13 +57,16 @@ function EditForm(props: FormProps): JSX.Element {
   const { compression } = opened.content
   // The version that saving replaces. It differs from `opened` after "Keep mine".
   const [base, setBase] = useState(opened.stat)
-  const original = useMemo(() => draftOf(opened.content.bytes), [])
+  const original = useMemo(() => draftFromBytes(opened.content.bytes), [])
   const canIndent = useMemo(() => indentedDraft(original) !== undefined, [])
   // The draft that the editor started with. Its current text is read only when it is needed,
   // because copying megabytes after each key would make typing slow.
   const [start, setStart] = useState({ draft: original, isChanged: false })
   const editor = useRef<CodeEditor | undefined>(undefined)
-  const current = (): Draft => ({ ...start.draft, text: editor.current?.text ?? start.draft.text })
+  const current = (): EditorDraft => ({
+    ...start.draft,
+    text: editor.current?.text ?? start.draft.text,
+  })
   const [isEdited, setEdited] = useState(false)
   const [warning, setWarning] = useState<string | undefined>(undefined)
   const [notice, setNotice] = useState<string | undefined>(undefined)
@@ -87,9 +90,9 @@ function EditForm(props: FormProps): JSX.Element {
 
   const toggleIndent = (): void => {
     const now = current()
-    const stored: Draft = { ...now, as: 'text', text: storedText(now) }
+    const stored: EditorDraft = { ...now, as: 'text', text: storedText(now) }
     const draft = now.as === 'indented' ? stored : indentedDraft(stored)
-    if (draft === undefined || jsonFault(now.text) !== undefined) {
+    if (draft === undefined || jsonSyntaxProblem(now.text) !== undefined) {
       return setNotice('This needs valid JSON without whitespace between its parts.')
     }
     editor.current = undefined
@@ -106,7 +109,7 @@ function EditForm(props: FormProps): JSX.Element {
       <CodeBox
         key={as}
         text={text}
-        format={as === 'hex' ? undefined : formatOf(text)}
+        format={as === 'hex' ? undefined : guessTextFormat(text)}
         label={as === 'hex' ? 'Data as hex digits' : 'Data'}
         isReadOnly={false}
         onReady={ready => {
@@ -141,7 +144,7 @@ function EditForm(props: FormProps): JSX.Element {
       )}
       {warning !== undefined && (
         <p class="alert warn" role="alert">
-          {shownText(warning)}{' '}
+          {escapeText(warning)}{' '}
           <button
             type="button"
             class="danger"

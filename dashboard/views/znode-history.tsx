@@ -1,12 +1,12 @@
 /** The earlier values of a znode, and the differences between them. */
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import type { Change } from '../../client/values/change.ts'
+import type { ValueChange } from '../../client/values/change.ts'
 import type { DiffLine } from '../../client/values/diff.ts'
-import { shownText } from '../../lib/base/shown.ts'
+import { escapeText } from '../../lib/base/shown.ts'
 import { decompress } from '../browser/compression.ts'
 import { changeBetween } from '../state/change.ts'
-import type { Past } from '../state/history.ts'
+import type { PastValue } from '../state/history.ts'
 import { clockTime } from '../state/load.ts'
 
 /** Maximum number of lines of a diff. */
@@ -19,8 +19,12 @@ const LINE_MAX_LENGTH = 2000
  */
 const AUTOMATIC_MAX_BYTES = 1 << 20
 
-export function ZnodeHistory({ past }: { readonly past: readonly Past[] }): JSX.Element | null {
-  const [chosen, setChosen] = useState<Past | undefined>(undefined)
+export function ZnodeHistory({
+  past,
+}: {
+  readonly past: readonly PastValue[]
+}): JSX.Element | null {
+  const [chosen, setChosen] = useState<PastValue | undefined>(undefined)
   if (past.length < 2) return null
   const shown = chosen !== undefined && past.includes(chosen) ? chosen : past[0]!
   const before = past[past.indexOf(shown) + 1]
@@ -63,15 +67,15 @@ const WORDS: Readonly<Record<DiffLine['sign'], string>> = {
 }
 
 interface ComparisonProps {
-  readonly before: Past
-  readonly after: Past
+  readonly before: PastValue
+  readonly after: PastValue
   /** True if the user has chosen this change. */
   readonly isWanted: boolean
   readonly onWanted: () => void
 }
 
 function Comparison({ before, after, isWanted, onWanted }: ComparisonProps): JSX.Element | null {
-  const [result, setResult] = useState<{ readonly change: Change | undefined } | undefined>()
+  const [result, setResult] = useState<{ readonly change: ValueChange | undefined } | undefined>()
   useEffect(() => {
     let isCurrent = true
     const compare = async (): Promise<void> => {
@@ -105,7 +109,7 @@ function Diff({ lines }: { readonly lines: readonly DiffLine[] }): JSX.Element {
     <pre class="data diff" tabIndex={0} aria-label="What changed">
       {lines.slice(0, LINES_MAX).map(({ sign, text }, i) => (
         <span key={i} class={WORDS[sign]}>
-          {`${sign} ${shownText(text.slice(0, LINE_MAX_LENGTH))}`}
+          {`${sign} ${escapeText(text.slice(0, LINE_MAX_LENGTH))}`}
           {text.length > LINE_MAX_LENGTH && '…'}
         </span>
       ))}

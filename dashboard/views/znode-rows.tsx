@@ -1,11 +1,18 @@
 /** The rows of the tree. Only visible rows are drawn, and only their stats are read. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { useStore } from '../browser/store.ts'
 import type { ZnodeTree } from '../browser/znode-tree.ts'
-import { folderOf, lineOf, type Row, rowsOf, type Slice, visibleRows } from '../state/tree.ts'
+import {
+  parentFolderOf,
+  type RowRange,
+  rowIndexOf,
+  type TreeRow,
+  treeRowsOf,
+  visibleRows,
+} from '../state/tree.ts'
 
 /** The height of a row in pixels, as set in style.css. */
 const ROW_PX = 32
@@ -22,10 +29,10 @@ interface RowsProps {
 
 export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.Element {
   const { folders, stats, fault } = useStore(tree.tree)
-  const rows = useMemo(() => rowsOf(folders, filter), [folders, filter])
+  const rows = useMemo(() => treeRowsOf(folders, filter), [folders, filter])
   const [cursor, setCursor] = useState(selected)
   const { holder, slice, reveal } = useWindow(rows.length)
-  const at = useMemo(() => lineOf(rows, cursor), [rows, cursor])
+  const at = useMemo(() => rowIndexOf(rows, cursor), [rows, cursor])
   const visible = rows.slice(slice.from, slice.to)
   const visiblePaths = visible.map(({ path }) => path).join('\n')
 
@@ -50,13 +57,13 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
     }
   }, [tree, visiblePaths])
 
-  const toggle = ({ path, isOpen }: Row): void => {
+  const toggle = ({ path, isOpen }: TreeRow): void => {
     if (isOpen) tree.close(path)
     else void tree.open(path)
   }
   return (
     <>
-      {fault !== undefined && <p class="fault">{shownName(fault)}</p>}
+      {fault !== undefined && <p class="fault">{escapeName(fault)}</p>}
       <div
         class="tree"
         ref={holder}
@@ -97,20 +104,20 @@ export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.
 }
 
 /** Returns the path that a key moves the selection to, or undefined if the key doesn't move it. */
-function pathAfterKey(key: string, rows: readonly Row[], at: number): string | undefined {
+function pathAfterKey(key: string, rows: readonly TreeRow[], at: number): string | undefined {
   const { path, isOpen } = rows[at]!
   if (key === 'ArrowDown') return rows[Math.min(rows.length - 1, at + 1)]?.path
   if (key === 'ArrowUp') return rows[Math.max(0, at - 1)]?.path
   if (key === 'Home') return rows[0]?.path
   if (key === 'End') return rows.at(-1)?.path
-  if (key === 'ArrowLeft' && !isOpen) return folderOf(path)
+  if (key === 'ArrowLeft' && !isOpen) return parentFolderOf(path)
   if (key === 'ArrowRight' && isOpen) return rows[at + 1]?.path
   return undefined
 }
 
 interface LineProps {
   readonly id: string
-  readonly row: Row
+  readonly row: TreeRow
   readonly stat: Stat | undefined
   readonly isSelected: boolean
   readonly isCursor: boolean
@@ -140,7 +147,7 @@ function Line(props: LineProps): JSX.Element {
           if (!isLeaf) onToggle()
         }}
       />
-      <span class="name">{row.name === '' ? '(no name)' : shownName(row.name)}</span>
+      <span class="name">{row.name === '' ? '(no name)' : escapeName(row.name)}</span>
       {(stat?.ephemeralOwner ?? 0n) !== 0n && <span class="tag">ephemeral</span>}
       {children !== undefined && children > 0 && (
         <span class="count">{children.toLocaleString('en')}</span>
@@ -151,7 +158,7 @@ function Line(props: LineProps): JSX.Element {
 
 interface Window {
   readonly holder: { current: HTMLDivElement | null }
-  readonly slice: Slice
+  readonly slice: RowRange
   readonly reveal: (at: number) => void
 }
 

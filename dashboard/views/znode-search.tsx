@@ -2,11 +2,11 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { useStore } from '../browser/store.ts'
 import type { ZnodeSearch } from '../browser/znode-search.ts'
-import { hashOf } from '../state/route.ts'
-import { topsOf } from '../state/tree.ts'
+import { urlHashOf } from '../state/route.ts'
+import { topmostPaths } from '../state/tree.ts'
 import { DeleteDialog } from './znode-dialogs.tsx'
 
 interface SearchProps {
@@ -21,7 +21,7 @@ export function SearchResults(props: SearchProps): JSX.Element {
   const { zk, search, selected, isWritable, onClose } = props
   const { words, isRunning, found, seen, hidden, fault } = useStore(search.search)
   const [isDeleting, setDeleting] = useState(false)
-  const tops = topsOf(found)
+  const tops = topmostPaths(found)
   return (
     <>
       <p role="status">
@@ -29,7 +29,7 @@ export function SearchResults(props: SearchProps): JSX.Element {
         {isRunning ? '…' : '.'}
         {hidden > 0 && ` ${hidden.toLocaleString('en')} skipped for lack of permission.`}
       </p>
-      {fault !== undefined && <p class="hint">{shownName(fault)}</p>}
+      {fault !== undefined && <p class="hint">{escapeName(fault)}</p>}
       <p class="buttons">
         {isRunning ? (
           <button type="button" onClick={() => search.stop()}>
@@ -49,8 +49,8 @@ export function SearchResults(props: SearchProps): JSX.Element {
       <ul class="found" aria-label={`Znodes with ${words} in their name`}>
         {found.map(path => (
           <li key={path}>
-            <a href={hashOf('znodes', path)} aria-current={path === selected || undefined}>
-              {shownName(path)}
+            <a href={urlHashOf('znodes', path)} aria-current={path === selected || undefined}>
+              {escapeName(path)}
             </a>
           </li>
         ))}

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { AclEntry } from '../../client/znodes.ts'
-import { shownName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/shown.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import type { LiveLink } from '../browser/live-link.ts'
@@ -42,7 +42,7 @@ export function ZnodeStat({ stat, acl, link }: StatProps): JSX.Element {
         <dd>
           {acl.map(({ scheme, id, perms }) => (
             <div key={`${scheme}:${id}:${perms}`}>
-              <code>{shownName(`${scheme}:${id}`)}</code> may {permsText(perms)}
+              <code>{escapeName(`${scheme}:${id}`)}</code> may {permsText(perms)}
             </div>
           ))}
         </dd>
@@ -77,7 +77,7 @@ function Owner({
   }, [session])
   return (
     <>
-      <code>{session}</code> {address === undefined ? '' : `at ${shownName(address)}`}
+      <code>{session}</code> {address === undefined ? '' : `at ${escapeName(address)}`}
     </>
   )
 }

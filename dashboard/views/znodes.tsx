@@ -2,22 +2,22 @@
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SessionState } from '../../client/session.ts'
-import { shownName } from '../../lib/base/shown.ts'
-import { pathFault } from '../../lib/wire/paths.ts'
+import { escapeName } from '../../lib/base/shown.ts'
+import { invalidPathReason } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useStore } from '../browser/store.ts'
 import type { PageSession } from '../browser/zk.ts'
 import { ZnodeSearch } from '../browser/znode-search.ts'
 import { ZnodeTree } from '../browser/znode-tree.ts'
-import type { Live } from '../state/live.ts'
-import { hashOf } from '../state/route.ts'
+import type { LiveEnsembleState } from '../state/live.ts'
+import { urlHashOf } from '../state/route.ts'
 import { LoginDialog } from './login.tsx'
 import { ZnodeDetails } from './znode-details.tsx'
 import { ZnodeRows } from './znode-rows.tsx'
 import { SearchResults } from './znode-search.tsx'
 
 export interface ZnodesProps {
-  readonly live: Live
+  readonly live: LiveEnsembleState
   readonly link: LiveLink
   readonly session: PageSession
   readonly path: string
@@ -40,7 +40,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   const tree = useMemo(() => new ZnodeTree(zk), [zk])
   useEffect(() => () => tree.end(), [tree])
   useEffect(() => setSearch(undefined), [zk])
-  const select = (chosen: string): void => void (location.hash = hashOf('znodes', chosen))
+  const select = (chosen: string): void => void (location.hash = urlHashOf('znodes', chosen))
   const gap = gapOf(zk.state, useStore(tree.tree).folders.size > 0)
   return (
     <div class="znodes">
@@ -54,7 +54,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
               setSearch(words === '' ? undefined : new ZnodeSearch(zk, words))
               return
             }
-            if (pathFault(words) !== undefined) return
+            if (invalidPathReason(words) !== undefined) return
             select(words)
             setWords('')
           }}
@@ -78,7 +78,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
         {user !== undefined && (
           <p class="tools">
             <span>
-              Logged in as <strong>{shownName(user)}</strong>
+              Logged in as <strong>{escapeName(user)}</strong>
             </span>
             <button
               type="button"

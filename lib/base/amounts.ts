@@ -2,13 +2,13 @@
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB']
 
-export function shownBytes(bytes: number): string {
+export function formatBytes(bytes: number): string {
   let [value, power] = [bytes, 0]
   for (; value >= 1024 && power < UNITS.length - 1; power++) value /= 1024
   return `${value.toFixed(power > 0 && value < 10 ? 1 : 0)} ${UNITS[power]}`
 }
 
-export function shownCount(count: number): string {
+export function formatCount(count: number): string {
   return String(Math.round(count)).replace(/\B(?=(\d{3})+$)/g, ',')
 }
 
@@ -22,13 +22,13 @@ const TIMES = [
 ] as const
 
 /** Formats a duration in the largest unit that gives a number of at least 2, as in `36 hours`. */
-export function shownTime(ms: number): string {
+export function formatRoughTime(ms: number): string {
   const [unit, unitMs] = TIMES.find(([, each]) => ms >= 2 * each) ?? ['seconds', 1000]
-  return `${shownCount(Math.max(2, ms / unitMs))} ${unit}`
+  return `${formatCount(Math.max(2, ms / unitMs))} ${unit}`
 }
 
 /** Formats a duration for a table, using at most two units. */
-export function shownDuration(ms: number | null): string {
+export function formatDuration(ms: number | null): string {
   if (ms === null) return '–'
   const seconds = Math.round(ms / 1000)
   if (seconds < 60) return `${seconds} s`

@@ -32,12 +32,12 @@ export interface AuditEvent {
 }
 
 /** Destination of audit events. If `isEnabled` is false, callers need not create events. */
-export interface Audit {
+export interface AuditRecorder {
   readonly isEnabled: boolean
   record(event: AuditEvent): void
 }
 
-export const NO_AUDIT: Audit = { isEnabled: false, record: () => {} }
+export const NO_AUDIT: AuditRecorder = { isEnabled: false, record: () => {} }
 
 /** The event as a line, without the line end: `key=value` joined by tabs. */
 export function formatAuditEvent(event: AuditEvent): string {

@@ -1,5 +1,5 @@
 /** Keeps only the few largest of any number of items, so that memory use stays small. */
-export class Largest<T> {
+export class LargestItems<T> {
   /**
    * The items kept so far, largest first. Equal items stay in the order in which they were added.
    */
@@ -26,12 +26,12 @@ export class Largest<T> {
 }
 
 /** The `count` largest items, largest first. */
-export function largest<T>(
+export function largestItems<T>(
   items: Iterable<T>,
   count: number,
   sizeOf: (item: T) => number,
 ): readonly T[] {
-  const found = new Largest(count, sizeOf)
+  const found = new LargestItems(count, sizeOf)
   for (const item of items) found.add(item)
   return found.items
 }

@@ -26,7 +26,7 @@ export const OVERFLOW_KEY = '_other'
  * Returns the key under which to count `name`: the name itself, or `OVERFLOW_KEY` if the name is
  * too long or the set is full. `known` holds the set's existing keys.
  */
-export function keyBeside(known: ReadonlyMap<string, unknown>, name: string): string {
+export function keyOrOverflowKey(known: ReadonlyMap<string, unknown>, name: string): string {
   if (known.has(name)) return name
   const hasSpace = known.size < KEYS_PER_SET_MAX && name.length <= KEY_LENGTH_MAX
   return hasSpace ? name : OVERFLOW_KEY
@@ -224,7 +224,7 @@ class KeyedSet<T extends { reset(): void }> {
   of(name: string): T {
     const found = this.#byKey.get(name)
     if (found !== undefined) return found
-    const key = keyBeside(this.#byKey, name)
+    const key = keyOrOverflowKey(this.#byKey, name)
     if (key !== name) return this.of(key)
     const made = this.#make(this.name)
     this.#byKey.set(key, made)

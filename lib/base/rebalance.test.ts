@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import {
   imbalanceText,
   type MemberClients,
-  planRound,
+  measureClientSpread,
+  planRebalanceRound,
   type RebalanceProgress,
-  spreadOf,
 } from './rebalance.ts'
 import { TestRandom } from './testing/random.ts'
 
@@ -19,7 +19,7 @@ function play(start: readonly number[], next: (from: number) => number | undefin
   let progress: RebalanceProgress | undefined
   let closed = 0
   for (;;) {
-    const decision = planRound(membersOf(counts), progress)
+    const decision = planRebalanceRound(membersOf(counts), progress)
     if ('outcome' in decision) return { ...decision, counts, closed, rounds: progress?.rounds ?? 0 }
     progress = decision.progress
     for (const { id, connections } of decision.sheds) {
@@ -42,7 +42,7 @@ test('clients that choose a member at random end within 1.2 times the mean', () 
     [100, 100, 100, 0, 0],
     [3000, 3000, 3000, 0, 0],
   ]) {
-    const { mean, surplus, total } = spreadOf(membersOf(start))
+    const { mean, surplus, total } = measureClientSpread(membersOf(start))
     let allClosed = 0
     for (let seed = 0; seed < seeds; seed++) {
       const random = new TestRandom(seed)
@@ -65,7 +65,7 @@ test('a single new member gets its share too', () => {
     [30, 30, 30, 30, 31, 0],
     [...Array<number>(22).fill(2200), 0],
   ]) {
-    const { mean, total } = spreadOf(membersOf(start))
+    const { mean, total } = measureClientSpread(membersOf(start))
     for (let seed = 0; seed < 30; seed++) {
       const random = new TestRandom(seed)
       const { outcome, counts, closed } = play(start, () => random.int(start.length))
@@ -82,7 +82,7 @@ test('few clients are disconnected to find out that they know only some members'
 
 test('nothing is closed for a small difference', () => {
   for (const counts of [[], [500], [0, 0, 0], [2, 0, 0], [120, 100, 80]]) {
-    deepEqual(planRound(membersOf(counts)), { outcome: 'Balanced' })
+    deepEqual(planRebalanceRound(membersOf(counts)), { outcome: 'Balanced' })
   }
 })
 
@@ -118,9 +118,9 @@ test('missing clients get four more counts, a few get one, and a round closes at
     [95, 0, []],
     [95, 1, 'Balanced'],
   ] as const) {
-    const decision = planRound(membersOf([each, each, each]), { ...before, waits })
+    const decision = planRebalanceRound(membersOf([each, each, each]), { ...before, waits })
     deepEqual('outcome' in decision ? decision.outcome : decision.sheds, expected)
   }
-  const large = planRound(membersOf([10_000, 0]), { ...before, waits: 0 })
+  const large = planRebalanceRound(membersOf([10_000, 0]), { ...before, waits: 0 })
   deepEqual('sheds' in large && large.sheds, [{ id: 0, percentage: 5, connections: 500 }])
 })

@@ -33,13 +33,13 @@ export interface ShedRequest {
 }
 
 /** Converts the request to the fields that the AdminServer expects. */
-export function shedBody(request: ShedRequest): Readonly<Record<string, unknown>> {
+export function shedRequestBody(request: ShedRequest): Readonly<Record<string, unknown>> {
   const { percentage, exemptsOwners, unreadySeconds } = request
   return { percentage, exempt_ephemeral_owners: exemptsOwners, unready_seconds: unreadySeconds }
 }
 
 /** One call of `shed_connections`. */
-export interface Shed {
+export interface ShedCall {
   readonly id: number
   readonly percentage: number
   /** The approximate number of connections that the call closes. */
@@ -67,9 +67,9 @@ export interface RebalanceProgress {
   readonly shedSinceCheck: number
 }
 
-export type Outcome = 'Balanced' | 'NoEffect' | 'ClientsMissing' | 'TooManyRounds'
+export type RebalanceOutcome = 'Balanced' | 'NoEffect' | 'ClientsMissing' | 'TooManyRounds'
 
-export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
+export const REBALANCE_OUTCOME_TEXTS: Readonly<Record<RebalanceOutcome, string>> = {
   Balanced: 'The clients are spread evenly enough: no member is far from the mean.',
   NoEffect:
     'The clients do not move. Check that their connect strings or their load balancer include all members, and that their sessions are not local.',
@@ -78,15 +78,16 @@ export const OUTCOME_TEXTS: Readonly<Record<Outcome, string>> = {
   TooManyRounds: 'The clients are still uneven after the last round. Run zk rebalance to continue.',
 }
 
-export const EXEMPT_TEXT = 'Sessions that own ephemeral znodes are exempt, and are not counted.'
+export const EXEMPT_SESSIONS_TEXT =
+  'Sessions that own ephemeral znodes are exempt, and are not counted.'
 
 /**
  * The planner's decision for one round: either the final outcome, or the connections to close. If
  * `sheds` is empty, the caller only waits and counts the clients again.
  */
 export type RebalanceDecision =
-  | { readonly outcome: Outcome }
-  | { readonly sheds: readonly Shed[]; readonly progress: RebalanceProgress }
+  | { readonly outcome: RebalanceOutcome }
+  | { readonly sheds: readonly ShedCall[]; readonly progress: RebalanceProgress }
 
 /**
  * The pause after a round, before the clients are counted again. It leaves them time to reconnect:
@@ -127,7 +128,7 @@ const TURNOVER = 0.02
 /** If two members differ by fewer connections than this, the imbalance isn't worth a warning. */
 const NOTABLE_CONNECTIONS = 25
 
-export interface Spread {
+export interface ClientSpread {
   readonly total: number
   readonly mean: number
   /** A member with more connections than this must shed some. */
@@ -142,7 +143,7 @@ export interface Spread {
 }
 
 /** Computes how evenly clients are spread over members that serve the same clients. */
-export function spreadOf(members: readonly MemberClients[]): Spread {
+export function measureClientSpread(members: readonly MemberClients[]): ClientSpread {
   const total = sumOf(members)
   const mean = total / Math.max(1, members.length)
   const share = Math.ceil(mean)
@@ -156,11 +157,11 @@ export function spreadOf(members: readonly MemberClients[]): Spread {
  * Plans one round. Call it again after ROUND_PAUSE_MS, with new counts of the same members, until
  * it returns an `outcome`.
  */
-export function planRound(
+export function planRebalanceRound(
   members: readonly MemberClients[],
   before?: RebalanceProgress,
 ): RebalanceDecision {
-  const { total, mean, floor } = spreadOf(members)
+  const { total, mean, floor } = measureClientSpread(members)
   if (before !== undefined && total < before.total) {
     const areManyMissing = before.total - total > Math.max(1, before.shed / 2, total * TURNOVER)
     if (before.waits < (areManyMissing ? WAITS_MAX : 1)) {
@@ -206,7 +207,7 @@ export function planRound(
  * and the emptiest members gain some.
  */
 function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClients, number> {
-  const { mean, limit, floor } = spreadOf(members)
+  const { mean, limit, floor } = measureClientSpread(members)
   const least = Math.min(...members.map(each => each.connections))
   const donors = members.filter(each => each.connections > mean)
   // `toFill` is the number of extra connections to close so that the emptiest member gets enough
@@ -228,7 +229,7 @@ function wantedCloses(members: readonly MemberClients[]): ReadonlyMap<MemberClie
   return new Map(closes.filter(([, count]) => count > 0))
 }
 
-function shedOf({ id, connections }: MemberClients, count: number): Shed {
+function shedOf({ id, connections }: MemberClients, count: number): ShedCall {
   // Apache's `shed_connections` takes only whole percentages.
   const percentage = Math.max(1, Math.round((100 * count) / connections))
   return { id, percentage, connections: Math.round((connections * percentage) / 100) }
@@ -239,7 +240,7 @@ export function imbalanceText(members: readonly MemberClients[]): string | undef
   const sorted = [...members].sort((a, b) => b.connections - a.connections)
   const [most, least] = [sorted[0], sorted.at(-1)]
   if (most === undefined || least === undefined) return undefined
-  const { mean, limit, floor } = spreadOf(members)
+  const { mean, limit, floor } = measureClientSpread(members)
   const difference = most.connections - least.connections
   const isNotable = difference >= Math.max(NOTABLE_CONNECTIONS, least.connections)
   if (!isNotable || (most.connections <= limit && least.connections >= floor)) return undefined

@@ -2,7 +2,7 @@
  * A queue in a circular array, which allocates only when it grows. The queue has no size limit, so
  * its owner must enforce one.
  */
-export class Ring<T> {
+export class RingQueue<T> {
   #slots: (T | undefined)[] = []
   #head = 0
   #length = 0

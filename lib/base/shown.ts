@@ -10,7 +10,7 @@ const LINE = /[\t\n]/g
 const NAMES: Readonly<Record<string, string>> = { '\t': '\\t', '\n': '\\n', '\r': '\\r' }
 
 /** Escapes text for display. Tabs and newlines are kept, so the text may have several lines. */
-export function shownText(text: string): string {
+export function escapeText(text: string): string {
   return text.replaceAll(/\r\n/g, '\n').replace(ACTIVE, codeOf)
 }
 
@@ -18,12 +18,12 @@ export function shownText(text: string): string {
  * Escapes a name for display. Tabs and newlines are escaped too, so that the name stays on one
  * line.
  */
-export function shownName(name: string): string {
+export function escapeName(name: string): string {
   return name.replace(ACTIVE, codeOf).replace(LINE, codeOf)
 }
 
 /** Formats JSON, and escapes the control characters that `JSON.stringify` leaves. */
-export function shownJson(value: unknown, indent: number = 2): string {
+export function escapedJson(value: unknown, indent: number = 2): string {
   const json = JSON.stringify(value, undefined, indent)
   return json.replace(ACTIVE, sign => `\\u${hexOf(sign, 4)}`)
 }

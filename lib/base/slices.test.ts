@@ -2,11 +2,11 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import type { Alarm } from './ports.ts'
-import { ROUND_LENGTH, ROUND_MS, Slices, sorted } from './slices.ts'
+import { sortInSlices, TEXT_LENGTH_PER_ROUND, TimeSlicer, WORK_ROUND_MS } from './slices.ts'
 
 /** Each piece takes a hundredth of a round. The test ends the rounds. */
 class Rounds {
-  readonly slices: Slices = new Slices(
+  readonly slices: TimeSlicer = new TimeSlicer(
     { monotonicMs: () => this.#nowMs },
     { after: (_ms, callback) => this.#after(callback) },
   )
@@ -26,7 +26,7 @@ class Rounds {
 
   *lines(count: number, length: number = 3): Generator<string> {
     for (let i = 0; i < count; i++) {
-      this.#nowMs += ROUND_MS / 100
+      this.#nowMs += WORK_ROUND_MS / 100
       yield 'x'.repeat(length)
     }
   }
@@ -58,9 +58,9 @@ test('a long text is produced in slices, a short one at once', () => {
 
 test('a few long pieces fill a round too', () => {
   const rounds = new Rounds()
-  const written = rounds.write(rounds.lines(4, ROUND_LENGTH / 2))
+  const written = rounds.write(rounds.lines(4, TEXT_LENGTH_PER_ROUND / 2))
   while (rounds.next());
-  deepEqual(written, [ROUND_LENGTH, ROUND_LENGTH, 0])
+  deepEqual(written, [TEXT_LENGTH_PER_ROUND, TEXT_LENGTH_PER_ROUND, 0])
 })
 
 test('concurrent texts share each round, and a short text waits for one slice of each', () => {
@@ -80,7 +80,7 @@ test('lists are sorted like `sort`, in steps', () => {
   const compare = (a: number, b: number): number => Math.floor(a / 2) - Math.floor(b / 2)
   fc.assert(
     fc.property(fc.array(fc.nat(500), { maxLength: 3000, size: 'max' }), items => {
-      const steps = sorted(items, compare)
+      const steps = sortInSlices(items, compare)
       let result = steps.next()
       let count = 0
       for (; result.done !== true; result = steps.next()) count++

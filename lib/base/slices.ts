@@ -6,8 +6,8 @@ import type { Clock, Timers } from './ports.ts'
  * how long one round may take, and how many characters it may produce. All texts that are being
  * generated share these limits.
  */
-export const ROUND_MS = 4
-export const ROUND_LENGTH: number = 256 << 10
+export const WORK_ROUND_MS = 4
+export const TEXT_LENGTH_PER_ROUND: number = 256 << 10
 const PIECES_PER_CLOCK_READ = 8
 /**
  * The pause between two rounds of work. We use a timer, because a `Timers.soon` callback could run
@@ -20,14 +20,14 @@ const PAUSE_MS = 1
  * that works for longer without producing text must yield empty strings in between, so that it can
  * be paused.
  */
-export type Pieces = Iterable<string>
+export type TextPieces = Iterable<string>
 
 interface Slice {
   readonly text: string
   readonly isLast: boolean
 }
 
-export class Slices {
+export class TimeSlicer {
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #timers: Pick<Timers, 'after'>
   readonly #waiting: (() => boolean)[] = []
@@ -42,9 +42,9 @@ export class Slices {
 
   /**
    * Calls `step` repeatedly until it returns false. The calls are synchronous until the current
-   * round of work reaches `ROUND_MS` or `ROUND_LENGTH`. The remaining calls are made in later
-   * rounds, after a pause. `step` should call `take` to get the next slice of its text, and must
-   * catch its own errors.
+   * round of work reaches `WORK_ROUND_MS` or `TEXT_LENGTH_PER_ROUND`. The remaining calls are made
+   * in later rounds, after a pause. `step` should call `take` to get the next slice of its text,
+   * and must catch its own errors.
    */
   run(step: () => boolean): void {
     this.#waiting.push(step)
@@ -53,11 +53,11 @@ export class Slices {
 
   /**
    * Joins the next pieces of a text into one slice. Stops at the end of the text, or when the
-   * current round of work has reached `ROUND_MS` or `ROUND_LENGTH`.
+   * current round of work has reached `WORK_ROUND_MS` or `TEXT_LENGTH_PER_ROUND`.
    */
   take(pieces: Iterator<string>): Slice {
     let text = ''
-    for (let i = 0; this.#length < ROUND_LENGTH; i++) {
+    for (let i = 0; this.#length < TEXT_LENGTH_PER_ROUND; i++) {
       // Check the time only now and then, because reading the clock takes as long as producing a
       // short piece of text.
       if (i % PIECES_PER_CLOCK_READ === 0 && this.#isRoundOver) break
@@ -71,7 +71,10 @@ export class Slices {
 
   get #isRoundOver(): boolean {
     if (this.#beganMs === undefined) return false
-    return this.#length >= ROUND_LENGTH || this.#clock.monotonicMs() - this.#beganMs >= ROUND_MS
+    return (
+      this.#length >= TEXT_LENGTH_PER_ROUND ||
+      this.#clock.monotonicMs() - this.#beganMs >= WORK_ROUND_MS
+    )
   }
 
   #work(): void {
@@ -94,14 +97,14 @@ export class Slices {
   }
 }
 
-/** `sorted` yields after it has sorted or merged this many items. */
+/** `sortInSlices` yields after it has sorted or merged this many items. */
 const STEP = 256
 
 /**
  * Returns a sorted copy of `items`, and yields regularly so that other work can run. Use it for
  * lists that clients can make very long, and call it with `yield*`.
  */
-export function* sorted<T>(
+export function* sortInSlices<T>(
   items: readonly T[],
   compare: (a: T, b: T) => number,
 ): Generator<string, readonly T[]> {

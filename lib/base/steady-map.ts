@@ -1,4 +1,4 @@
-import { Ring } from './ring.ts'
+import { RingQueue } from './ring.ts'
 
 /** How many deleted keys may keep their entry in the table, in case they are set again. */
 const TOMBSTONES_MAX = 128
@@ -16,7 +16,7 @@ interface Slot<V> {
  */
 export class SteadyMap<K, V extends object | number> {
   readonly #slots = new Map<K, Slot<V>>()
-  readonly #tombstones = new Ring<readonly [K, Slot<V>]>()
+  readonly #tombstones = new RingQueue<readonly [K, Slot<V>]>()
   #size = 0
 
   get size(): number {

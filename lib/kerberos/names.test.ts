@@ -1,7 +1,7 @@
 /** test/interop/kerberos/clients.ts compares ids with those of Apache. */
 import { equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { idOf, parseRules, withHost } from './names.ts'
+import { aclIdOfPrincipal, expandHostPlaceholder, parseNameRules } from './names.ts'
 
 /** Rules, principal, and its id without host and realm. */
 const IDS: readonly (readonly [string, string, string])[] = [
@@ -22,37 +22,40 @@ const IDS: readonly (readonly [string, string, string])[] = [
 
 test('the first rule that fits gives the name; without one the id is the principal', () => {
   for (const [text, principal, id] of IDS) {
-    const naming = { rules: parseRules(text), removesHost: true, removesRealm: true }
-    equal(idOf(principal, naming, 'R'), id, `${text} for ${principal}`)
+    const naming = { rules: parseNameRules(text), removesHost: true, removesRealm: true }
+    equal(aclIdOfPrincipal(principal, naming, 'R'), id, `${text} for ${principal}`)
   }
 })
 
 test('host and realm stay unless they are removed', () => {
-  const rules = parseRules('RULE:[2:svc]')
-  equal(idOf('a/h@R', { rules, removesHost: false, removesRealm: false }, 'R'), 'svc/h@R')
-  equal(idOf('a/h@R', { rules, removesHost: true, removesRealm: false }, 'R'), 'svc@R')
-  equal(idOf('a/h@R', { rules, removesHost: false, removesRealm: true }, 'R'), 'svc/h')
+  const rules = parseNameRules('RULE:[2:svc]')
+  equal(
+    aclIdOfPrincipal('a/h@R', { rules, removesHost: false, removesRealm: false }, 'R'),
+    'svc/h@R',
+  )
+  equal(aclIdOfPrincipal('a/h@R', { rules, removesHost: true, removesRealm: false }, 'R'), 'svc@R')
+  equal(aclIdOfPrincipal('a/h@R', { rules, removesHost: false, removesRealm: true }, 'R'), 'svc/h')
 })
 
 test('rules that would give other names than in Java are refused', () => {
-  throws(() => parseRules('DEFAULT RULE:[1:$1]s/a/b//L'), /"\/L" is no rule/)
-  throws(() => parseRules('RULE:[1:$2]'), /has \$2; expected \$0 to \$1/)
-  throws(() => parseRules('RULE:[1:$1](\\p{Lower}+)'), /\\p in .* is Java's own/)
-  throws(() => parseRules('RULE:[1:$1](a++)'), /cannot be read/)
+  throws(() => parseNameRules('DEFAULT RULE:[1:$1]s/a/b//L'), /"\/L" is no rule/)
+  throws(() => parseNameRules('RULE:[1:$2]'), /has \$2; expected \$0 to \$1/)
+  throws(() => parseNameRules('RULE:[1:$1](\\p{Lower}+)'), /\\p in .* is Java's own/)
+  throws(() => parseNameRules('RULE:[1:$1](a++)'), /cannot be read/)
 })
 
 test('_HOST stands for the host in lower case', () => {
-  equal(withHost('zk/_HOST', 'ZK1.Example'), 'zk/zk1.example')
-  equal(withHost('zk/_HOST@R', 'a'), 'zk/a@R')
-  equal(withHost('zk/_HOSTS', 'a'), 'zk/_HOSTS')
+  equal(expandHostPlaceholder('zk/_HOST', 'ZK1.Example'), 'zk/zk1.example')
+  equal(expandHostPlaceholder('zk/_HOST@R', 'a'), 'zk/a@R')
+  equal(expandHostPlaceholder('zk/_HOSTS', 'a'), 'zk/_HOSTS')
 })
 
 test('a rule applies only to principals with its number of components', () => {
   const naming = {
-    rules: parseRules('RULE:[1:user] RULE:[2:service]'),
+    rules: parseNameRules('RULE:[1:user] RULE:[2:service]'),
     removesHost: true,
     removesRealm: true,
   }
-  equal(idOf('a/h@R', naming, 'R'), 'service')
-  equal(idOf('a@R', { ...naming, rules: naming.rules.toReversed() }, 'R'), 'user')
+  equal(aclIdOfPrincipal('a/h@R', naming, 'R'), 'service')
+  equal(aclIdOfPrincipal('a@R', { ...naming, rules: naming.rules.toReversed() }, 'R'), 'user')
 })

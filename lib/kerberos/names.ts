@@ -14,7 +14,7 @@ export function parsePrincipal(text: string): Principal | undefined {
 }
 
 /** Replaces `_HOST` in `service/_HOST[@REALM]` with the host name in lower case. */
-export function withHost(pattern: string, host: string): string {
+export function expandHostPlaceholder(pattern: string, host: string): string {
   return pattern.replace(/(?<=^[^/]*\/)_HOST(?=@|$)/, () => host.toLowerCase())
 }
 
@@ -38,7 +38,7 @@ const DEFAULT: Rule = ({ service, realm }, defaultRealm) => {
 }
 
 /** Throws RuleError. */
-export function parseRules(text: string): NameRules {
+export function parseNameRules(text: string): NameRules {
   const rules: Rule[] = []
   const end = text.trimEnd().length
   for (let at = 0; at < end; at = RULE.lastIndex) {
@@ -95,7 +95,7 @@ function patternOf(text: string, flags: string): RegExp {
   }
 }
 
-export interface Naming {
+export interface PrincipalNaming {
   readonly rules: NameRules
   readonly removesHost: boolean
   readonly removesRealm: boolean
@@ -105,7 +105,11 @@ export interface Naming {
  * Returns the ACL id of an authenticated principal. If no rule gives a short name, the id is the
  * full principal.
  */
-export function idOf(text: string, naming: Naming, defaultRealm: string): string {
+export function aclIdOfPrincipal(
+  text: string,
+  naming: PrincipalNaming,
+  defaultRealm: string,
+): string {
   const principal = parsePrincipal(text)
   const name = principal && shortNameOf(principal, naming.rules, defaultRealm)
   if (principal === undefined || name === undefined) return text

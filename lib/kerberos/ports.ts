@@ -24,7 +24,7 @@ export interface SecurityContext {
 }
 
 /** The keys of a service. */
-export interface Acceptor {
+export interface GssAcceptor {
   /** The realm of principals that are written without one, or '' if krb5.conf names none. */
   readonly defaultRealm: string
   begin(): SecurityContext

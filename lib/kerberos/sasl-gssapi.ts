@@ -104,7 +104,7 @@ export class GssapiServer extends GssapiSide {
 }
 
 /** The client's side of a new exchange, and the first token to send. */
-export interface Opening {
+export interface GssapiClientStart {
   readonly side: SaslSide
   readonly token: Uint8Array
   /**
@@ -117,7 +117,7 @@ export interface Opening {
 /** The client's side of the exchange. It always asks for mutual authentication. */
 export class GssapiClient extends GssapiSide {
   /** Throws KerberosError. */
-  static open(context: SecurityContext, refused: () => boolean): Opening {
+  static open(context: SecurityContext, refused: () => boolean): GssapiClientStart {
     return { token: context.step(EMPTY), side: new GssapiClient(context), refused }
   }
 

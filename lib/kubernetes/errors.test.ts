@@ -1,6 +1,6 @@
 import { equal, ok, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
-import { BudgetError, errorOf, KubeError, unless } from './errors.ts'
+import { BudgetError, ignoreKubeError, KubeError, kubeErrorOf } from './errors.ts'
 
 test('status and body tell whether a call is worth repeating', () => {
   for (const [reason, statuses, body] of [
@@ -15,13 +15,13 @@ test('status and body tell whether a call is worth repeating', () => {
     ['Conflict', [422], '{"details":{"causes":[{"field":"spec"},{"field":"metadata.uid"}]}}'],
   ] as const) {
     for (const status of statuses)
-      equal(errorOf({ status, body }).reason, reason, `${status} ${body}`)
+      equal(kubeErrorOf({ status, body }).reason, reason, `${status} ${body}`)
   }
   const body = '{"details":{"causes":[{},{"reason":"DisruptionBudget"}]}}'
-  ok(errorOf({ status: 429, body }) instanceof BudgetError)
+  ok(kubeErrorOf({ status: 429, body }) instanceof BudgetError)
 })
 
 test('unless hides only the given reason', async () => {
-  equal(await unless('NotFound', Promise.reject(new KubeError('NotFound', ''))), undefined)
-  await rejects(unless('NotFound', Promise.reject(new KubeError('Forbidden', ''))))
+  equal(await ignoreKubeError('NotFound', Promise.reject(new KubeError('NotFound', ''))), undefined)
+  await rejects(ignoreKubeError('NotFound', Promise.reject(new KubeError('Forbidden', ''))))
 })

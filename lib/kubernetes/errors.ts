@@ -10,7 +10,7 @@ export type KubeErrorReason =
   | 'Unavailable'
 
 /** These errors persist until the request or the permissions change. */
-export const REFUSALS: readonly KubeErrorReason[] = ['Forbidden', 'Invalid']
+export const PERMANENT_ERROR_REASONS: readonly KubeErrorReason[] = ['Forbidden', 'Invalid']
 
 export class KubeError extends Error {
   readonly reason: KubeErrorReason
@@ -29,7 +29,7 @@ export class BudgetError extends KubeError {
   }
 }
 
-export function hasReason(
+export function hasErrorReason(
   error: unknown,
   ...reasons: readonly KubeErrorReason[]
 ): error is KubeError {
@@ -40,11 +40,14 @@ export function hasReason(
  * Returns the result of `call`, or undefined if the call fails with `reason`. Other errors are
  * rethrown.
  */
-export async function unless<T>(reason: KubeErrorReason, call: Promise<T>): Promise<T | undefined> {
+export async function ignoreKubeError<T>(
+  reason: KubeErrorReason,
+  call: Promise<T>,
+): Promise<T | undefined> {
   try {
     return await call
   } catch (error) {
-    if (hasReason(error, reason)) return undefined
+    if (hasErrorReason(error, reason)) return undefined
     throw error
   }
 }
@@ -89,7 +92,7 @@ interface Cause {
   readonly message?: string
 }
 
-export function errorOf({ status, body }: KubeAnswer): KubeError {
+export function kubeErrorOf({ status, body }: KubeAnswer): KubeError {
   const { message = body.slice(0, 500), details } = statusOf(body)
   const budget = details?.causes?.find(({ reason }) => reason === 'DisruptionBudget')
   if (budget !== undefined) return new BudgetError(budget.message ?? message)

@@ -1,8 +1,8 @@
 /** Constants of a ZkCluster that both the operator and `zk` need. */
 
-export const GROUP = 'zkcluster.dev'
+export const API_GROUP = 'zkcluster.dev'
 export const VERSION = 'v1alpha1'
-export const API_VERSION: string = `${GROUP}/${VERSION}`
+export const API_VERSION: string = `${API_GROUP}/${VERSION}`
 
 export const VOTERS_MAX = 9
 /**

@@ -13,23 +13,23 @@ import type {
 import { parseHostPort } from './config-string.ts'
 import type { PeerId } from './ids.ts'
 import { DELAY_KINDS, type DelayFinding } from './slow-members.ts'
-import { type Mode, parseMode } from './srvr.ts'
+import { parseMode, type SrvrMode } from './srvr.ts'
 
-export type Answer = Readonly<Record<string, unknown>>
+export type AdminAnswer = Readonly<Record<string, unknown>>
 
 /** An object with the field names of `Fields`, whose values haven't been validated yet. */
 type Raw<Fields> = { readonly [Name in keyof Fields | 'error']?: unknown }
 
 /** A member's answers, by the name of the AdminServer command. */
 export interface AdminAnswers {
-  readonly monitor: Answer
-  readonly zabState: Answer
+  readonly monitor: AdminAnswer
+  readonly zabState: AdminAnswer
   /** Apache's members have no such command, and answer with an error. */
-  readonly disk?: Answer
+  readonly disk?: AdminAnswer
 }
 
 /** Returns the member's mode, or undefined if it doesn't serve. */
-export function monitorMode(monitor: Answer): Mode | undefined {
+export function monitorMode(monitor: AdminAnswer): SrvrMode | undefined {
   return parseMode(monitor['server_state'])
 }
 
@@ -37,7 +37,7 @@ export function monitorMode(monitor: Answer): Mode | undefined {
  * Returns the 99th percentile of a metric. The key under which it is reported depends on the
  * metrics provider.
  */
-export function monitorP99(monitor: Answer, name: string): number | undefined {
+export function monitorP99(monitor: AdminAnswer, name: string): number | undefined {
   return asNumber(monitor[`${name}{quantile="0.99"}`]) ?? asNumber(monitor[`p99_${name}`])
 }
 
@@ -89,7 +89,7 @@ export function readZabState(
 }
 
 function asFinding(value: unknown): DelayFinding | undefined {
-  const fields = (value ?? {}) as Answer
+  const fields = (value ?? {}) as AdminAnswer
   const kind = DELAY_KINDS.find(each => each === fields['kind'])
   const member = asNumber(fields['member'])
   if (kind === undefined || member === undefined) return undefined
@@ -127,7 +127,7 @@ interface ListedDisk {
   readonly zxid: string | undefined
   readonly lastWrite: string | undefined
   readonly ensembleId: string
-  /** The encoded disk report, which `parseReport` decodes. */
+  /** The encoded disk report, which `parseDiskReport` decodes. */
   readonly report: string
 }
 
@@ -168,7 +168,7 @@ export interface ConnectedObserver {
 }
 
 /** The answer to `observers`. */
-export function readObservers(answer: Answer): readonly ConnectedObserver[] {
+export function readObservers(answer: AdminAnswer): readonly ConnectedObserver[] {
   return asList(answer['observers'], value => {
     const observer = Object(value) as Raw<ObserverFields>
     const id = asNumber(observer.sid)

@@ -17,7 +17,7 @@ let used = 0
  * Returns a copy of bytes[start, end). Use it only briefly, because it keeps the whole shared array
  * in memory.
  */
-export function copyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
+export function pooledCopyOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const length = end - start
   if (length > POOLED_MAX_BYTES) return bytes.slice(start, end)
   if (used + length > CHUNK_BYTES) {

@@ -4,7 +4,7 @@
  * that a normal client never would, and see every answer as the server gave it.
  */
 import { FrameCutter } from './frame.ts'
-import { ANY_FIELD, intAt, JuteError, Reader } from './reader.ts'
+import { intAt, JuteError, Reader, UNLIMITED_FIELD_BYTES } from './reader.ts'
 import { type FieldsOf, type OperationName, requestOf } from './records/operations.ts'
 import {
   type ConnectRequest,
@@ -118,7 +118,7 @@ interface Streamed {
 /** The messages from a server on one connection. */
 export class AnswerFrames {
   readonly #handler: AnswerHandler
-  readonly #reader = new Reader(undefined, ANY_FIELD)
+  readonly #reader = new Reader(undefined, UNLIMITED_FIELD_BYTES)
   readonly #cutter: FrameCutter
   #isGreeted = false
   #streamed: Streamed | undefined = undefined
@@ -132,7 +132,7 @@ export class AnswerFrames {
           throw new JuteError(`a frame of ${length} bytes`)
         },
       },
-      ANY_FIELD,
+      UNLIMITED_FIELD_BYTES,
     )
   }
 

@@ -2,11 +2,11 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import {
-  addLine,
+  addMembershipLine,
   addressClash,
   ConfigStringError,
   completeMembership,
-  emptyDraft,
+  emptyMembershipDraft,
   hasAddressClash,
   hasSameMembers,
   isAnyHost,
@@ -14,7 +14,6 @@ import {
   isSameMembership,
   type Member,
   type Membership,
-  membershipIn,
   parseHostPort,
   parseMember,
   parseMembership,
@@ -22,6 +21,7 @@ import {
   printDynamicFile,
   printMember,
   printMembership,
+  tryParseMembership,
 } from './config-string.ts'
 
 // Written by Apache 3.9.6 for an ensemble whose member 4 is an observer.
@@ -199,7 +199,7 @@ const membership: fc.Arbitrary<Membership> = fc
     version: fc.bigInt({ min: 0n, max: (1n << 63n) - 1n }),
   })
   .map(({ ids, members, isHierarchical, weights, version }) => {
-    const draft = emptyDraft()
+    const draft = emptyMembershipDraft()
     for (const [i, id] of ids.entries()) {
       const role = i === 0 ? 'participant' : members[i]!.role
       draft.members.set(id, { ...members[i]!, id, role })
@@ -262,8 +262,11 @@ test('host and port of a listener', () => {
 })
 
 test('addLine leaves other keys to its caller', () => {
-  equal(addLine(emptyDraft(), 'clientPort', '1', false), false)
-  throws(() => addLine(emptyDraft(), 'server.x', 'h:1:2', false), ConfigStringError)
+  equal(addMembershipLine(emptyMembershipDraft(), 'clientPort', '1', false), false)
+  throws(
+    () => addMembershipLine(emptyMembershipDraft(), 'server.x', 'h:1:2', false),
+    ConfigStringError,
+  )
 })
 
 test('every port of a member can clash, on each of its addresses', () => {
@@ -282,7 +285,9 @@ test('wildcard and loopback are recognised in the forms of IPv4, IPv6 and Java',
 
 test('a received configuration may have several addresses, but needs a member', () => {
   deepEqual(
-    ['server.1=a:1:2|b:1:2', 'version=1', 'x'].map(text => membershipIn(text)?.members.length),
+    ['server.1=a:1:2|b:1:2', 'version=1', 'x'].map(
+      text => tryParseMembership(text)?.members.length,
+    ),
     [1, undefined, undefined],
   )
 })

@@ -223,7 +223,7 @@ export interface MembershipDraft {
   version: bigint
 }
 
-export function emptyDraft(): MembershipDraft {
+export function emptyMembershipDraft(): MembershipDraft {
   return {
     members: new Map(),
     groups: new Map(),
@@ -236,7 +236,7 @@ export function emptyDraft(): MembershipDraft {
  * Adds a `key=value` to the draft. Returns false when the key is not part of a configuration.
  * Throws ConfigStringError.
  */
-export function addLine(
+export function addMembershipLine(
   draft: MembershipDraft,
   key: string,
   value: string,
@@ -348,13 +348,13 @@ function completeWeights(
  * including one whose key doesn't belong in a configuration.
  */
 export function parseMembership(text: string, multiAddress: boolean): Membership {
-  const draft = emptyDraft()
+  const draft = emptyMembershipDraft()
   for (const raw of text.split(/[\n,]/)) {
     const line = raw.trim()
     if (line === '' || line.startsWith('#')) continue
     const at = line.indexOf('=')
     const key = at < 0 ? line : line.slice(0, at).trim()
-    if (at < 0 || !addLine(draft, key, line.slice(at + 1).trim(), multiAddress)) {
+    if (at < 0 || !addMembershipLine(draft, key, line.slice(at + 1).trim(), multiAddress)) {
       throw new ConfigStringError(
         `"${line}" is not part of a configuration; expected server.N=, group.N=, ` +
           'weight.N= and version=',
@@ -365,7 +365,7 @@ export function parseMembership(text: string, multiAddress: boolean): Membership
 }
 
 /** Like `parseMembership`, but returns undefined if the text is invalid or names no member. */
-export function membershipIn(text: string | undefined): Membership | undefined {
+export function tryParseMembership(text: string | undefined): Membership | undefined {
   try {
     const membership = parseMembership(text ?? '', true)
     return membership.members.length === 0 ? undefined : membership
@@ -403,7 +403,7 @@ export function printMember(member: Member): string {
 }
 
 /** All lines except the version, in the order in which Apache prints them. */
-export function printLines(membership: Membership): string[] {
+export function printMembershipLines(membership: Membership): string[] {
   const lines: string[] = []
   for (const member of inHashOrder(membership.members, member => member.id)) {
     lines.push(`server.${member.id}=${printMember(member)}`)
@@ -421,12 +421,14 @@ export function printLines(membership: Membership): string[] {
  * Formats the data of `/zookeeper/config`, with `version=` as the last line and no final newline.
  */
 export function printMembership(membership: Membership): string {
-  return [...printLines(membership), `version=${hexDigits(membership.version)}`].join('\n')
+  return [...printMembershipLines(membership), `version=${hexDigits(membership.version)}`].join(
+    '\n',
+  )
 }
 
 /** Formats a dynamic configuration file, with sorted lines, no version and no final newline. */
 export function printDynamicFile(membership: Membership): string {
-  return printLines(membership).sort().join('\n')
+  return printMembershipLines(membership).sort().join('\n')
 }
 
 /**
@@ -456,7 +458,7 @@ export function isSameMembership(a: Membership, b: Membership): boolean {
   return a.version === b.version && hasSameMembers(a, b)
 }
 
-export function memberOf(membership: Membership, id: PeerId): Member | undefined {
+export function findMember(membership: Membership, id: PeerId): Member | undefined {
   return membership.members.find(member => member.id === id)
 }
 

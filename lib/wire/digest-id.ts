@@ -1,6 +1,6 @@
 import type { DigestAlgorithm, Hash } from '../base/ports.ts'
 import { encodeBase64 } from './base64.ts'
-import { decodeUtf8, hasReplacement, plainUtf8Bytes } from './utf8.ts'
+import { decodeUtf8, hasReplacementCharacter, plainUtf8Bytes } from './utf8.ts'
 
 /**
  * Computes `user:base64(hash(user:password))` from the bytes `user:password` (client.md
@@ -10,12 +10,12 @@ export function digestId(hash: Hash, algorithm: DigestAlgorithm, credentials: Ui
   const text = decodeUtf8(credentials, 0, credentials.length)
   // Apache decodes the credentials as UTF-8 before hashing them, which replaces any malformed
   // bytes. Do the same.
-  const bytes = hasReplacement(text) ? plainUtf8Bytes(text) : credentials
-  return `${beforeColon(text)}:${encodeBase64(hash.digest(algorithm, bytes))}`
+  const bytes = hasReplacementCharacter(text) ? plainUtf8Bytes(text) : credentials
+  return `${digestUserName(text)}:${encodeBase64(hash.digest(algorithm, bytes))}`
 }
 
 /** The user name in a digest id. */
-export function beforeColon(text: string): string {
+export function digestUserName(text: string): string {
   const colon = text.indexOf(':')
   return colon < 0 ? text : text.slice(0, colon)
 }

@@ -8,11 +8,11 @@ import { cpuTimeMs } from '../../tools/cpu-time.ts'
 import type { Hash } from '../base/ports.ts'
 import { TestRandom } from '../base/testing/random.ts'
 import {
-  CLIENT_SERVICE,
+  CLIENT_SASL_SERVICE,
   DigestMd5Client,
   DigestMd5Server,
   makeNonce,
-  QUORUM_SERVICE,
+  QUORUM_SASL_SERVICE,
   type SaslAnswer,
 } from './digest-md5.ts'
 
@@ -44,13 +44,18 @@ function text(answer: SaslAnswer): string {
 }
 
 function server(passwords: Readonly<Record<string, string>>, nonce = 'once'): DigestMd5Server {
-  return new DigestMd5Server(hash, CLIENT_SERVICE, user => passwords[user], nonce)
+  return new DigestMd5Server(hash, CLIENT_SASL_SERVICE, user => passwords[user], nonce)
 }
 
 /** The server's answer to a response that `change` has modified. */
 function verdictOn(change: (response: string) => string): string {
   const side = server({ bob: 'secret' })
-  const client = new DigestMd5Client(hash, CLIENT_SERVICE, { user: 'bob', password: 'secret' }, 'c')
+  const client = new DigestMd5Client(
+    hash,
+    CLIENT_SASL_SERVICE,
+    { user: 'bob', password: 'secret' },
+    'c',
+  )
   const response = text(client.answer(bytes(text(side.answer(NOTHING)))))
   const answer = side.answer(bytes(change(response)))
   return answer.outcome === 'failed' ? answer.reason : answer.outcome
@@ -62,8 +67,8 @@ test('both sides send the same bytes as Apache members', () => {
     const nonce = /nonce="([^"]+)"/.exec(challenge)?.[1] ?? ''
     const cnonce = /cnonce="([^"]+)"/.exec(response)?.[1] ?? ''
     const passwordOf = (): string => ZKQ.password
-    const accepting = new DigestMd5Server(hash, QUORUM_SERVICE, passwordOf, nonce)
-    const connecting = new DigestMd5Client(hash, QUORUM_SERVICE, ZKQ, cnonce)
+    const accepting = new DigestMd5Server(hash, QUORUM_SASL_SERVICE, passwordOf, nonce)
+    const connecting = new DigestMd5Client(hash, QUORUM_SASL_SERVICE, ZKQ, cnonce)
     equal(text(accepting.answer(NOTHING)), challenge)
     equal(text(connecting.answer(bytes(challenge))), response)
     const last = accepting.answer(bytes(response))
@@ -84,12 +89,17 @@ test('only a client that knows the password is accepted, whatever characters it 
         const random = new TestRandom(seed)
         const side = new DigestMd5Server(
           hash,
-          CLIENT_SERVICE,
+          CLIENT_SASL_SERVICE,
           name => (name === user ? password : undefined),
           makeNonce(random),
         )
         const credentials = { user, password: tried }
-        const client = new DigestMd5Client(hash, CLIENT_SERVICE, credentials, makeNonce(random))
+        const client = new DigestMd5Client(
+          hash,
+          CLIENT_SASL_SERVICE,
+          credentials,
+          makeNonce(random),
+        )
         const last = side.answer(bytes(text(client.answer(bytes(text(side.answer(NOTHING)))))))
         equal(last.outcome, tried === password ? 'done' : 'failed')
         if (last.outcome === 'done') equal(client.answer(last.token ?? NOTHING).outcome, 'done')
@@ -146,7 +156,12 @@ test('a finished exchange accepts no more tokens', () => {
 })
 
 test('a server that does not know the password is refused', () => {
-  const client = new DigestMd5Client(hash, CLIENT_SERVICE, { user: 'bob', password: 'secret' }, 'c')
+  const client = new DigestMd5Client(
+    hash,
+    CLIENT_SASL_SERVICE,
+    { user: 'bob', password: 'secret' },
+    'c',
+  )
   equal(client.answer(bytes('realm="r",nonce="n",algorithm=md5-sess')).outcome, 'more')
   equal(client.answer(bytes(`rspauth=${'0'.repeat(32)}`)).outcome, 'failed')
 })
@@ -172,11 +187,11 @@ test('each password of a user works once, and an unknown user has none, not even
   ] as const) {
     const side = new DigestMd5Server(
       hash,
-      CLIENT_SERVICE,
+      CLIENT_SASL_SERVICE,
       name => (name === 'bob' ? ['new', 'old'] : undefined),
       'n',
     )
-    const client = new DigestMd5Client(hash, CLIENT_SERVICE, { user, password }, 'c')
+    const client = new DigestMd5Client(hash, CLIENT_SASL_SERVICE, { user, password }, 'c')
     const response = bytes(text(client.answer(bytes(text(side.answer(NOTHING))))))
     const last = side.answer(response)
     deepEqual(
@@ -188,7 +203,12 @@ test('each password of a user works once, and an unknown user has none, not even
 
 test('a name in ISO 8859-1 is hashed in that encoding, as RFC 2831 demands', t => {
   const digest = t.mock.fn((...all: Parameters<Hash['digest']>) => hash.digest(...all))
-  const client = new DigestMd5Client({ digest }, CLIENT_SERVICE, { user: 'ö', password: '€' }, 'c')
+  const client = new DigestMd5Client(
+    { digest },
+    CLIENT_SASL_SERVICE,
+    { user: 'ö', password: '€' },
+    'c',
+  )
   client.answer(bytes('realm="r",nonce="n",algorithm=md5-sess'))
   deepEqual([...digest.mock.calls[0]!.arguments[1]], [0xf6, ...bytes(':r:€')])
 })

@@ -14,8 +14,8 @@ interface SaslService {
   readonly realm: string
 }
 
-export const CLIENT_SERVICE: SaslService = { protocol: 'zookeeper', realm: 'zk-sasl-md5' }
-export const QUORUM_SERVICE: SaslService = {
+export const CLIENT_SASL_SERVICE: SaslService = { protocol: 'zookeeper', realm: 'zk-sasl-md5' }
+export const QUORUM_SASL_SERVICE: SaslService = {
   protocol: 'zookeeper-quorum',
   realm: 'zk-quorum-sasl-md5',
 }

@@ -29,7 +29,7 @@ export interface Term {
 }
 
 /** An administrator's decision, made with `zk recover`, that one history is the right one. */
-export interface Recovery {
+export interface RecoveryDecision {
   /**
    * The epoch with which the ensemble continued after the recovery. It is higher than the epoch of
    * every earlier recovery that was known at the time.
@@ -60,8 +60,8 @@ export interface RecoveryScope {
    */
   readonly closings: number
   /**
-   * The number of ids at the start of `Recovery.replaced` that come from disks which the chosen
-   * member knew of when `zk recover` ran. The remaining ids were carried over from earlier
+   * The number of ids at the start of `RecoveryDecision.replaced` that come from disks which the
+   * chosen member knew of when `zk recover` ran. The remaining ids were carried over from earlier
    * recoveries.
    */
   readonly heard?: number
@@ -72,7 +72,7 @@ export interface Lineage {
   /** One `Term` for each of the most recent epochs, oldest first. The list has no gaps. */
   readonly terms: readonly Term[]
   /** The newest recovery in this history. */
-  readonly recovery: Recovery | undefined
+  readonly recovery: RecoveryDecision | undefined
 }
 
 export interface DiskReport extends Lineage {
@@ -125,7 +125,7 @@ export function writeDiskReport(writer: Writer, report: DiskReport): void {
   }
 }
 
-function writeRecovery(writer: Writer, recovery: Recovery): void {
+function writeRecovery(writer: Writer, recovery: RecoveryDecision): void {
   writer.int(recovery.epoch).longFromNumber(recovery.timeMs)
   writeList(writer, recovery.replaced, id => writer.long(id))
   writeList(writer, recovery.voters, id => writer.int(id))
@@ -164,13 +164,13 @@ export function readDiskReport(reader: Reader): DiskReport | undefined {
 }
 
 /** Encodes a report in hexadecimal, for the AdminServer. */
-export function printReport(report: DiskReport): string {
+export function printDiskReport(report: DiskReport): string {
   const writer = new Writer()
   writeDiskReport(writer, report)
   return Array.from(writer.written(), byte => byte.toString(16).padStart(2, '0')).join('')
 }
 
-export function parseReport(text: string): DiskReport | undefined {
+export function parseDiskReport(text: string): DiskReport | undefined {
   const bytes = Uint8Array.from(text.match(/../g) ?? [], pair => Number.parseInt(pair, 16))
   return readDiskReport(new Reader(bytes))
 }
@@ -187,7 +187,7 @@ function readHeaderChecksums(reader: Reader, terms: readonly Term[]): readonly T
   })
 }
 
-function readRecovery(reader: Reader): Recovery {
+function readRecovery(reader: Reader): RecoveryDecision {
   return {
     epoch: reader.int(),
     timeMs: reader.longAsNumber(),

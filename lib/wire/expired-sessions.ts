@@ -1,5 +1,5 @@
 /** The answer of the AdminServer to `expiries`, for `zk expiries` and the dashboard. */
-import { type Answer, asList, asNumber, asText } from './admin-answers.ts'
+import { type AdminAnswer, asList, asNumber, asText } from './admin-answers.ts'
 
 /** One expired session. A field is null if no member has reported it. */
 export interface ExpiryRow {
@@ -19,7 +19,7 @@ export interface ExpiryRow {
  * Merges the members' answers into one list, newest row first. Each member knows only the sessions
  * that it expired while it was the leader.
  */
-export function expiryRows(answers: readonly Answer[], filter: string): readonly ExpiryRow[] {
+export function expiryRows(answers: readonly AdminAnswer[], filter: string): readonly ExpiryRow[] {
   const wanted = filter.trim().toLowerCase()
   const rows = answers.flatMap(answer => asList(answer['expiries'], rowOf))
   // Remove duplicate rows, because two of the queried addresses may lead to the same member.
@@ -31,7 +31,7 @@ export function expiryRows(answers: readonly Answer[], filter: string): readonly
 }
 
 function rowOf(value: unknown): ExpiryRow | undefined {
-  const fields = (value ?? {}) as Answer
+  const fields = (value ?? {}) as AdminAnswer
   const session = asText(fields['session'])
   if (session === undefined) return undefined
   return {

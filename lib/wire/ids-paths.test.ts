@@ -5,10 +5,10 @@ import { ErrorCode, errorName } from './errors.ts'
 import {
   counterOf,
   epochOf,
-  fromWords,
   hex,
   hexDigits,
   highWord,
+  int64FromWords,
   isPlausibleEpoch,
   lowWord,
   makeZxid,
@@ -17,12 +17,12 @@ import {
   zxid,
 } from './ids.ts'
 import {
-  LIMITS_NAME,
-  nameOf,
+  baseNameOf,
+  invalidPathReason,
   parentOf,
-  pathFault,
-  quotaSubject,
-  STATS_NAME,
+  pathLimitedByQuota,
+  QUOTA_LIMITS_NAME,
+  QUOTA_STATS_NAME,
   topNamespace,
 } from './paths.ts'
 
@@ -44,7 +44,7 @@ test('a zxid consists of its epoch and its counter', () => {
 test('64 bits are split into two words and joined again, for both signs', () => {
   fc.assert(
     fc.property(long, value => {
-      assert.equal(fromWords(highWord(value), lowWord(value)), value)
+      assert.equal(int64FromWords(highWord(value), lowWord(value)), value)
       assert.ok(Number.isInteger(highWord(value)) && (highWord(value) | 0) === highWord(value))
       assert.equal(BigInt.asIntN(64, BigInt(hex(value))), value)
     }),
@@ -89,7 +89,7 @@ test('paths are valid by the rules of the specification', () => {
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 12 }), fc.boolean(), (text, rooted) => {
       const path = rooted ? `/${text}` : text
-      assert.equal(pathFault(path) === undefined, isValidPath(path), JSON.stringify(path))
+      assert.equal(invalidPathReason(path) === undefined, isValidPath(path), JSON.stringify(path))
       if (isValidPath(path)) valid++
     }),
     { numRuns: 2000 },
@@ -109,22 +109,28 @@ test('the reason for an invalid path is readable', () => {
     ['/\u{1f600}', /U\+d83d/],
     ['/a\ufffd', /U\+fffd/],
   ]
-  for (const [path, words] of table) assert.match(pathFault(path) ?? 'nothing', words)
+  for (const [path, words] of table) assert.match(invalidPathReason(path) ?? 'nothing', words)
   for (const path of ['/', '/a', '/...', '/.x', '/a b', '/ä/€', '/a/..b']) {
-    assert.equal(pathFault(path), undefined)
+    assert.equal(invalidPathReason(path), undefined)
   }
 })
 
 test('parents, names, namespaces and quota subjects', () => {
   assert.equal(parentOf('/a'), '')
   assert.equal(parentOf('/a/b'), '/a')
-  assert.equal(nameOf('/a/b'), 'b')
+  assert.equal(baseNameOf('/a/b'), 'b')
   assert.equal(topNamespace('/'), '')
   assert.equal(topNamespace('/a'), 'a')
   assert.equal(topNamespace('/a/b/c'), 'a')
-  assert.equal(quotaSubject('/zookeeper/quota/a/b/zookeeper_limits', LIMITS_NAME), '/a/b')
-  assert.equal(quotaSubject('/zookeeper/quota/a/zookeeper_limits', STATS_NAME), undefined)
-  assert.equal(quotaSubject('/a/zookeeper_limits', LIMITS_NAME), undefined)
+  assert.equal(
+    pathLimitedByQuota('/zookeeper/quota/a/b/zookeeper_limits', QUOTA_LIMITS_NAME),
+    '/a/b',
+  )
+  assert.equal(
+    pathLimitedByQuota('/zookeeper/quota/a/zookeeper_limits', QUOTA_STATS_NAME),
+    undefined,
+  )
+  assert.equal(pathLimitedByQuota('/a/zookeeper_limits', QUOTA_LIMITS_NAME), undefined)
 })
 
 test('error codes have unique names and numbers', () => {
@@ -149,7 +155,7 @@ test('every character, and every short path of slashes and dots, is judged by th
   for (const path of paths) if (path.length < 7) paths.push(`${path}/`, `${path}.`, `${path}a`)
   for (let code = 0; code <= 0xffff; code++) paths.push(`/${String.fromCharCode(code)}`)
   assert.deepEqual(
-    paths.filter(path => (pathFault(path) === undefined) !== isValidPath(path)),
+    paths.filter(path => (invalidPathReason(path) === undefined) !== isValidPath(path)),
     [],
   )
 })

@@ -59,7 +59,7 @@ export function lowWord(value: bigint): number {
 }
 
 /** Joins two 32-bit words into a signed 64-bit value. */
-export function fromWords(high: number, low: number): bigint {
+export function int64FromWords(high: number, low: number): bigint {
   words.setInt32(0, high)
   words.setInt32(4, low)
   return words.getBigInt64(0)

@@ -1,14 +1,14 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Answer } from './admin-answers.ts'
-import { countsOf, liveMemberOf, silentMember } from './live-member.ts'
+import type { AdminAnswer } from './admin-answers.ts'
+import { liveMemberOf, requestCountsOf, silentMember } from './live-member.ts'
 
 const KNOWN = { id: 2, isVoter: true, address: 'b:2181', admin: 'http://b:8080' }
-const ZAB: Answer = { myid: 2, last_zxid: '0x500000007', zab_epoch: 5 }
-const DISK: Answer = { server_id: 2, free_bytes: 38e9, size_bytes: 50e9 }
+const ZAB: AdminAnswer = { myid: 2, last_zxid: '0x500000007', zab_epoch: 5 }
+const DISK: AdminAnswer = { server_id: 2, free_bytes: 38e9, size_bytes: 50e9 }
 
 /** The same figures in the names of both providers of metrics. */
-const DEFAULT: Answer = {
+const DEFAULT: AdminAnswer = {
   server_state: 'follower',
   peer_state: 'following - broadcast',
   znode_count: 9,
@@ -18,7 +18,7 @@ const DEFAULT: Answer = {
   p99_readlatency: 2,
   p99_updatelatency: 8,
 }
-const PROMETHEUS: Answer = {
+const PROMETHEUS: AdminAnswer = {
   server_state: 'follower',
   peer_state: 'following - broadcast',
   znode_count: 9,
@@ -33,21 +33,27 @@ test('both formats of monitor give the same state, with rates since the previous
   const before = { atMs: 1000, reads: 100, writes: 60, flushes: 0, flushesMs: 0 }
   for (const monitor of [DEFAULT, PROMETHEUS]) {
     const answers = { monitor, zabState: ZAB, disk: DISK }
-    const state = liveMemberOf(KNOWN, answers, before, countsOf(monitor, 3000))
+    const state = liveMemberOf(KNOWN, answers, before, requestCountsOf(monitor, 3000))
     equal(state.role, 'following')
     deepEqual([state.zxid, state.epoch, state.znodes], ['0x500000007', 5, 9])
     deepEqual(state.latencyMs, { average: 1.5, p99: 8 })
     // The writes were set back in between.
     deepEqual([state.readsPerSecond, state.writesPerSecond], [100, 0])
     deepEqual(state.disk, { freeBytes: 38e9, sizeBytes: 50e9 })
-    equal(liveMemberOf(KNOWN, answers, undefined, countsOf(monitor, 3000)).readsPerSecond, null)
+    equal(
+      liveMemberOf(KNOWN, answers, undefined, requestCountsOf(monitor, 3000)).readsPerSecond,
+      null,
+    )
   }
 })
 
 test('an Apache member counts from zero, and does not tell its free disk space', () => {
   const monitor = { server_state: 'leader' }
   const disk = { command: 'disk', error: 'Unknown command: disk' }
-  const [before, now] = [countsOf(monitor, 0), countsOf({ ...monitor, cnt_readlatency: 8 }, 2000)]
+  const [before, now] = [
+    requestCountsOf(monitor, 0),
+    requestCountsOf({ ...monitor, cnt_readlatency: 8 }, 2000),
+  ]
   const state = liveMemberOf(KNOWN, { monitor, zabState: {}, disk }, before, now)
   deepEqual([state.role, state.readsPerSecond, state.writesPerSecond], ['leading', 4, 0])
   equal(state.disk.freeBytes, null)
@@ -55,7 +61,7 @@ test('an Apache member counts from zero, and does not tell its free disk space',
 
 test('a member without a leader is shown as looking, with the reason and its disk', () => {
   const monitor = { error: 'This ZooKeeper instance is not currently serving requests' }
-  equal(countsOf(monitor, 0), undefined)
+  equal(requestCountsOf(monitor, 0), undefined)
   const answers = { monitor, zabState: { refusal: 'its data is newer' }, disk: DISK }
   deepEqual(liveMemberOf(KNOWN, answers, undefined, undefined), {
     ...silentMember(KNOWN, 'looking', 'its data is newer'),

@@ -3,10 +3,10 @@
  * the dashboard and `zk top`.
  */
 
-import { defined } from '../base/defined.ts'
+import { omitUndefined } from '../base/defined.ts'
 import {
+  type AdminAnswer,
   type AdminAnswers,
-  type Answer,
   asNumber,
   asText,
   monitorMode,
@@ -14,7 +14,7 @@ import {
   readZabState,
 } from './admin-answers.ts'
 import type { Member, Role } from './live.ts'
-import type { Mode } from './srvr.ts'
+import type { SrvrMode } from './srvr.ts'
 
 /** The facts about a member that the configuration contains. */
 export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
@@ -71,7 +71,7 @@ export function liveMemberOf(
     freeBytes: numberOf(volume['free_bytes']),
     sizeBytes: numberOf(volume['size_bytes']),
   }
-  const alerts = defined({
+  const alerts = omitUndefined({
     split: zab.split,
     setAside: zab.setAside.length === 0 ? undefined : zab.setAside,
     diskTrouble: zab.diskProblem,
@@ -98,7 +98,7 @@ export function liveMemberOf(
     ephemerals: numberOf(monitor['ephemerals_count']),
     ...memoryOf(monitor),
     ...sizesOf(monitor),
-    ...defined({ utilizationPercent: asNumber(monitor['load_utilization_percent']) }),
+    ...omitUndefined({ utilizationPercent: asNumber(monitor['load_utilization_percent']) }),
     readsPerSecond: rateOf('reads', before, now),
     writesPerSecond: rateOf('writes', before, now),
     latencyMs: { average: numberOf(monitor['avg_latency']), p99: latencyOf(monitor) },
@@ -110,7 +110,7 @@ export function liveMemberOf(
 }
 
 /** Returns a member's counts of requests and flushes, or undefined if the member isn't serving. */
-export function countsOf(monitor: Answer, atMs: number): RequestCounts | undefined {
+export function requestCountsOf(monitor: AdminAnswer, atMs: number): RequestCounts | undefined {
   if (roleOf(monitor) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
   const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
@@ -125,7 +125,7 @@ function recentFlush(
   return { recent: (now.flushesMs - before.flushesMs) / (now.flushes - before.flushes) }
 }
 
-function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
+function memoryOf(monitor: AdminAnswer): Pick<Member, 'memory'> {
   const bytes = (name: string): number | null => numberOf(monitor[`memory_${name}_bytes`])
   const [limitBytes, treeBytes, treeMaxBytes] = [bytes('limit'), bytes('used'), bytes('refusal')]
   if (limitBytes === null || treeBytes === null || treeMaxBytes === null) return {}
@@ -133,7 +133,7 @@ function memoryOf(monitor: Answer): Pick<Member, 'memory'> {
   return { memory: { limitBytes, treeBytes, treeMaxBytes, clientsBytes, clientsMaxBytes } }
 }
 
-function sizesOf(monitor: Answer): Pick<Member, 'sizes'> {
+function sizesOf(monitor: AdminAnswer): Pick<Member, 'sizes'> {
   const maxBufferBytes = asNumber(monitor['max_buffer_bytes'])
   if (maxBufferBytes === undefined) return {}
   const valueBytes = asNumber(monitor['largest_value_bytes']) ?? 0
@@ -152,11 +152,11 @@ const ROLES: Readonly<Record<string, Role>> = {
  * Converts the mode that a member reports to a role. A member that is read-only or reports no mode
  * has no leader, so its role is `looking`.
  */
-export function roleOfMode(mode: Mode | undefined): Role {
+export function roleOfMode(mode: SrvrMode | undefined): Role {
   return ROLES[mode ?? ''] ?? 'looking'
 }
 
-function roleOf(monitor: Answer): Role {
+function roleOf(monitor: AdminAnswer): Role {
   return roleOfMode(monitorMode(monitor))
 }
 
@@ -164,11 +164,11 @@ function roleOf(monitor: Answer): Role {
  * Splits `peer_state`, such as `leading - broadcast`, into its parts. Standalone members don't
  * report that field.
  */
-function peerState(monitor: Answer): readonly string[] {
+function peerState(monitor: AdminAnswer): readonly string[] {
   return asText(monitor['peer_state'])?.split(' - ') ?? []
 }
 
-function latencyOf(monitor: Answer): number | null {
+function latencyOf(monitor: AdminAnswer): number | null {
   const all = ['readlatency', 'updatelatency']
     .map(name => monitorP99(monitor, name))
     .filter(value => value !== undefined)
@@ -176,7 +176,7 @@ function latencyOf(monitor: Answer): number | null {
 }
 
 /** Reads a counter. Apache omits a counter until it is first incremented. */
-function countOf(monitor: Answer, name: string): number {
+function countOf(monitor: AdminAnswer, name: string): number {
   return numberOf(monitor[`${name}_count`] ?? monitor[`cnt_${name}`]) ?? 0
 }
 

@@ -4,7 +4,7 @@
  */
 import type { ExpiryRow } from './expired-sessions.ts'
 import type { DelayFinding } from './slow-members.ts'
-import type { Figure, Top } from './top.ts'
+import type { LoadFigure, LoadRanking } from './top.ts'
 
 export type Role =
   | 'leading'
@@ -64,7 +64,7 @@ export interface Member {
   readonly watches?: number | null
   readonly ephemerals?: number | null
   /** The member's memory use, which Apache's members don't report. */
-  readonly memory?: Memory
+  readonly memory?: MemoryFigures
   /** Absent for members that run Apache or a zkcluster before 0.6. */
   readonly sizes?: ZnodeSizes
   readonly readsPerSecond: number | null
@@ -94,7 +94,7 @@ export interface ZnodeSizes {
 }
 
 /** The `zk_memory_…` values that `mntr` reports. */
-export interface Memory {
+export interface MemoryFigures {
   readonly limitBytes: number
   readonly treeBytes: number
   readonly treeMaxBytes: number
@@ -136,7 +136,7 @@ const NEVER_FOLDED: readonly EventKind[] = ['election', 'handover', 'reconfig']
  * Adds an event to a list that is sorted newest first. If the event repeats a recent one, the two
  * are merged.
  */
-export function withEvent(events: readonly LiveEvent[], event: LiveEvent): readonly LiveEvent[] {
+export function addLiveEvent(events: readonly LiveEvent[], event: LiveEvent): readonly LiveEvent[] {
   const { atMs, member, kind, text } = event
   const earlier = events.find(each => {
     const isSame = each.member === member && each.kind === kind && each.text === text
@@ -187,17 +187,17 @@ export type LiveQuestion =
 /** A query for the `count` busiest clients and paths of the ensemble, ranked by one figure. */
 export interface TopQuestion {
   readonly ask: 'top'
-  readonly by: Figure
+  readonly by: LoadFigure
   readonly count: number
 }
 
-export interface TopAnswer extends Top {
+export interface TopAnswer extends LoadRanking {
   readonly type: 'answer'
   readonly id: number
 }
 
 /** A member whose rows are missing from an answer. */
-export interface Missing {
+export interface MissingMember {
   readonly member: number
   readonly reason: string
 }
@@ -207,7 +207,7 @@ export interface LiveAnswer<Row> {
   readonly id: number
   readonly total: number
   readonly rows: readonly Row[]
-  readonly missing?: readonly Missing[]
+  readonly missing?: readonly MissingMember[]
   /**
    * The number of sessions that are left out of `rows` because they aren't connected at the moment.
    */

@@ -1,6 +1,6 @@
 /** Znodes whose ACL is unknown (disk.md "Lost ACLs"), and what we tell users about them. */
-import { shownCount } from '../base/amounts.ts'
-import { shownName } from '../base/shown.ts'
+import { formatCount } from '../base/amounts.ts'
+import { escapeName } from '../base/shown.ts'
 import type { Acl, Id } from './records/data.ts'
 
 type Entry = Id & { readonly perms: number }
@@ -9,9 +9,9 @@ type Entry = Id & { readonly perms: number }
  * The ACL entry that replaces an unknown ACL. It grants nothing. It is an ordinary entry, so it
  * survives snapshots and exports, and Apache and earlier releases enforce it too.
  */
-export const LOST_ENTRY: Entry = { scheme: 'digest', id: 'zkcluster:acl-lost', perms: 0 }
+export const LOST_ACL_ENTRY: Entry = { scheme: 'digest', id: 'zkcluster:acl-lost', perms: 0 }
 export const LOST_ACL: readonly Acl[] = [
-  { perms: LOST_ENTRY.perms, id: { scheme: LOST_ENTRY.scheme, id: LOST_ENTRY.id } },
+  { perms: LOST_ACL_ENTRY.perms, id: { scheme: LOST_ACL_ENTRY.scheme, id: LOST_ACL_ENTRY.id } },
 ]
 
 /**
@@ -19,15 +19,15 @@ export const LOST_ACL: readonly Acl[] = [
  * show a lost ACL that way.
  */
 export function isLostAcl(acl: readonly Entry[]): boolean {
-  return acl.every(({ scheme, id }) => scheme === LOST_ENTRY.scheme && id === LOST_ENTRY.id)
+  return acl.every(({ scheme, id }) => scheme === LOST_ACL_ENTRY.scheme && id === LOST_ACL_ENTRY.id)
 }
 
 /**
  * Returns the ACL to use when a znode is copied. Servers refuse an empty ACL, so an empty one is
- * replaced by `LOST_ENTRY`, which marks the ACL as lost.
+ * replaced by `LOST_ACL_ENTRY`, which marks the ACL as lost.
  */
 export function orLostAcl(acl: readonly Entry[]): readonly Entry[] {
-  return acl.length === 0 ? [LOST_ENTRY] : acl
+  return acl.length === 0 ? [LOST_ACL_ENTRY] : acl
 }
 
 /** How many znodes have lost their ACL, and the paths of some or all of them. */
@@ -37,16 +37,16 @@ export interface LostAcls {
 }
 
 /** A message names at most this many znodes. */
-export const LOST_NAMED_MAX = 10
+export const LOST_ACL_PATHS_MAX = 10
 
 export const LOST_ACL_REMEDY =
   'As the super user, list these znodes with `zk find / --lost-acl`, and give each its ACL with `zk setAcl` (docs/troubleshooting/lost-acls.md).'
 
 /** Describes the affected znodes, as in `12 znodes (/a, /b and 10 more)`. */
 export function lostZnodesText({ count, paths }: LostAcls): string {
-  const named = paths.slice(0, LOST_NAMED_MAX).map(shownName)
-  const more = count > named.length ? ` and ${shownCount(count - named.length)} more` : ''
-  return `${shownCount(count)} ${count === 1 ? 'znode' : 'znodes'} (${named.join(', ')}${more})`
+  const named = paths.slice(0, LOST_ACL_PATHS_MAX).map(escapeName)
+  const more = count > named.length ? ` and ${formatCount(count - named.length)} more` : ''
+  return `${formatCount(count)} ${count === 1 ? 'znode' : 'znodes'} (${named.join(', ')}${more})`
 }
 
 export function lostAclsText(lost: LostAcls): string {

@@ -46,14 +46,14 @@ export interface Notification {
    * How well the sender's leader is working, as the sender sees it. This field is sent only
    * together with `disk`, and only since zkcluster 0.5.0.
    */
-  readonly stance?: Stance | undefined
+  readonly stance?: LeaderContactReport | undefined
 }
 
 /**
  * The part of a notification in which the sender reports on its contact with its leader. If the
  * sender is the leader, it reports on itself.
  */
-export interface Stance {
+export interface LeaderContactReport {
   /** True if the sender's leader has a quorum, and has synchronised the sender. */
   readonly isServed: boolean
   /**
@@ -70,13 +70,18 @@ export interface Stance {
   readonly passesOver: number
 }
 
-/** The `Stance` of a member that has no leader and doesn't ask for a reply. */
-export const NO_STANCE: Stance = { isServed: false, doubts: false, asks: false, passesOver: 0 }
+/** The `LeaderContactReport` of a member that has no leader and doesn't ask for a reply. */
+export const NO_LEADER_CONTACT_REPORT: LeaderContactReport = {
+  isServed: false,
+  doubts: false,
+  asks: false,
+  passesOver: 0,
+}
 
 /**
- * The size of an encoded `Stance`, which comes right after the `DiskReport`. A disk report can end
- * with optional fields, each of which is at least four bytes long. A stance is shorter, so earlier
- * zkcluster versions don't mistake it for one of those fields.
+ * The size of an encoded `LeaderContactReport`, which comes right after the `DiskReport`. A disk
+ * report can end with optional fields, each of which is at least four bytes long. A stance is
+ * shorter, so earlier zkcluster versions don't mistake it for one of those fields.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const
@@ -124,7 +129,7 @@ export function readNotification(
   return { ...identified, disk, stance: stanceOf(bytes.subarray(end - STANCE_BYTES, end)) }
 }
 
-function stanceOf([bits = 0, high = 0, low = 0]: Uint8Array): Stance {
+function stanceOf([bits = 0, high = 0, low = 0]: Uint8Array): LeaderContactReport {
   return {
     isServed: (bits & StanceBit.isServed) !== 0,
     doubts: (bits & StanceBit.doubts) !== 0,
@@ -133,7 +138,10 @@ function stanceOf([bits = 0, high = 0, low = 0]: Uint8Array): Stance {
   }
 }
 
-function writeStance(writer: Writer, { asks, doubts, isServed, passesOver }: Stance): void {
+function writeStance(
+  writer: Writer,
+  { asks, doubts, isServed, passesOver }: LeaderContactReport,
+): void {
   const served = isServed ? StanceBit.isServed : 0
   writer.byte(served | (doubts ? StanceBit.doubts : 0) | (asks ? StanceBit.asks : 0))
   writer.byte((passesOver >> 8) & 0xff).byte(passesOver & 0xff)

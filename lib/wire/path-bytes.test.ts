@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { isPlainPath, javaLength, parentLength } from './path-bytes.ts'
-import { pathFault } from './paths.ts'
+import { invalidPathReason } from './paths.ts'
 import { plainUtf8Bytes } from './utf8.ts'
-import { viewOf } from './views.ts'
+import { dataViewOf } from './views.ts'
 
 const rangeOf = (path: string) => {
   const bytes = plainUtf8Bytes(`/x${path}/y`)
-  return [viewOf(bytes), 2, bytes.length - 4] as const
+  return [dataViewOf(bytes), 2, bytes.length - 4] as const
 }
 
 test('bytes are judged as their string is', () => {
@@ -17,7 +17,7 @@ test('bytes are judged as their string is', () => {
     fc.property(fc.string({ unit, maxLength: 9 }), path => {
       const range = rangeOf(path)
       const isUsual = /^[ -~]{2,}$/.test(path) && !path.includes('/.')
-      assert.equal(isPlainPath(...range), isUsual && pathFault(path) === undefined)
+      assert.equal(isPlainPath(...range), isUsual && invalidPathReason(path) === undefined)
       assert.equal(javaLength(...range), path.length)
       assert.equal(parentLength(...range), Buffer.from(path).lastIndexOf('/'))
     }),
@@ -31,8 +31,8 @@ test('every byte is judged correctly at every place in a long name', () => {
       const bytes = Buffer.from('/ab ~.0cdefg.hij').fill(byte, at, at + 1)
       const path = bytes.toString('latin1')
       const isUsual = /^[ -~]+$/.test(path) && !path.includes('/.') && !path.endsWith('/')
-      assert.equal(isPlainPath(viewOf(bytes), 0, 16), isUsual && !path.includes('//'), path)
-      assert.equal(parentLength(viewOf(bytes), 0, 16), path.lastIndexOf('/'), path)
+      assert.equal(isPlainPath(dataViewOf(bytes), 0, 16), isUsual && !path.includes('//'), path)
+      assert.equal(parentLength(dataViewOf(bytes), 0, 16), path.lastIndexOf('/'), path)
     }
   }
 })

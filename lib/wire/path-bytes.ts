@@ -16,7 +16,7 @@ export function parentLength(view: DataView, start: number, length: number): num
 
 /**
  * Whether the path is valid, consists of ASCII, and has no name that begins with a dot. Nearly all
- * paths pass this fast check, and `pathFault` validates the others.
+ * paths pass this fast check, and `invalidPathReason` validates the others.
  */
 export function isPlainPath(view: DataView, start: number, length: number): boolean {
   if (length < 2 || view.getUint8(start) !== SLASH) return false

@@ -4,7 +4,7 @@
  * Returns what is wrong with a path, or undefined if it is valid. This is the full validation,
  * which the operations create, setData, setACL and check use.
  */
-export function pathFault(path: string): string | undefined {
+export function invalidPathReason(path: string): string | undefined {
   if (path.length === 0) return 'path is empty'
   if (path.charCodeAt(0) !== SLASH) return "path does not start with '/'"
   if (path.length === 1) return undefined
@@ -47,7 +47,7 @@ export function parentOf(path: string): string {
 }
 
 /** The last component. */
-export function nameOf(path: string): string {
+export function baseNameOf(path: string): string {
   return path.slice(path.lastIndexOf('/') + 1)
 }
 
@@ -55,15 +55,15 @@ export const CONFIG_PATH = '/zookeeper/config'
 export const QUOTA_PATH = '/zookeeper/quota'
 const BELOW_QUOTA = `${QUOTA_PATH}/`
 export const SYSTEM_PATH = '/zookeeper'
-export const LIMITS_NAME = 'zookeeper_limits'
-export const STATS_NAME = 'zookeeper_stats'
+export const QUOTA_LIMITS_NAME = 'zookeeper_limits'
+export const QUOTA_STATS_NAME = 'zookeeper_stats'
 
 /**
  * Returns the path that a quota znode is about, such as '/a/b' for
  * '/zookeeper/quota/a/b/zookeeper_limits'. Returns undefined unless `path` is a quota znode named
  * `leaf`.
  */
-export function quotaSubject(path: string, leaf: string): string | undefined {
+export function pathLimitedByQuota(path: string, leaf: string): string | undefined {
   if (!path.startsWith(BELOW_QUOTA) || !path.endsWith(`/${leaf}`)) return undefined
   return path.slice(QUOTA_PATH.length, path.length - leaf.length - 1)
 }

@@ -1,6 +1,6 @@
-import { copyOf } from './byte-pool.ts'
+import { pooledCopyOf } from './byte-pool.ts'
 import { decodeUtf8 } from './utf8.ts'
-import { isSameRange, NO_VIEW, viewOf } from './views.ts'
+import { dataViewOf, EMPTY_DATA_VIEW, isSameRange } from './views.ts'
 
 /**
  * Thrown when bytes can't be decoded as the expected record. The caller decides what that means for
@@ -17,12 +17,12 @@ export class JuteError extends Error {
  * The default size limit for a string or buffer, which is jute.maxbuffer + extrasize
  * (client.md "Primitive types").
  */
-export const DEFAULT_MAX_FIELD: number = 0xfffff * 2
+export const DEFAULT_MAX_FIELD_BYTES: number = 0xfffff * 2
 /**
  * A size limit that allows any string or buffer. Use it for data that has already passed a limit,
  * such as a transaction log or the transactions from a leader.
  */
-export const ANY_FIELD: number = 2 ** 31 - 1
+export const UNLIMITED_FIELD_BYTES: number = 2 ** 31 - 1
 
 const EMPTY: Uint8Array = new Uint8Array(0)
 
@@ -47,7 +47,7 @@ export function longAsNumberAt(bytes: Uint8Array, at: number): number {
 export class Reader {
   bytes: Uint8Array = EMPTY
   /** A view of `bytes`. */
-  view: DataView = NO_VIEW
+  view: DataView = EMPTY_DATA_VIEW
   position: number
   end: number
   maxField: number
@@ -67,7 +67,7 @@ export class Reader {
 
   constructor(
     bytes: Uint8Array = EMPTY,
-    maxField: number = DEFAULT_MAX_FIELD,
+    maxField: number = DEFAULT_MAX_FIELD_BYTES,
     bytesStay: boolean = false,
   ) {
     this.bytesStay = bytesStay
@@ -157,7 +157,7 @@ export class Reader {
     if (length < 0) return null
     if (length === 0) return EMPTY
     const start = this.rangeStart
-    if (!this.bytesStay) return copyOf(this.bytes, start, start + length)
+    if (!this.bytesStay) return pooledCopyOf(this.bytes, start, start + length)
     // Avoid `subarray`, which returns a Node.js Buffer if the source is one. We want a plain
     // Uint8Array.
     return new Uint8Array(this.#buffer, this.bytes.byteOffset + start, length)
@@ -190,7 +190,7 @@ export class Reader {
 
   #use(bytes: Uint8Array): void {
     this.bytes = bytes
-    this.view = viewOf(bytes)
+    this.view = dataViewOf(bytes)
     this.#buffer = bytes.buffer
     this.#isWhole = false
   }

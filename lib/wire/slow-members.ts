@@ -31,7 +31,7 @@ export function isCutLink({ kind, delayMs }: DelayFinding): boolean {
  * Returns a key that identifies a finding. It stays the same over time, and is the same on all
  * members that report the finding.
  */
-export function keyOf({ kind, member, others }: DelayFinding): string {
+export function findingKeyOf({ kind, member, others }: DelayFinding): string {
   return `${kind} ${member} ${kind === 'link' ? others.join() : ''}`
 }
 
@@ -42,7 +42,7 @@ export function keyOf({ kind, member, others }: DelayFinding): string {
  * cause.
  */
 export function mergedFindings(reported: readonly DelayFinding[]): readonly DelayFinding[] {
-  const all = [...new Map(reported.map(finding => [keyOf(finding), finding])).values()]
+  const all = [...new Map(reported.map(finding => [findingKeyOf(finding), finding])).values()]
   const slow = all.filter(({ kind }) => kind === 'cpu' || kind === 'network')
   const isExplained = ({ kind, member, others }: DelayFinding): boolean =>
     kind === 'link' && slow.some(each => [member, ...others].includes(each.member))
@@ -67,7 +67,7 @@ export function shouldHaveClients(id: PeerId, findings: readonly DelayFinding[])
  * Describes a finding in one sentence without numbers, so the text doesn't change with each
  * measurement.
  */
-export function culpritText({ kind, member, others }: DelayFinding): string {
+export function delayFindingSummary({ kind, member, others }: DelayFinding): string {
   if (kind === 'cpu') return `Member ${member} keeps pausing, or gets too little CPU.`
   if (kind === 'network') return `The network of member ${member} loses or delays packets.`
   if (kind === 'link') {
@@ -77,8 +77,8 @@ export function culpritText({ kind, member, others }: DelayFinding): string {
   return `The quorum port of member ${member} can't be reached from ${callers}.`
 }
 
-/** Like `culpritText`, with a second sentence that says how bad it is. */
-export function findingText(finding: DelayFinding): string {
+/** Like `delayFindingSummary`, with a second sentence that says how bad it is. */
+export function describeDelayFinding(finding: DelayFinding): string {
   const ms = `${Math.round(finding.delayMs)} ms`
   const effects = {
     cpu: `Its work waits ${ms} on average.`,
@@ -89,7 +89,7 @@ export function findingText(finding: DelayFinding): string {
     quorumPort:
       'That member cannot lead, so elections take longer, and may fail if a voter is down.',
   }
-  return `${culpritText(finding)} ${effects[finding.kind]}`
+  return `${delayFindingSummary(finding)} ${effects[finding.kind]}`
 }
 
 export const DELAY_REMEDIES: Readonly<Record<DelayFinding['kind'], string>> = {

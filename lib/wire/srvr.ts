@@ -8,13 +8,13 @@ export const ADMIN_PORT_WORD = 'admp'
 export const ADMIN_PORT_FIELD = 'Admin port'
 
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
-export type Mode = (typeof MODES)[number]
+export type SrvrMode = (typeof MODES)[number]
 
 /**
  * Parses a mode, and returns undefined for any other text. `monitor` uses the same words for
  * `server_state`.
  */
-export function parseMode(text: unknown): Mode | undefined {
+export function parseMode(text: unknown): SrvrMode | undefined {
   return MODES.find(mode => mode === text)
 }
 
@@ -28,7 +28,7 @@ export function srvrField(srvr: string, name: string): string | undefined {
  * Returns the mode from an answer to `srvr`. Returns undefined if the server isn't serving
  * requests, or doesn't allow `srvr`.
  */
-export function srvrMode(srvr: string): Mode | undefined {
+export function srvrMode(srvr: string): SrvrMode | undefined {
   return parseMode(srvrField(srvr, 'Mode'))
 }
 

@@ -3,8 +3,8 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { BACKUP_GAUGES } from './archiver-status.ts'
 import { decodeBase64, encodeBase64, isBase64 } from './base64.ts'
-import { beforeColon, isDigestId } from './digest-id.ts'
-import { isLostAcl, LOST_ENTRY, lostZnodesText, orLostAcl } from './lost-acl.ts'
+import { digestUserName, isDigestId } from './digest-id.ts'
+import { isLostAcl, LOST_ACL_ENTRY, lostZnodesText, orLostAcl } from './lost-acl.ts'
 import { parseQuota, printQuota } from './quota-text.ts'
 
 test('base64 is read with and without padding', () => {
@@ -20,7 +20,7 @@ test('base64 is read with and without padding', () => {
 
 test('a digest id has two parts, and a password may contain colons', () => {
   deepEqual(['a', 'a:', 'a:b', 'a:b::', 'a:b:c'].filter(isDigestId), ['a:b', 'a:b::'])
-  deepEqual(['ann:x:y', 'ann'].map(beforeColon), ['ann', 'ann'])
+  deepEqual(['ann:x:y', 'ann'].map(digestUserName), ['ann', 'ann'])
 })
 
 test('a hard limit of 0 is a limit, and other text is no quota', () => {
@@ -36,9 +36,9 @@ test('a hard limit of 0 is a limit, and other text is no quota', () => {
 })
 
 test('an ACL is lost until it has another entry', () => {
-  const ann = { ...LOST_ENTRY, id: 'ann:x' }
-  deepEqual([[], [LOST_ENTRY], [LOST_ENTRY, ann]].map(isLostAcl), [true, true, false])
-  deepEqual([[], [ann]].map(orLostAcl), [[LOST_ENTRY], [ann]])
+  const ann = { ...LOST_ACL_ENTRY, id: 'ann:x' }
+  deepEqual([[], [LOST_ACL_ENTRY], [LOST_ACL_ENTRY, ann]].map(isLostAcl), [true, true, false])
+  deepEqual([[], [ann]].map(orLostAcl), [[LOST_ACL_ENTRY], [ann]])
   equal(lostZnodesText({ count: 12, paths: ['/a', '/b'] }), '12 znodes (/a, /b and 10 more)')
 })
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { shownPath, topOf } from './top.ts'
+import { rankLoad, shownPath } from './top.ts'
 
 function answer(id: number, requests: number, bytes: number) {
   const paths = [
@@ -16,7 +16,7 @@ test('paths add up over the members, and clients keep their member', () => {
     [1, answer(1, 10, 5)],
     [2, answer(2, 7, 900)],
   ] as const
-  const { clients, paths, isMeasured } = topOf(answers, 'requests', 2)
+  const { clients, paths, isMeasured } = rankLoad(answers, 'requests', 2)
   assert.deepEqual(
     paths.map(row => [shownPath(row), row.requests]),
     [
@@ -25,12 +25,12 @@ test('paths add up over the members, and clients keep their member', () => {
     ],
   )
   assert.deepEqual([clients.map(({ member }) => member), isMeasured], [[1, 2], true])
-  assert.equal(topOf(answers, 'bytes', 1).clients[0]?.session, '0x2')
-  assert.deepEqual(topOf(answers, 'watches', 5).clients, [])
+  assert.equal(rankLoad(answers, 'bytes', 1).clients[0]?.session, '0x2')
+  assert.deepEqual(rankLoad(answers, 'watches', 5).clients, [])
 })
 
 test('a member without a usable answer is named with the reason', () => {
-  const { missing, clients } = topOf(
+  const { missing, clients } = rankLoad(
     [
       [1, undefined],
       [2, { error: 'Unknown command: top' }],
@@ -60,7 +60,7 @@ test('new locks show as their parent, also if each member sees only a few', () =
     return [id, { server_id: id, seconds: 1, paths }] as const
   })
   assert.deepEqual(
-    topOf(answers, 'requests', 4).paths.map(each => `${shownPath(each)} ${each.requests}`),
+    rankLoad(answers, 'requests', 4).paths.map(each => `${shownPath(each)} ${each.requests}`),
     ['/locks/hot 150', '/locks/* 15', '/app/queue/* 6', '/top-1 1'],
   )
 })

@@ -1,21 +1,21 @@
 /**
  * Ranks the clients and paths that cause the most load (load.md "top"). Each member returns its own
- * ranking from `/commands/top`. `topOf` combines these into a ranking for the whole ensemble, which
- * the dashboard and `zk top` show.
+ * ranking from `/commands/top`. `rankLoad` combines these into a ranking for the whole ensemble,
+ * which the dashboard and `zk top` show.
  */
-import { largest } from '../base/largest.ts'
+import { largestItems } from '../base/largest.ts'
 
 /**
  * The figures by which load is ranked. `watches` counts the watches that clients set, and `events`
  * the notifications that they get.
  */
-export const FIGURES = ['requests', 'writes', 'bytes', 'watches', 'events'] as const
-export type Figure = (typeof FIGURES)[number]
+export const LOAD_FIGURES = ['requests', 'writes', 'bytes', 'watches', 'events'] as const
+export type LoadFigure = (typeof LOAD_FIGURES)[number]
 
-/** The rate per second of each of the `FIGURES`. */
-export type Rates = Readonly<Record<Figure, number>>
+/** The rate per second of each of the `LOAD_FIGURES`. */
+export type LoadRates = Readonly<Record<LoadFigure, number>>
 
-export interface ClientRates extends Rates {
+export interface ClientRates extends LoadRates {
   /** The client's address, which includes the port if the row belongs to a session. */
   readonly address: string
   /**
@@ -27,19 +27,19 @@ export interface ClientRates extends Rates {
   readonly user?: string
 }
 
-export interface UserRates extends Rates {
+export interface UserRates extends LoadRates {
   /** Null for all clients that haven't logged in. */
   readonly user: string | null
 }
 
-export interface PathRates extends Rates {
+export interface PathRates extends LoadRates {
   readonly path: string
   /** True if the row sums up all znodes below the path that have no row of their own. */
   readonly below: boolean
 }
 
 /** One member's answer to the `top` command. */
-export interface MemberTop {
+export interface MemberLoadRanking {
   /** The length of the measured period. It is 0 if the member has only just begun to count. */
   readonly seconds: number
   readonly clients: readonly ClientRates[]
@@ -47,7 +47,7 @@ export interface MemberTop {
   readonly paths: readonly PathRates[]
 }
 
-export interface Top {
+export interface LoadRanking {
   /** False if any member has only just begun to measure its load, and has no rates yet. */
   readonly isMeasured: boolean
   readonly clients: readonly (ClientRates & { readonly member: number })[]
@@ -62,9 +62,9 @@ export interface Top {
  * A member measures the load per client and per path only on demand. After each `top` query, it
  * keeps measuring for this long.
  */
-export const COUNTS_FOR_MS = 10_000
-/** For each of the `FIGURES`, a member reports at most this many of its busiest clients. */
-export const CLIENTS_MAX = 50
+export const LOAD_MEASURING_MS = 10_000
+/** For each of the `LOAD_FIGURES`, a member reports at most this many of its busiest clients. */
+export const RANKED_CLIENTS_MAX = 50
 
 /** Stands for the users of load that a member hasn't divided by user. */
 export const UNKNOWN_USER = '(unknown)'
@@ -76,11 +76,11 @@ type Json = Readonly<Record<string, unknown>>
 /** Each member's answer to `top`, or undefined if it didn't answer. */
 export type TopAnswers = Iterable<readonly [member: number, answer: Json | undefined]>
 
-export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
-  const clients: Top['clients'][number][] = []
+export function rankLoad(answers: TopAnswers, by: LoadFigure, count: number): LoadRanking {
+  const clients: LoadRanking['clients'][number][] = []
   const paths = new Map<string, PathRates>()
   const users = new Map<string | null, UserRates>()
-  const missing: Top['missing'][number][] = []
+  const missing: LoadRanking['missing'][number][] = []
   let isMeasured = true
   for (const [member, answer] of answers) {
     const reason = answerProblem(member, answer)
@@ -105,12 +105,12 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
     }
   }
   const hasLogins = [...users.keys()].some(user => user !== null && user !== UNKNOWN_USER)
-  const sizeOf = (rates: Rates): number => rates[by]
+  const sizeOf = (rates: LoadRates): number => rates[by]
   return {
     isMeasured,
-    clients: largest(clients, count, sizeOf),
-    ...(hasLogins && { users: largest([...users.values()], count, sizeOf) }),
-    paths: largest(grouped([...paths.values()], ''), count, sizeOf),
+    clients: largestItems(clients, count, sizeOf),
+    ...(hasLogins && { users: largestItems([...users.values()], count, sizeOf) }),
+    paths: largestItems(grouped([...paths.values()], ''), count, sizeOf),
     missing,
   }
 }
@@ -121,7 +121,7 @@ export function topOf(answers: TopAnswers, by: Figure, count: number): Top {
  */
 const MANY_SIBLINGS = 8
 const FEW_SIBLINGS = 3
-const LIGHT: Rates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
+const LIGHT: LoadRates = { requests: 20, writes: 20, bytes: 20_000, watches: 20, events: 20 }
 /**
  * A znode keeps its own row if one of its rates exceeds the median of its siblings by more than
  * this factor.
@@ -153,20 +153,20 @@ function grouped(rows: readonly PathRates[], parent: string): readonly PathRates
   return [...own.filter(({ below }) => !below), { path, below: true, ...sum }, ...kept]
 }
 
-function likeSiblings<T extends Rates>(siblings: readonly T[], isRoot: boolean): readonly T[] {
+function likeSiblings<T extends LoadRates>(siblings: readonly T[], isRoot: boolean): readonly T[] {
   let like = siblings
-  for (const figure of FIGURES) {
+  for (const figure of LOAD_FIGURES) {
     const median = siblings.map(each => each[figure]).sort((a, b) => a - b)[siblings.length >> 1]
     like = like.filter(each => each[figure] <= OUTSTANDING * Math.max(1, median ?? 0))
   }
   // The root's children usually belong to different applications. So merge them only if there are
   // many of them and their load is light.
   if (like.length >= MANY_SIBLINGS && !isRoot) return like
-  const light = like.filter(each => FIGURES.every(figure => each[figure] <= LIGHT[figure]))
+  const light = like.filter(each => LOAD_FIGURES.every(figure => each[figure] <= LIGHT[figure]))
   return light.length >= (isRoot ? MANY_SIBLINGS : FEW_SIBLINGS) ? light : []
 }
 
-function totalOf(rows: readonly Rates[]): Rates {
+function totalOf(rows: readonly LoadRates[]): LoadRates {
   return rows.reduce((sum, row) => sumOf(row, sum), sumOf({}))
 }
 
@@ -188,11 +188,11 @@ function rowsOf(value: unknown): readonly Json[] {
   return Array.isArray(value) ? value.filter(row => typeof row === 'object' && row !== null) : []
 }
 
-function sumOf(row: Json, other?: Rates): Rates {
-  const sum = (figure: Figure): number => {
+function sumOf(row: Json, other?: LoadRates): LoadRates {
+  const sum = (figure: LoadFigure): number => {
     return Math.round(((Number(row[figure]) || 0) + (other?.[figure] ?? 0)) * 10) / 10
   }
-  return Object.fromEntries(FIGURES.map(figure => [figure, sum(figure)])) as Rates
+  return Object.fromEntries(LOAD_FIGURES.map(figure => [figure, sum(figure)])) as LoadRates
 }
 
 /** Formats the path of a row. The znodes below `/app` appear as `/app/*`. */

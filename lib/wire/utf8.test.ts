@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import {
   decodeUtf8,
   encodeUtf8,
-  hasReplacement,
+  hasReplacementCharacter,
   plainUtf8Bytes,
   utf8Bytes,
   utf8MaxLength,
@@ -90,7 +90,7 @@ test('text of the Basic Multilingual Plane is encoded as UTF-8, and read back', 
 test('a supplementary character is written as two sequences of three bytes', () => {
   assert.deepEqual(utf8Bytes('\u{1f600}'), Uint8Array.of(0xed, 0xa0, 0xbd, 0xed, 0xb8, 0x80))
   // The result cannot be read as one character again.
-  assert.ok(hasReplacement(decode(utf8Bytes('\u{1f600}'))))
+  assert.ok(hasReplacementCharacter(decode(utf8Bytes('\u{1f600}'))))
   assert.equal(decode(new TextEncoder().encode('\u{1f600}')), '\u{1f600}')
 })
 

@@ -46,7 +46,9 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
   }
   if (length <= 0) return ''
   const text = decoder?.decode(bytes.subarray(start, end))
-  return text === undefined || hasReplacement(text) ? decodeAsJava(bytes, start, end) : text
+  return text === undefined || hasReplacementCharacter(text)
+    ? decodeAsJava(bytes, start, end)
+    : text
 }
 
 const PART_LENGTH = 4096
@@ -163,6 +165,6 @@ export function plainUtf8Bytes(text: string): Uint8Array {
  * Checks whether `text` contains U+FFFD, which decoders insert for malformed bytes. Paths with that
  * character are refused.
  */
-export function hasReplacement(text: string): boolean {
+export function hasReplacementCharacter(text: string): boolean {
   return text.includes(String.fromCharCode(REPLACEMENT))
 }

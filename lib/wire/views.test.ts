@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { Reader } from './reader.ts'
-import { copyRange, isSameRange, viewOf } from './views.ts'
+import { copyRange, dataViewOf, isSameRange } from './views.ts'
 
 /** Arrays that do not begin with their buffer. */
 const inner = (length: number, fill: (i: number) => number) =>
@@ -14,7 +14,7 @@ test('a copy changes exactly its range, at every length', () => {
     const to = inner(500, () => 0)
     const expected = to.slice()
     expected.set(from.subarray(3, 3 + length), 9)
-    copyRange(to, viewOf(to), 9, viewOf(from), 3, length)
+    copyRange(to, dataViewOf(to), 9, dataViewOf(from), 3, length)
     assert.deepEqual(to, expected)
   }
 })
@@ -25,7 +25,7 @@ test('ranges differ if any of their bytes does, and only then', () => {
     for (let changed = 0; changed < 30; changed++) {
       const other = one.map((byte, i) => (i === changed ? byte ^ 0x80 : byte))
       const isOutside = changed < 2 || changed >= 2 + length
-      assert.equal(isSameRange(viewOf(one), 2, viewOf(other), 2, length), isOutside)
+      assert.equal(isSameRange(dataViewOf(one), 2, dataViewOf(other), 2, length), isOutside)
     }
   }
 })
@@ -41,7 +41,7 @@ test('a reader reads the right bytes after it changes between buffers and their 
         if (isPart) reader.resetToPart(part)
         else reader.reset(part, 0, length)
         assert.equal(reader.remaining, length)
-        if (length >= 4) assert.equal(reader.int(), viewOf(part).getInt32(0))
+        if (length >= 4) assert.equal(reader.int(), dataViewOf(part).getInt32(0))
       }
     }),
   )
@@ -50,9 +50,11 @@ test('a reader reads the right bytes after it changes between buffers and their 
 test('ranges are compared as bytes, even if they would be zero or NaN as doubles', () => {
   for (const filler of [0, 0xff]) {
     const one = inner(24, () => filler)
-    assert.ok(isSameRange(viewOf(one), 0, viewOf(one.slice()), 0, 24))
+    assert.ok(isSameRange(dataViewOf(one), 0, dataViewOf(one.slice()), 0, 24))
     for (let changed = 0; changed < 24; changed++) {
-      assert.ok(!isSameRange(viewOf(one), 0, viewOf(one.with(changed, filler ^ 0x80)), 0, 24))
+      assert.ok(
+        !isSameRange(dataViewOf(one), 0, dataViewOf(one.with(changed, filler ^ 0x80)), 0, 24),
+      )
     }
   }
 })

@@ -4,7 +4,7 @@
  * long as copying 500 bytes, so code that owns an array should create its view once and keep it.
  */
 
-export const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
+export const EMPTY_DATA_VIEW: DataView = new DataView(new ArrayBuffer(0))
 
 /**
  * Up to this length, copying in a loop is faster than `Uint8Array.set`, because `set` first needs a
@@ -12,12 +12,12 @@ export const NO_VIEW: DataView = new DataView(new ArrayBuffer(0))
  */
 const LOOP_MAX_BYTES = 320
 
-export function viewOf(bytes: Uint8Array): DataView {
+export function dataViewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
 }
 
 /** The range as an array, without a copy. */
-export function bytesIn(view: DataView, start: number, length: number): Uint8Array {
+export function bytesInRange(view: DataView, start: number, length: number): Uint8Array {
   return new Uint8Array(view.buffer, view.byteOffset + start, length)
 }
 
@@ -34,7 +34,7 @@ export function copyRange(
   length: number,
 ): void {
   if (length > LOOP_MAX_BYTES) {
-    toBytes.set(bytesIn(from, start, length), at)
+    toBytes.set(bytesInRange(from, start, length), at)
     return
   }
   if (length < 8) {

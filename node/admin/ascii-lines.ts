@@ -5,7 +5,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
  * A long answer to a four-letter command is built in pieces of about this length. Shorter pieces
  * would be too numerous. At this length, building a piece still takes far less than a millisecond.
  */
-export const PIECE_LENGTH = 4096
+export const ANSWER_PIECE_LENGTH = 4096
 /** An upper bound for the length of the line that describes one client connection. */
 const LINE_MAX_BYTES = 1024
 const DIGITS = '0123456789abcdef'
@@ -16,7 +16,7 @@ const DIGITS = '0123456789abcdef'
  * that describes a connection would then take several times as long.
  */
 export class AsciiLines {
-  readonly #bytes = new Uint8Array(PIECE_LENGTH + LINE_MAX_BYTES)
+  readonly #bytes = new Uint8Array(ANSWER_PIECE_LENGTH + LINE_MAX_BYTES)
   #length = 0
 
   /**
@@ -24,7 +24,7 @@ export class AsciiLines {
    * line, and call `take` if it is true.
    */
   get isFull(): boolean {
-    return this.#length >= PIECE_LENGTH
+    return this.#length >= ANSWER_PIECE_LENGTH
   }
 
   take(): string {

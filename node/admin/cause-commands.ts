@@ -3,19 +3,25 @@
  * commands.
  */
 import { hex } from '../../lib/wire/ids.ts'
-import { type DelayFinding, findingText } from '../../lib/wire/slow-members.ts'
-import { type Command, command } from './command.ts'
+import { type DelayFinding, describeDelayFinding } from '../../lib/wire/slow-members.ts'
+import { type AdminCommand, adminCommand } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
-export const CAUSE_COMMANDS: readonly Command[] = [
-  command('delays', [], delays, false),
-  command('expiries', [], expiries, false),
+export const CAUSE_COMMANDS: readonly AdminCommand[] = [
+  adminCommand('delays', [], delays, false),
+  adminCommand('expiries', [], expiries, false),
 ]
 
-export function findingFields(finding: DelayFinding): JsonObject {
+export function delayFindingFields(finding: DelayFinding): JsonObject {
   const { kind, member, others, delayMs } = finding
-  return { kind, member, others, delay_ms: Math.round(delayMs), text: findingText(finding) }
+  return {
+    kind,
+    member,
+    others,
+    delay_ms: Math.round(delayMs),
+    text: describeDelayFinding(finding),
+  }
 }
 
 function delays(view: AdminView): JsonObject {
@@ -33,7 +39,7 @@ function delays(view: AdminView): JsonObject {
         quorum_port_closed: link.isPortClosed,
       })),
     })),
-    slow: findings.map(findingFields),
+    slow: findings.map(delayFindingFields),
   }
 }
 

@@ -2,27 +2,27 @@
 
 import { hostAndPort } from '../../lib/base/java-format.ts'
 import { operationName } from '../pipeline/ops/table.ts'
-import { type Command, change, command } from './command.ts'
-import { mapped } from './groups.ts'
+import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
+import { mapLazily } from './groups.ts'
 import { JsonEntries, type JsonObject, type JsonValue } from './json.ts'
-import type { AdminView, ConnectionView, Groups } from './view.ts'
+import type { AdminView, ConnectionView, LazyGroups } from './view.ts'
 
-export const CLIENT_COMMANDS: readonly Command[] = [
-  change(
-    command('connection_stat_reset', ['crst'], view => {
+export const CLIENT_COMMANDS: readonly AdminCommand[] = [
+  asChangingCommand(
+    adminCommand('connection_stat_reset', ['crst'], view => {
       view.resetConnectionStats()
       return {}
     }),
   ),
-  command('connections', ['cons'], (view, query) =>
+  adminCommand('connections', ['cons'], (view, query) =>
     // The dashboard sets `users=true`. Apache's answer has no such field.
     connectionLists(view, false, query.get('users') === 'true'),
   ),
-  command('dump', [], view => ({
+  adminCommand('dump', [], view => ({
     expiry_time_to_session_ids: expiryTimes(view),
     session_id_to_ephemeral_paths: keyed(view.ephemerals()),
   })),
-  command('watches', ['wchc'], (view, query) => ({
+  adminCommand('watches', ['wchc'], (view, query) => ({
     session_id_to_watched_paths: keyed(view.watchesBySession()),
     // The dashboard sets `children=true` to get the child watches too. They are left out by
     // default, because Apache's answer doesn't include them.
@@ -30,10 +30,10 @@ export const CLIENT_COMMANDS: readonly Command[] = [
       session_id_to_watched_parents: keyed(view.childWatchesBySession()),
     }),
   })),
-  command('watches_by_path', ['wchp'], view => ({
+  adminCommand('watches_by_path', ['wchp'], view => ({
     path_to_session_ids: keyed(view.watchesByPath()),
   })),
-  command('watch_summary', ['wchs'], view => {
+  adminCommand('watch_summary', ['wchs'], view => {
     const { connectionCount, pathCount, watchCount } = view.watchSummary()
     return {
       num_connections: connectionCount,
@@ -43,8 +43,8 @@ export const CLIENT_COMMANDS: readonly Command[] = [
   }),
 ]
 
-function keyed(groups: Groups<string | bigint, JsonValue>): JsonEntries {
-  return new JsonEntries(mapped(groups, ([key, values]) => [String(key), values]))
+function keyed(groups: LazyGroups<string | bigint, JsonValue>): JsonEntries {
+  return new JsonEntries(mapLazily(groups, ([key, values]) => [String(key), values]))
 }
 
 /**
@@ -59,7 +59,7 @@ function expiryTimes(view: AdminView): JsonValue {
       .toSorted((a, b) => a.expiresAtMonotonicMs - b.expiresAtMonotonicMs)
       .map(bucket => [
         String(Math.floor(bucket.expiresAtMonotonicMs)),
-        mapped(bucket.sessions, ({ id }) => id),
+        mapLazily(bucket.sessions, ({ id }) => id),
       ]),
   )
 }
@@ -74,7 +74,7 @@ export function connectionLists(
   hasUsers: boolean = false,
 ): JsonObject {
   const list = (isSecure: boolean): JsonValue =>
-    mapped(view.connections(isSecure), connection => {
+    mapLazily(view.connections(isSecure), connection => {
       const fields = connectionFields(connection, isBrief)
       return hasUsers ? { ...fields, user: connection.user?.() ?? '' } : fields
     })

@@ -7,9 +7,9 @@ import type { JsonEntries, JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
 /** The query parameters of a request. If a name is repeated, the last value counts. */
-export type Query = ReadonlyMap<string, string>
+export type QueryParameters = ReadonlyMap<string, string>
 
-export interface Command {
+export interface AdminCommand {
   /** The command's primary name. The response reports it in the field `command`. */
   readonly name: string
   readonly aliases: readonly string[]
@@ -28,18 +28,18 @@ export interface Command {
    * appended to them. If the result has its own `error` field, that is used instead of the default
    * one.
    */
-  readonly run: (view: AdminView, query: Query) => JsonObject | JsonEntries
+  readonly run: (view: AdminView, query: QueryParameters) => JsonObject | JsonEntries
 }
 
-export function command(
+export function adminCommand(
   name: string,
   aliases: readonly string[],
-  run: Command['run'],
+  run: AdminCommand['run'],
   needsServer: boolean = true,
-): Command {
+): AdminCommand {
   return { name, aliases, needsServer, run }
 }
 
-export function change(changing: Command): Command {
+export function asChangingCommand(changing: AdminCommand): AdminCommand {
   return { ...changing, isChange: true }
 }

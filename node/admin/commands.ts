@@ -3,17 +3,17 @@
  * answer.
  */
 
-import type { Pieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/slices.ts'
 import { CAUSE_COMMANDS } from './cause-commands.ts'
 import { CLIENT_COMMANDS } from './client-commands.ts'
-import type { Command, Query } from './command.ts'
+import type { AdminCommand, QueryParameters } from './command.ts'
 import { PROCESS_COMMANDS } from './diagnostics.ts'
 import { JsonEntries, type JsonValue, printJson } from './json.ts'
 import { LOAD_COMMANDS } from './load-commands.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
 import { QUORUM_COMMANDS } from './quorum-commands.ts'
 import { SERVER_COMMANDS } from './server-commands.ts'
-import { SHED } from './shed-command.ts'
+import { SHED_COMMAND } from './shed-command.ts'
 import type { AdminView } from './view.ts'
 
 /**
@@ -27,7 +27,7 @@ export const SNAPSHOT_COMMANDS: ReadonlyMap<string, 'snapshot' | 'restore'> = ne
   ['rest', 'restore'],
 ])
 
-const COMMANDS: readonly Command[] = [
+const COMMANDS: readonly AdminCommand[] = [
   ...SERVER_COMMANDS,
   ...CLIENT_COMMANDS,
   ...QUORUM_COMMANDS,
@@ -35,7 +35,7 @@ const COMMANDS: readonly Command[] = [
   ...CAUSE_COMMANDS,
 ]
 
-const BY_NAME: ReadonlyMap<string, Command> = new Map(
+const BY_NAME: ReadonlyMap<string, AdminCommand> = new Map(
   COMMANDS.flatMap(each => [each.name, ...each.aliases].map(name => [name, each] as const)),
 )
 
@@ -44,7 +44,7 @@ export const COMMAND_NAMES: readonly string[] = [
   ...COMMANDS.map(each => each.name),
   'snapshot',
   'restore',
-  SHED,
+  SHED_COMMAND,
   ...OWN_COMMANDS.keys(),
   ...PROCESS_COMMANDS,
 ].sort()
@@ -54,12 +54,12 @@ export const NOT_SERVING = 'This ZooKeeper instance is not currently serving req
 /**
  * Finds a command by its name or an alias. Commands that the HTTP layer runs itself aren't found.
  */
-export function findCommand(name: string): Command | undefined {
+export function findCommand(name: string): AdminCommand | undefined {
   return BY_NAME.get(name)
 }
 
 /** The answer to `GET /commands/<name>`; every answer has the status 200. */
-export function runCommand(name: string, view: AdminView, query: Query): Pieces {
+export function runCommand(name: string, view: AdminView, query: QueryParameters): TextPieces {
   const found = findCommand(name)
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
   // As in Apache, the `command` field of the answer has the command's primary name only if the
@@ -76,7 +76,7 @@ type Entries = Iterable<readonly [string, JsonValue]>
  * Formats an answer as a JSON object. The fields in `entries` come first, followed by the fields
  * `command` and `error`. If `entries` has its own `error` field, the parameter `error` is ignored.
  */
-export function commandAnswer(name: string, entries: Entries, error: string | null): Pieces {
+export function commandAnswer(name: string, entries: Entries, error: string | null): TextPieces {
   return printJson(new JsonEntries(withOutcome(name, entries, error)))
 }
 

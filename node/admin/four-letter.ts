@@ -6,16 +6,16 @@ import {
   javaDouble,
   javaSocketAddress,
 } from '../../lib/base/java-format.ts'
-import { type Pieces, sorted } from '../../lib/base/slices.ts'
+import { sortInSlices, type TextPieces } from '../../lib/base/slices.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
 import { ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
-import { AsciiLines, PIECE_LENGTH } from './ascii-lines.ts'
+import { ANSWER_PIECE_LENGTH, AsciiLines } from './ascii-lines.ts'
 import { NOT_SERVING } from './commands.ts'
 import { resetServerStats } from './gauges.ts'
 import { mntrText } from './mntr.ts'
-import type { AdminView, ConnectionView, ExpiryBucket, Groups, HostAndPort } from './view.ts'
+import type { AdminView, ConnectionView, ExpiryBucket, HostAndPort, LazyGroups } from './view.ts'
 
 interface Word {
   /**
@@ -27,7 +27,7 @@ interface Word {
    * Returns the answer. An answer whose length depends on the number of clients, sessions or
    * watches is returned in pieces.
    */
-  readonly answer: (view: AdminView, argument: bigint) => string | Pieces
+  readonly answer: (view: AdminView, argument: bigint) => string | TextPieces
   /** True if a number follows the word. */
   readonly hasArgument?: boolean
 }
@@ -97,7 +97,7 @@ export function handleFourLetterWord(
   view: AdminView,
   whitelist: Whitelist,
   argument?: bigint,
-): Pieces | typeof ARGUMENT_MISSING {
+): TextPieces | typeof ARGUMENT_MISSING {
   if (word === ADMIN_PORT_WORD) return [`${ADMIN_PORT_FIELD}: ${view.adminPort ?? 'none'}\n`]
   const known = WORDS.get(word)
   if (known === undefined || !whitelist.has(word)) {
@@ -109,7 +109,7 @@ export function handleFourLetterWord(
 }
 
 /** Yields an answer lazily, so that the command runs only when the caller reads the first piece. */
-function* piecesOf({ answer }: Word, view: AdminView, argument: bigint): Pieces {
+function* piecesOf({ answer }: Word, view: AdminView, argument: bigint): TextPieces {
   const text = answer(view, argument)
   yield* typeof text === 'string' ? [text] : text
 }
@@ -143,18 +143,18 @@ function serverText(view: AdminView): string {
   return `${lines.join('\n')}\n`
 }
 
-function* statText(view: AdminView): Pieces {
+function* statText(view: AdminView): TextPieces {
   yield `${versionLine(view)}Clients:\n`
   yield* connectionLines(view, true)
   yield `\n${serverText(view)}`
 }
 
-function* consText(view: AdminView): Pieces {
+function* consText(view: AdminView): TextPieces {
   yield* connectionLines(view, false)
   yield '\n'
 }
 
-function* connectionLines(view: AdminView, isBrief: boolean): Pieces {
+function* connectionLines(view: AdminView, isBrief: boolean): TextPieces {
   const out = new AsciiLines()
   for (const connection of view.connections()) {
     const { remote, sessionId } = connection
@@ -240,14 +240,14 @@ function quorumConfText(view: AdminView): string {
   ].join('\n')
 }
 
-function* dumpText(view: AdminView): Pieces {
+function* dumpText(view: AdminView): TextPieces {
   yield 'SessionTracker dump:\n'
   yield* sessionsText(view)
   yield* ephemeralsText(view)
   yield* expiryText(view)
 }
 
-function* sessionsText(view: AdminView): Pieces {
+function* sessionsText(view: AdminView): TextPieces {
   const sessions = view.sessions()
   const { local } = sessions
   if (local !== undefined) {
@@ -261,7 +261,7 @@ function* sessionsText(view: AdminView): Pieces {
   }
   const all = yield* collected(sessions.global)
   yield `Global Sessions(${all.length}):\n`
-  for (const [id, timeoutMs] of yield* sorted(all, ([a], [b]) => (a < b ? -1 : 1))) {
+  for (const [id, timeoutMs] of yield* sortInSlices(all, ([a], [b]) => (a < b ? -1 : 1))) {
     yield `${hex(id)}\t${timeoutMs}ms\n`
   }
 }
@@ -276,7 +276,7 @@ function* collected<T>(items: Iterable<T>): Generator<string, T[]> {
   return all
 }
 
-function* sessionSets(buckets: readonly ExpiryBucket[]): Pieces {
+function* sessionSets(buckets: readonly ExpiryBucket[]): TextPieces {
   const count = buckets.reduce((sum, bucket) => sum + bucket.sessions.length, 0)
   const out = new AsciiLines()
   yield `Session Sets (${buckets.length})/(${count}):\n`
@@ -291,7 +291,7 @@ function byExpiry(a: { expiresAtMs: number }, b: { expiresAtMs: number }): numbe
   return a.expiresAtMs - b.expiresAtMs
 }
 
-function* ephemeralsText(view: AdminView): Pieces {
+function* ephemeralsText(view: AdminView): TextPieces {
   const ephemerals = view.ephemerals()
   yield `ephemeral nodes dump:\nSessions with Ephemerals (${ephemerals.size}):\n`
   let text = ''
@@ -299,7 +299,7 @@ function* ephemeralsText(view: AdminView): Pieces {
     text += `${hex(owner)}:\n`
     for (const path of paths) {
       text += `\t${path}\n`
-      if (text.length < PIECE_LENGTH) continue
+      if (text.length < ANSWER_PIECE_LENGTH) continue
       yield text
       text = ''
     }
@@ -318,7 +318,7 @@ interface ExpirySet {
  * Lists the connections by their expiry time. The printed dates show only whole seconds, so all
  * connections that expire in the same second form one set.
  */
-function* expiryText(view: AdminView): Pieces {
+function* expiryText(view: AdminView): TextPieces {
   const sets = new Map<number, ExpirySet>()
   let count = 0
   for (const { expiresAtMs, remote, sessionId } of view.connections()) {
@@ -329,7 +329,7 @@ function* expiryText(view: AdminView): Pieces {
   }
   yield `Connections dump:\nConnections Sets (${sets.size})/(${count}):\n`
   const out = new AsciiLines()
-  for (const { connections, expiresAtMs } of yield* sorted([...sets.values()], byExpiry)) {
+  for (const { connections, expiresAtMs } of yield* sortInSlices([...sets.values()], byExpiry)) {
     yield `${connections.length} expire at ${javaDate(expiresAtMs)}:\n`
     for (const { remote, sessionId } of connections) {
       out.text('\tip: ').text(javaSocketAddress(remote.address, remote.port))
@@ -358,10 +358,10 @@ function setTraceMask(view: AdminView, argument: bigint): string {
 }
 
 function* watchesText<K, V>(
-  watches: Groups<K, V>,
+  watches: LazyGroups<K, V>,
   keyText: (key: K) => string,
   valueText: (value: V) => string,
-): Pieces {
+): TextPieces {
   for (const [key, values] of watches) {
     yield `${keyText(key)}\n`
     for (const value of values) yield `\t${valueText(value)}\n`

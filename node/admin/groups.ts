@@ -2,25 +2,26 @@
  * Helpers for printing collections that clients can make very large, and that may change while they
  * are read.
  */
-import type { Groups } from './view.ts'
+import type { LazyGroups } from './view.ts'
 
 interface Sized<T> extends Iterable<T> {
   readonly size: number
 }
 
 /**
- * Wraps a map of collections as `Groups`, without copying it. Keys and values are converted as they
- * are read.
+ * Wraps a map of collections as `LazyGroups`, without copying it. Keys and values are converted as
+ * they are read.
  */
-export function groups<A, B, K, V>(
+export function lazyGroups<A, B, K, V>(
   map: Sized<readonly [A, Sized<B>]>,
   keyOf: (key: A) => K,
   valueOf: (value: B) => V,
-): Groups<K, V> {
+): LazyGroups<K, V> {
   return {
     size: map.size,
     *[Symbol.iterator]() {
-      for (const [key, values] of firstOf(map)) yield [keyOf(key), mapped(firstOf(values), valueOf)]
+      for (const [key, values] of upToInitialSize(map))
+        yield [keyOf(key), mapLazily(upToInitialSize(values), valueOf)]
     },
   }
 }
@@ -29,7 +30,7 @@ export function groups<A, B, K, V>(
  * Yields the items, but no more than the collection had at the start. Without that limit, the
  * iteration might never end if items keep being removed and added again.
  */
-export function* firstOf<T>(items: Sized<T>): Generator<T> {
+export function* upToInitialSize<T>(items: Sized<T>): Generator<T> {
   let left = items.size
   for (const item of items) {
     if (left-- === 0) return
@@ -38,6 +39,6 @@ export function* firstOf<T>(items: Sized<T>): Generator<T> {
 }
 
 /** Like `Array.map`, but each item is converted only when it is read. */
-export function* mapped<T, V>(items: Iterable<T>, valueOf: (item: T) => V): Generator<V> {
+export function* mapLazily<T, V>(items: Iterable<T>, valueOf: (item: T) => V): Generator<V> {
   for (const item of items) yield valueOf(item)
 }

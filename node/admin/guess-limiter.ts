@@ -22,7 +22,7 @@ interface Guesses {
  * pages and scripts that still use an old password don't lock out the user who types the new one.
  * Callers pass a digest instead of the password itself, so that long passwords can't use up memory.
  */
-export class GuessLimiter {
+export class PasswordGuessLimiter {
   readonly #byAddress = new Map<string, Guesses>()
 
   /**

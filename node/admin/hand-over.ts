@@ -10,7 +10,7 @@ type Leadership = Pick<PeerDescription, 'role' | 'learners' | 'committedConfig'>
  * the leader, and must be connected to it as a follower, not as an observer. If there is no such
  * voter, a hand-over is pointless, because an election would choose this member again.
  */
-export function successorsOf({ learners, committedConfig }: Leadership): readonly PeerId[] {
+export function possibleSuccessors({ learners, committedConfig }: Leadership): readonly PeerId[] {
   const voters = new Set(votersOf(committedConfig).map(({ id }) => id))
   return learners
     .filter(({ id, isSynced, isObserver }) => isSynced && !isObserver && voters.has(id))
@@ -23,7 +23,7 @@ export function successorsOf({ learners, committedConfig }: Leadership): readonl
  */
 export function handOverRefusal(member: Leadership, to: PeerId | undefined): string | undefined {
   if (member.role !== 'leading') return NOT_LEADING
-  const successors = successorsOf(member)
+  const successors = possibleSuccessors(member)
   if (successors.length === 0)
     return 'no other voter is synchronised, so none can become the leader'
   if (to !== undefined && !successors.includes(to)) return `${to} is not a synced voter`

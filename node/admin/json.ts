@@ -1,7 +1,7 @@
 /** JSON as Apache's AdminServer prints it, with 64-bit integers and Java's doubles. */
 
 import { javaDouble } from '../../lib/base/java-format.ts'
-import type { Pieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/slices.ts'
 
 /**
  * A number that is a double in Java. It is printed with a decimal point, and NaN is printed as a
@@ -43,7 +43,7 @@ export type JsonObject = { readonly [key: string]: JsonValue }
  * with spaces inside the brackets. There is no line break after the last brace. The text comes in
  * pieces, so that the member can do other work during long answers.
  */
-export function* printJson(value: JsonValue, indent: string = ''): Pieces {
+export function* printJson(value: JsonValue, indent: string = ''): TextPieces {
   if (isLeaf(value)) yield printLeaf(value)
   else if (value instanceof JsonEntries) yield* printEntries(value.entries, indent)
   else if (value instanceof Map) yield* printEntries(value, indent)
@@ -51,7 +51,7 @@ export function* printJson(value: JsonValue, indent: string = ''): Pieces {
   else yield* printEntries(Object.entries(value), indent)
 }
 
-function* printItems(items: Iterable<JsonValue>, indent: string): Pieces {
+function* printItems(items: Iterable<JsonValue>, indent: string): TextPieces {
   let before = '[ '
   for (const item of items) {
     // Yield each item separately, because there may be a million items.
@@ -65,7 +65,10 @@ function* printItems(items: Iterable<JsonValue>, indent: string): Pieces {
   yield before === ', ' ? ' ]' : '[ ]'
 }
 
-function* printEntries(entries: Iterable<readonly [string, JsonValue]>, indent: string): Pieces {
+function* printEntries(
+  entries: Iterable<readonly [string, JsonValue]>,
+  indent: string,
+): TextPieces {
   const inner = `${indent}  `
   let isFirst = true
   for (const [key, value] of entries) {

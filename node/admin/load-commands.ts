@@ -2,13 +2,13 @@
  * The AdminServer commands that `zk top` and `zk doctor` use. Apache doesn't have these commands.
  */
 
-import { type Command, command } from './command.ts'
+import { type AdminCommand, adminCommand } from './command.ts'
 import type { JsonObject } from './json.ts'
-import type { Growth } from './trend.ts'
+import type { GrowthRate } from './trend.ts'
 import type { AdminView } from './view.ts'
 
-export const LOAD_COMMANDS: readonly Command[] = [
-  command('top', [], view => {
+export const LOAD_COMMANDS: readonly AdminCommand[] = [
+  adminCommand('top', [], view => {
     const { seconds, clients, users, paths } = view.top()
     return {
       server_id: view.configuration().serverId,
@@ -18,7 +18,7 @@ export const LOAD_COMMANDS: readonly Command[] = [
       paths: paths.map(row => ({ ...row })),
     }
   }),
-  command('outlook', [], outlookFields),
+  adminCommand('outlook', [], outlookFields),
 ]
 
 export function outlookFields(view: AdminView): JsonObject {
@@ -47,6 +47,6 @@ export function outlookFields(view: AdminView): JsonObject {
   }
 }
 
-function growthFields({ seconds, perSecond }: Growth): JsonObject {
+function growthFields({ seconds, perSecond }: GrowthRate): JsonObject {
   return { seconds, bytes_per_second: Math.round(perSecond * 100) / 100 }
 }

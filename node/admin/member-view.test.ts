@@ -5,11 +5,11 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { type Keys, TestMember } from '../pipeline/testing/member.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { runCommand } from './commands.ts'
-import { firstOf } from './groups.ts'
+import { upToInitialSize } from './groups.ts'
 import { MemberView } from './member-view.ts'
 import { RiskMonitor } from './risk-monitor.ts'
 import { fakeView } from './testing/view.ts'
-import { SAMPLE_MS } from './trend.ts'
+import { TREND_SAMPLE_MS } from './trend.ts'
 
 /** A view of a real pipeline. `ensemble` needs only what the test makes the view ask for. */
 function setUp(config: Keys = {}, ensemble?: object) {
@@ -116,7 +116,7 @@ test('connections are listed by their port, with their own counters', () => {
 
 test('a list ends even if clients keep adding to it', () => {
   const items = new Set([1, 2])
-  for (const item of firstOf(items)) if (item < 99) items.add(item + 2)
+  for (const item of upToInitialSize(items)) if (item < 99) items.add(item + 2)
   equal(items.size, 4)
 })
 
@@ -135,7 +135,7 @@ test('with purging, the disk is expected to grow by other files and by three tim
       directorySizes: () => ({ dataDirBytes: grown(200), logDirBytes: grown(300) }),
       configuration: () => ({ ...base.configuration(), dataLogDir }),
     })
-    for (let i = 0; i < 12; i++, clock.nowMs += SAMPLE_MS) {
+    for (let i = 0; i < 12; i++, clock.nowMs += TREND_SAMPLE_MS) {
       pipeline.isServing = i >= 6
       monitor.sample()
     }

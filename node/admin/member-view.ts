@@ -1,22 +1,22 @@
 /** Implements AdminView, which is what administrators and monitoring see of a running member. */
 
-import { keyBeside, type Metrics } from '../../lib/base/metrics.ts'
+import { keyOrOverflowKey, type Metrics } from '../../lib/base/metrics.ts'
 import type { Clock, Hash, LogLevel, Timers } from '../../lib/base/ports.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { topNamespace } from '../../lib/wire/paths.ts'
-import type { MemberTop } from '../../lib/wire/top.ts'
+import type { MemberLoadRanking } from '../../lib/wire/top.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { mayAccess } from '../auth/acl.ts'
-import { isProven } from '../auth/proof.ts'
+import { hasProvenIdentity } from '../auth/proof.ts'
 import type { Config } from '../config/config.ts'
-import type { Delays } from '../member/delay-watch.ts'
+import type { EnsembleDelays } from '../member/delay-watch.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { Housekeeping } from '../member/housekeeping.ts'
 import { Connection } from '../pipeline/connection.ts'
 import type { SystemMemory } from '../pipeline/memory/system-memory.ts'
-import type { Expiry } from '../pipeline/observe/expiries.ts'
+import type { SessionExpiry } from '../pipeline/observe/expiries.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { SessionTracker } from '../sessions/tracker.ts'
 import type { DataDirs } from '../storage/file-names.ts'
@@ -25,8 +25,8 @@ import type { VolumeSpace } from '../storage/space.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { LargestZnode } from '../tree/large-znodes.ts'
 import type { Watcher } from '../tree/watch-table.ts'
-import type { Disks } from '../zab/disks/verdict.ts'
-import { firstOf, groups } from './groups.ts'
+import type { DiskReports } from '../zab/disks/verdict.ts'
+import { lazyGroups, upToInitialSize } from './groups.ts'
 import { handOverRefusal } from './hand-over.ts'
 import { LoadMeter } from './load-meter.ts'
 import { NOT_LEADING } from './own-commands.ts'
@@ -44,8 +44,8 @@ import type {
   DiskView,
   ExpiryBucket,
   FileDescriptorCounts,
-  Groups,
   LargestZnodesView,
+  LazyGroups,
   LoadView,
   MemoryView,
   PrometheusView,
@@ -289,25 +289,25 @@ export class MemberView implements AdminView {
     return { global: database.sessions.size, local: sessions.local.size }
   }
 
-  ephemerals(): Groups<SessionId, string> {
+  ephemerals(): LazyGroups<SessionId, string> {
     const { tree } = this.#pipeline.database
-    return groups(
+    return lazyGroups(
       tree.ephemerals.byOwner,
       owner => owner as SessionId,
       node => tree.path(node),
     )
   }
 
-  watchesBySession(): Groups<SessionId, string> {
-    return groups(this.#pipeline.watches.data.byWatcher, sessionOf, (path: string) => path)
+  watchesBySession(): LazyGroups<SessionId, string> {
+    return lazyGroups(this.#pipeline.watches.data.byWatcher, sessionOf, (path: string) => path)
   }
 
-  childWatchesBySession(): Groups<SessionId, string> {
-    return groups(this.#pipeline.watches.child.byWatcher, sessionOf, (path: string) => path)
+  childWatchesBySession(): LazyGroups<SessionId, string> {
+    return lazyGroups(this.#pipeline.watches.child.byWatcher, sessionOf, (path: string) => path)
   }
 
-  watchesByPath(): Groups<string, SessionId> {
-    return groups(this.#pipeline.watches.data.byPath, path => path, sessionOf)
+  watchesByPath(): LazyGroups<string, SessionId> {
+    return lazyGroups(this.#pipeline.watches.data.byPath, path => path, sessionOf)
   }
 
   watchSummary(): WatchSummary {
@@ -322,7 +322,7 @@ export class MemberView implements AdminView {
   *connections(isSecure?: boolean): Iterable<ConnectionView> {
     const wallMs = this.#ports.clock.wallMs()
     const nowMs = this.#ports.clock.monotonicMs()
-    for (const connection of firstOf(this.#pipeline.connections)) {
+    for (const connection of upToInitialSize(this.#pipeline.connections)) {
       const { listener, stats, session } = connection
       if (isSecure !== undefined && listener.secure !== isSecure) continue
       const silenceMs = session?.timeoutMs ?? this.#config.client.sessionlessTimeoutMs
@@ -367,7 +367,7 @@ export class MemberView implements AdminView {
     for (const connection of this.#pipeline.connections) connection.stats.reset()
   }
 
-  top(): MemberTop {
+  top(): MemberLoadRanking {
     return this.#pipeline.ranking.ask()
   }
 
@@ -420,11 +420,11 @@ export class MemberView implements AdminView {
     return this.#housekeeping.space.scarcest
   }
 
-  delays(): Delays | undefined {
+  delays(): EnsembleDelays | undefined {
     return this.#ensemble?.delayWatch.delays
   }
 
-  expiries(): readonly Expiry[] {
+  expiries(): readonly SessionExpiry[] {
     return this.#pipeline.expiries.all
   }
 
@@ -505,7 +505,7 @@ export class MemberView implements AdminView {
     return ensemble.handOver(to) ? null : NOT_LEADING
   }
 
-  disks(): Disks {
+  disks(): DiskReports {
     return this.#ensemble?.disks() ?? new Map()
   }
 
@@ -523,7 +523,7 @@ export class MemberView implements AdminView {
     const needed = [Perms.read, Perms.write, Perms.create, Perms.delete, Perms.admin]
     const all = needed.every(perm => mayAccess(schemes, acl, perm, outcome.ids))
     if (!all) return 'denied'
-    return caller.isLocal || isProven(outcome.ids, acl) ? 'authorized' : 'unproven'
+    return caller.isLocal || hasProvenIdentity(outcome.ids, acl) ? 'authorized' : 'unproven'
   }
 
   setLogLevel(level: LogLevel): void {
@@ -540,6 +540,6 @@ function sessionOf(watcher: Watcher): SessionId {
  * because several znodes in one namespace may have quotas.
  */
 function add(sums: Map<string, number>, namespace: string, value: number): void {
-  const key = keyBeside(sums, namespace)
+  const key = keyOrOverflowKey(sums, namespace)
   sums.set(key, (sums.get(key) ?? 0) + value)
 }

@@ -13,7 +13,7 @@ import {
   Summary,
   SummarySet,
 } from '../../lib/base/metrics.ts'
-import type { Pieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/slices.ts'
 import { JsonDouble, type JsonValue } from './json.ts'
 import { readMntrGauges } from './own-metrics.ts'
 import type { AdminView, PrometheusSample } from './view.ts'
@@ -168,7 +168,7 @@ function* labelled(samples: Iterable<PrometheusSample>): Generator<Sample> {
 }
 
 /** The text of `mntr`. */
-export function* mntrText(view: AdminView): Pieces {
+export function* mntrText(view: AdminView): TextPieces {
   for (const [key, value] of stateEntries(view)) yield `zk_${key}\t${value}\n`
   for (const { key, value, isDouble } of providerSamples(view)) {
     yield `zk_${key}\t${isDouble ? javaDouble(Number(value)) : String(value)}\n`

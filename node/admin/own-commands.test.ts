@@ -1,17 +1,17 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { shedBody } from '../../lib/base/rebalance.ts'
+import { shedRequestBody } from '../../lib/base/rebalance.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
-import { tokenOf } from './quorum-commands.ts'
+import { recoveryTokenOf } from './quorum-commands.ts'
 import { IntervalLimiter } from './rate-limiter.ts'
 import { shedConnections } from './shed-command.ts'
 import { FAKE_QUORUM, fakeView } from './testing/view.ts'
 
 test('a command acts only on valid arguments, and a refusal is a conflict', async () => {
-  const whileServing = tokenOf(fakeView({ quorum: () => FAKE_QUORUM }))
+  const whileServing = recoveryTokenOf(fakeView({ quorum: () => FAKE_QUORUM }))
   for (const [name, query, status, ...expected] of [
     ['recover', {}, 200, undefined],
-    ['recover', { voters: '1,3', token: tokenOf(fakeView()) }, 200, [1, 3]],
+    ['recover', { voters: '1,3', token: recoveryTokenOf(fakeView()) }, 200, [1, 3]],
     ['recover', { voters: '9' }, 409, [9]],
     ['recover', { voters: 'x' }, 400],
     ['recover', { token: whileServing }, 409],
@@ -40,7 +40,7 @@ test('a command acts only on valid arguments, and a refusal is a conflict', asyn
 test('shed_connections withdraws the member first, and closes nothing for an invalid request', async () => {
   const full = { percentage: 100, exemptsOwners: true, unreadySeconds: 600 }
   for (const [body, ...expected] of [
-    [shedBody(full), 600_000, full],
+    [shedRequestBody(full), 600_000, full],
     [{ percentage: '7.9' }, { percentage: 7, exemptsOwners: false }],
     [
       { percentage: 0, unready_seconds: 0 },

@@ -3,8 +3,8 @@
  * credentials as snapshot and restore.
  */
 import { parseVoters } from '../member/recovery-marker.ts'
-import type { Query } from './command.ts'
-import { tokenOf } from './quorum-commands.ts'
+import type { QueryParameters } from './command.ts'
+import { recoveryTokenOf } from './quorum-commands.ts'
 import type { AdminView } from './view.ts'
 
 interface Outcome {
@@ -19,7 +19,7 @@ export const NOT_LEADING = 'this member does not lead'
 const DONE: Outcome = { status: 200, error: null }
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error'] as const
 
-type OwnCommand = (view: AdminView, query: Query) => Outcome | Promise<Outcome>
+type OwnCommand = (view: AdminView, query: QueryParameters) => Outcome | Promise<Outcome>
 
 export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, OwnCommand>([
   ['hand_over', handOver],
@@ -33,14 +33,14 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
  * token still matches the one that the command `disks` shows. So the command is refused if, for
  * example, another recovery has happened since the administrator looked.
  */
-async function recover(view: AdminView, query: Query): Promise<Outcome> {
+async function recover(view: AdminView, query: QueryParameters): Promise<Outcome> {
   const text = query.get('voters')
   const voters = text === undefined ? undefined : parseVoters(text)
   if (text !== undefined && voters === undefined) {
     return { status: 400, error: `voters=${text}: expected ids with commas between them` }
   }
   const token = query.get('token')
-  if (token !== undefined && token !== tokenOf(view)) {
+  if (token !== undefined && token !== recoveryTokenOf(view)) {
     return {
       status: 409,
       error: 'its state has changed since it was shown. Look at the disks again',
@@ -51,7 +51,7 @@ async function recover(view: AdminView, query: Query): Promise<Outcome> {
 }
 
 /** The leader hands over its leadership, to `?to=N` or to any synchronised voter. */
-function handOver(view: AdminView, query: Query): Outcome {
+function handOver(view: AdminView, query: QueryParameters): Outcome {
   const text = query.get('to')
   const to = text === undefined ? undefined : Number(text)
   if (to !== undefined && !Number.isInteger(to)) {
@@ -62,7 +62,7 @@ function handOver(view: AdminView, query: Query): Outcome {
 }
 
 /** Sets the log level from `?level=debug`. It applies until the member restarts. */
-function setLogLevel(view: AdminView, query: Query): Outcome {
+function setLogLevel(view: AdminView, query: QueryParameters): Outcome {
   const text = query.get('level')
   const level = LEVELS.find(name => name === text)
   if (level === undefined) {

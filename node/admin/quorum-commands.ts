@@ -8,18 +8,18 @@ import type {
   ProblemFields,
   ZabStateFields,
 } from '../../lib/wire/admin-fields.ts'
-import { printReport } from '../../lib/wire/disk-report.ts'
+import { printDiskReport } from '../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import { lastWriteTime } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'
-import { findingFields } from './cause-commands.ts'
-import { type Command, change, command } from './command.ts'
+import { delayFindingFields } from './cause-commands.ts'
+import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView, HostAndPort, MemberView } from './view.ts'
 
-export const QUORUM_COMMANDS: readonly Command[] = [
-  command('leader', ['lead'], view => {
+export const QUORUM_COMMANDS: readonly AdminCommand[] = [
+  adminCommand('leader', ['lead'], view => {
     const quorum = view.quorum()
     if (quorum === undefined) return { error: 'server is not initialized' }
     return {
@@ -28,28 +28,28 @@ export const QUORUM_COMMANDS: readonly Command[] = [
       leader_ip: quorum.leaderAddress ?? '',
     }
   }),
-  change(
-    command('observer_connection_stat_reset', ['orst'], view => {
+  asChangingCommand(
+    adminCommand('observer_connection_stat_reset', ['orst'], view => {
       view.resetObserverConnectionStats()
       return {}
     }),
   ),
-  command('disks', [], disks, false),
-  command('observers', ['obsr'], view => {
+  adminCommand('disks', [], disks, false),
+  adminCommand('observers', ['obsr'], view => {
     const observers = view.quorum()?.observers ?? []
     return {
       synced_observers: observers.length,
       observers: observers.map(observerFields),
     }
   }),
-  command('voting_view', [], view => ({
+  adminCommand('voting_view', [], view => ({
     current_config: new Map(
       (view.quorum()?.members ?? [])
         .filter(member => member.isParticipant)
         .map(member => [String(member.id), memberFields(member)]),
     ),
   })),
-  command(
+  adminCommand(
     'zabstate',
     [],
     view => ({ ...zabState(view), ...problemFields(view), ...slowFields(view) }),
@@ -112,7 +112,7 @@ function problemFields(view: AdminView): ProblemFields {
 
 function slowFields(view: AdminView): JsonObject {
   const findings = view.delays()?.findings ?? []
-  return findings.length === 0 ? {} : { slow: findings.map(findingFields) }
+  return findings.length === 0 ? {} : { slow: findings.map(delayFindingFields) }
 }
 
 /**
@@ -132,7 +132,7 @@ function disks(view: AdminView): DisksFields {
     split: quorum?.split ?? null,
     is_chosen: quorum?.isChosen === true,
     why_no_recovery: quorum?.recoveryRefusal ?? null,
-    token: tokenOf(view),
+    token: recoveryTokenOf(view),
     set_aside: view.disk().setAside,
     voters: (quorum?.members ?? []).filter(each => each.isParticipant).map(({ id }) => id),
     epoch_recovered: all.get(quorum?.peerId ?? 0)?.recovery?.epoch ?? 0,
@@ -142,7 +142,7 @@ function disks(view: AdminView): DisksFields {
       zxid: hex(disk.last < 0n ? 0n : disk.last),
       last_write: lastWriteTime(disk) ?? null,
       ensemble_id: hex(disk.ensembleId),
-      report: printReport(disk),
+      report: printDiskReport(disk),
     })),
   }
 }
@@ -152,7 +152,7 @@ function disks(view: AdminView): DisksFields {
  * detect that the state has changed since an administrator saw it. Each recovery changes the token,
  * but the writes that this member serves do not.
  */
-export function tokenOf(view: AdminView): string {
+export function recoveryTokenOf(view: AdminView): string {
   return stateToken(view.disks(), view.quorum()?.phase === 'broadcast')
 }
 

@@ -2,14 +2,14 @@
 import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import {
-  type Answer,
+  type AdminAnswer,
   readDisks,
   readObservers,
   readZabState,
   unlistedObservers,
 } from '../../lib/wire/admin-answers.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
-import { type DiskReport, parseReport } from '../../lib/wire/disk-report.ts'
+import { type DiskReport, parseDiskReport } from '../../lib/wire/disk-report.ts'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { testConfig } from '../pipeline/testing/member.ts'
 import type { PeerDescription } from '../zab/peer.ts'
@@ -47,7 +47,7 @@ function viewOf(peer: Partial<PeerDescription>, changes: Partial<AdminView> = {}
 }
 
 const ask = (name: string, view: AdminView) =>
-  JSON.parse([...runCommand(name, view, new Map())].join('')) as Answer
+  JSON.parse([...runCommand(name, view, new Map())].join('')) as AdminAnswer
 
 test('a follower names its leader, its own addresses and the committed members', () => {
   const view = viewOf({ isAppointed: true })
@@ -206,7 +206,7 @@ test('disks has the whole report of each member, and the recovery of its own', (
     { member: 3, zxid: '0x0' },
   ])
   deepEqual(
-    answer.disks.map(disk => parseReport(disk.report)),
+    answer.disks.map(disk => parseDiskReport(disk.report)),
     [own, empty],
   )
 })

@@ -2,11 +2,11 @@
  * Builds the view of the ensemble that admin commands and monitoring show. The data comes from this
  * member's consensus state.
  */
-import { type Member, memberOf, printMembership } from '../../lib/wire/config-string.ts'
+import { findMember, type Member, printMembership } from '../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { PeerDescription } from '../zab/peer.ts'
-import { successorsOf } from './hand-over.ts'
+import { possibleSuccessors } from './hand-over.ts'
 import type { LeaderView, MemberView, QuorumView, ZabPhase } from './view.ts'
 
 export function quorumView(
@@ -18,7 +18,7 @@ export function quorumView(
   const peer = ensemble.describe()
   const roleForMs = nowMs - ensemble.roleSinceMs
   const { committedConfig } = peer
-  const leader = peer.leader === undefined ? undefined : memberOf(committedConfig, peer.leader)
+  const leader = peer.leader === undefined ? undefined : findMember(committedConfig, peer.leader)
   return {
     peerId: peer.id,
     role: peer.role,
@@ -61,7 +61,7 @@ function memberView(member: Member): MemberView {
 function leaderView(peer: PeerDescription, pendingSyncs: number, roleForMs: number): LeaderView {
   const synced = peer.learners.filter(learner => learner.isSynced)
   const followers = synced.filter(learner => !learner.isObserver)
-  const voters = successorsOf(peer)
+  const voters = possibleSuccessors(peer)
   return {
     learners: peer.learners.length,
     syncedFollowers: voters.length,

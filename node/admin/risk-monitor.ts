@@ -1,11 +1,11 @@
 /** Collects the figures from which `zk doctor` predicts problems. */
-import { largest } from '../../lib/base/largest.ts'
+import { largestItems } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { watchCount } from '../pipeline/limits/session-limits.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { writeReserve } from '../storage/space.ts'
 import { findLostAcls } from '../tree/lost-acls.ts'
-import { Trend } from './trend.ts'
+import { GrowthTrend } from './trend.ts'
 import type { AdminView, RiskView } from './view.ts'
 
 type Figures = Pick<AdminView, 'memory' | 'volume' | 'directorySizes' | 'configuration'>
@@ -13,16 +13,16 @@ type Figures = Pick<AdminView, 'memory' | 'volume' | 'directorySizes' | 'configu
 export class RiskMonitor {
   readonly #pipeline: Pipeline
   readonly #view: Figures
-  readonly #memory = new Trend()
-  readonly #watches = new Trend()
-  readonly #disk = new Trend()
+  readonly #memory = new GrowthTrend()
+  readonly #watches = new GrowthTrend()
+  readonly #disk = new GrowthTrend()
 
   constructor(pipeline: Pipeline, view: Figures) {
     this.#pipeline = pipeline
     this.#view = view
   }
 
-  /** Samples the memory and disk use. Call this every `SAMPLE_MS`. */
+  /** Samples the memory and disk use. Call this every `TREND_SAMPLE_MS`. */
   sample(): void {
     // Take no sample while the member loads or receives its tree, because loading would look like
     // growth.
@@ -47,8 +47,8 @@ export class RiskMonitor {
   view(): RiskView {
     const { config, connections, database, watches } = this.#pipeline
     const volume = this.#view.volume()
-    const [watcher] = largest(connections, 1, each => watchCount(watches, each))
-    const [owner] = largest(database.tree.ephemerals.byOwner, 1, ([, nodes]) => nodes.size)
+    const [watcher] = largestItems(connections, 1, each => watchCount(watches, each))
+    const [owner] = largestItems(database.tree.ephemerals.byOwner, 1, ([, nodes]) => nodes.size)
     return {
       isPurging: config.storage.purge.intervalMs > 0,
       memoryGrowth: this.#memory.growths(),

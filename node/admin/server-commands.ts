@@ -5,14 +5,19 @@ import type { SizeStats } from '../../lib/base/server-stats.ts'
 import { hexDigits } from '../../lib/wire/ids.ts'
 import { DIGEST_VERSION } from '../../lib/wire/records/txn.ts'
 import { connectionLists } from './client-commands.ts'
-import { type Command, change, command, type Query } from './command.ts'
+import {
+  type AdminCommand,
+  adminCommand,
+  asChangingCommand,
+  type QueryParameters,
+} from './command.ts'
 import { resetServerStats } from './gauges.ts'
 import { JsonDouble, JsonEntries, type JsonObject } from './json.ts'
 import { monitorEntries } from './mntr.ts'
 import type { AdminView } from './view.ts'
 
-export const SERVER_COMMANDS: readonly Command[] = [
-  command('configuration', ['conf', 'config'], view => {
+export const SERVER_COMMANDS: readonly AdminCommand[] = [
+  adminCommand('configuration', ['conf', 'config'], view => {
     const conf = view.configuration()
     return {
       client_port: conf.clientPort,
@@ -26,45 +31,53 @@ export const SERVER_COMMANDS: readonly Command[] = [
       client_port_listen_backlog: conf.clientPortListenBacklog,
     }
   }),
-  command('hash', [], view => ({
+  adminCommand('hash', [], view => ({
     digests: view.digests().map(({ zxid, digest }) => ({
       zxid,
       digest: BigInt.asIntN(64, digest),
       digest_version: DIGEST_VERSION,
     })),
   })),
-  command('dirs', [], view => {
+  adminCommand('dirs', [], view => {
     const sizes = view.directorySizes()
     return { datadir_size: sizes.dataDirBytes, logdir_size: sizes.logDirBytes }
   }),
   // Apache has no `disk` command. This command also works without a quorum, because a full disk may
   // be what has caused the loss of the quorum.
-  command('disk', [], diskFields, false),
-  command('environment', ['env', 'envi'], view => Object.fromEntries(view.environment()), false),
-  command('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
-  change(command('set_trace_mask', ['stmk'], setTraceMask, false)),
-  command('initial_configuration', ['icfg'], view => ({
+  adminCommand('disk', [], diskFields, false),
+  adminCommand(
+    'environment',
+    ['env', 'envi'],
+    view => Object.fromEntries(view.environment()),
+    false,
+  ),
+  adminCommand('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
+  asChangingCommand(adminCommand('set_trace_mask', ['stmk'], setTraceMask, false)),
+  adminCommand('initial_configuration', ['icfg'], view => ({
     initial_configuration: view.initialConfiguration(),
   })),
-  command('is_read_only', ['isro'], view => ({ read_only: view.mode() === 'read-only' })),
-  command('last_snapshot', ['lsnp'], view => {
+  adminCommand('is_read_only', ['isro'], view => ({ read_only: view.mode() === 'read-only' })),
+  adminCommand('last_snapshot', ['lsnp'], view => {
     const last = view.lastSnapshot()
     return {
       zxid: hexDigits(last?.zxid ?? -1n),
       timestamp: last === undefined ? -1 : Math.floor(last.takenAtMs / 1000),
     }
   }),
-  command('monitor', ['mntr'], view => new JsonEntries(monitorEntries(view))),
-  command('ruok', [], () => ({})),
-  command('server_stats', ['srvr'], serverStats),
-  command('stats', ['stat'], view => ({ ...serverStats(view), ...connectionLists(view, true) })),
-  change(
-    command('stat_reset', ['srst'], view => {
+  adminCommand('monitor', ['mntr'], view => new JsonEntries(monitorEntries(view))),
+  adminCommand('ruok', [], () => ({})),
+  adminCommand('server_stats', ['srvr'], serverStats),
+  adminCommand('stats', ['stat'], view => ({
+    ...serverStats(view),
+    ...connectionLists(view, true),
+  })),
+  asChangingCommand(
+    adminCommand('stat_reset', ['srst'], view => {
       resetServerStats(view)
       return {}
     }),
   ),
-  command('system_properties', ['sysp'], sortedProperties, false),
+  adminCommand('system_properties', ['sysp'], sortedProperties, false),
 ]
 
 function sortedProperties(view: AdminView): JsonEntries {
@@ -86,7 +99,7 @@ function diskFields(view: AdminView): JsonObject {
 
 const LONG = /^[+-]?\d{1,19}$/
 
-function setTraceMask(view: AdminView, query: Query): JsonObject {
+function setTraceMask(view: AdminView, query: QueryParameters): JsonObject {
   const text = query.get('traceMask')
   const mask = text !== undefined && LONG.test(text) ? BigInt(text.replace('+', '')) : undefined
   if (mask === undefined || BigInt.asIntN(64, mask) !== mask) {

@@ -6,8 +6,8 @@ import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
-export const SHED = 'shed_connections'
-export const SHED_NAMES: readonly string[] = [SHED, 'shed']
+export const SHED_COMMAND = 'shed_connections'
+export const SHED_COMMAND_NAMES: readonly string[] = [SHED_COMMAND, 'shed']
 export const SHED_BODY_MAX_BYTES = 4096
 const UNREADY_SECONDS_MAX = 600
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SAMPLE_MS, Trend } from './trend.ts'
+import { GrowthTrend, TREND_SAMPLE_MS } from './trend.ts'
 
 const HOUR_S = 3600
 
 function growths(seconds: number, valueAt: (second: number) => number): readonly number[] {
-  const trend = new Trend()
-  for (let ms = 0; ms <= seconds * 1000; ms += SAMPLE_MS) trend.add(ms, valueAt(ms / 1000))
+  const trend = new GrowthTrend()
+  for (let ms = 0; ms <= seconds * 1000; ms += TREND_SAMPLE_MS) trend.add(ms, valueAt(ms / 1000))
   return trend.growths().map(({ perSecond }) => Math.round(perSecond))
 }
 

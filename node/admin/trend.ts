@@ -1,17 +1,17 @@
 /** Measures how fast a figure grows, such as the used part of a disk, for `/commands/outlook`. */
 
-export const SAMPLE_MS = 5000
+export const TREND_SAMPLE_MS = 5000
 
 /** The periods over which growth is measured: ten minutes, six hours and a week. */
 const PERIODS = [
-  { everyMs: SAMPLE_MS, count: 120 },
+  { everyMs: TREND_SAMPLE_MS, count: 120 },
   { everyMs: 5 * 60_000, count: 72 },
   { everyMs: 2 * 3_600_000, count: 84 },
 ] as const
 
 const SAMPLES_MIN = 6
 
-export interface Growth {
+export interface GrowthRate {
   /** The length of the measured period. */
   readonly seconds: number
   /** The growth per second, or 0 if the figure doesn't grow steadily. */
@@ -23,20 +23,20 @@ interface Sample {
   readonly value: number
 }
 
-export class Trend {
+export class GrowthTrend {
   readonly #periods = PERIODS.map(period => ({ ...period, samples: [] as Sample[] }))
 
-  /** Call this every SAMPLE_MS. */
+  /** Call this every TREND_SAMPLE_MS. */
   add(atMs: number, value: number): void {
     for (const { everyMs, count, samples } of this.#periods) {
       const sinceMs = atMs - (samples.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY)
-      if (sinceMs < everyMs - SAMPLE_MS / 2) continue
+      if (sinceMs < everyMs - TREND_SAMPLE_MS / 2) continue
       if (samples.push({ atMs, value }) > count) samples.shift()
     }
   }
 
   /** Returns the growth over each period that has enough samples, shortest period first. */
-  growths(): readonly Growth[] {
+  growths(): readonly GrowthRate[] {
     const measured = this.#periods.filter(({ samples }) => samples.length >= SAMPLES_MIN)
     return measured.map(({ samples }) => growthOf(samples))
   }
@@ -48,7 +48,7 @@ export class Trend {
  * from the second to the third. The result is the lower rate. So a value that only rises and falls,
  * or that jumps once, doesn't count as growing.
  */
-function growthOf(samples: readonly Sample[]): Growth {
+function growthOf(samples: readonly Sample[]): GrowthRate {
   const count = Math.floor(samples.length / 3)
   const [first, second, third] = [3, 2, 1].map(back => {
     const part = samples.slice(-back * count).slice(0, count)

@@ -9,13 +9,13 @@ import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { type LostAcls } from '../../lib/wire/lost-acl.ts'
-import type { MemberTop } from '../../lib/wire/top.ts'
-import type { Delays } from '../member/delay-watch.ts'
+import type { MemberLoadRanking } from '../../lib/wire/top.ts'
+import type { EnsembleDelays } from '../member/delay-watch.ts'
 import type { ObserverLink } from '../member/ports.ts'
-import type { Expiry } from '../pipeline/observe/expiries.ts'
+import type { SessionExpiry } from '../pipeline/observe/expiries.ts'
 import type { VolumeSpace } from '../storage/space.ts'
-import type { Disks } from '../zab/disks/verdict.ts'
-import type { Growth } from './trend.ts'
+import type { DiskReports } from '../zab/disks/verdict.ts'
+import type { GrowthRate } from './trend.ts'
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'
 
@@ -57,13 +57,13 @@ export interface AdminView {
    * The paths of ephemeral znodes, by the session that owns them. Sessions without any are left
    * out.
    */
-  ephemerals(): Groups<SessionId, string>
+  ephemerals(): LazyGroups<SessionId, string>
   /** The paths of data watches, by session. Child watches aren't included. */
-  watchesBySession(): Groups<SessionId, string>
-  watchesByPath(): Groups<string, SessionId>
+  watchesBySession(): LazyGroups<SessionId, string>
+  watchesByPath(): LazyGroups<string, SessionId>
   watchSummary(): WatchSummary
   /** The paths of child watches, by session. `watch_count` includes these too. */
-  childWatchesBySession(): Groups<SessionId, string>
+  childWatchesBySession(): LazyGroups<SessionId, string>
 
   /**
    * The client connections of the secure port, the plain port, or both. Connections for four-letter
@@ -76,7 +76,7 @@ export interface AdminView {
    * The clients and paths with the most load. The member measures this load only on demand: each
    * call keeps the measurement running for a short time.
    */
-  top(): MemberTop
+  top(): MemberLoadRanking
   outlook(): RiskView
   load(): LoadView
 
@@ -112,9 +112,9 @@ export interface AdminView {
    * The delays that the members have measured for their CPUs, disks and links. Undefined on a
    * standalone server.
    */
-  delays(): Delays | undefined
+  delays(): EnsembleDelays | undefined
   /** The sessions that this member has expired, newest first. */
-  expiries(): readonly Expiry[]
+  expiries(): readonly SessionExpiry[]
   /**
    * Begins to hand over the leadership. Returns null on success, or the reason why a hand-over is
    * not possible.
@@ -124,7 +124,7 @@ export interface AdminView {
    * The report about this member's disk, followed by the reports that it has received from other
    * members. Empty on a standalone server.
    */
-  disks(): Disks
+  disks(): DiskReports
   /**
    * Carries out an administrator's decision that the ensemble continues with this member's data
    * (`AdminOperations.recover`).
@@ -196,9 +196,9 @@ export interface LoadView {
 /** Measurements that give early warning of problems. Each growth rate is in bytes per second. */
 export interface RiskView {
   readonly isPurging: boolean
-  readonly memoryGrowth: readonly Growth[]
-  readonly watchesGrowth: readonly Growth[]
-  readonly diskGrowth: readonly Growth[]
+  readonly memoryGrowth: readonly GrowthRate[]
+  readonly watchesGrowth: readonly GrowthRate[]
+  readonly diskGrowth: readonly GrowthRate[]
   /** The member refuses writes when less disk space than this is free. */
   readonly diskReserveBytes: number
   /** The session with the most watches, among the clients of this member. */
@@ -285,7 +285,7 @@ export interface ExpiryBucket {
  * A possibly very large set of values, grouped by key. The groups are read only as they are
  * printed, so they may change during the printing. A Map of arrays satisfies this interface too.
  */
-export interface Groups<K, V> extends Iterable<readonly [K, Iterable<V>]> {
+export interface LazyGroups<K, V> extends Iterable<readonly [K, Iterable<V>]> {
   readonly size: number
 }
 

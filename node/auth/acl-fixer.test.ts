@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { systemHash } from '../io/hash.ts'
 import { INVALID_ACL } from './acl.ts'
 import { AclFixer } from './acl-fixer.ts'
-import { Schemes } from './schemes.ts'
+import { AuthSchemes } from './schemes.ts'
 
-const SCHEMES = new Schemes({
+const SCHEMES = new AuthSchemes({
   hash: systemHash,
   digestEnabled: true,
   digestAlgorithm: 'SHA1',

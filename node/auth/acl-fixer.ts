@@ -1,6 +1,6 @@
 import type { Id, RawAcl } from '../../lib/wire/records/data.ts'
 import { fixUpAcl } from './acl.ts'
-import type { Schemes } from './schemes.ts'
+import type { AuthSchemes } from './schemes.ts'
 
 type Fixed = ReturnType<typeof fixUpAcl>
 
@@ -22,11 +22,11 @@ interface Remembered {
  * call.
  */
 export class AclFixer {
-  readonly #schemes: Schemes
+  readonly #schemes: AuthSchemes
   readonly #maxBytes: number
   #last: Remembered | undefined = undefined
 
-  constructor(schemes: Schemes, maxBytes: number) {
+  constructor(schemes: AuthSchemes, maxBytes: number) {
     this.#schemes = schemes
     this.#maxBytes = maxBytes
   }

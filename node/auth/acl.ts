@@ -3,7 +3,7 @@ import { Perms } from '../../lib/wire/opcodes.ts'
 import type { Acl, Id, RawAcl } from '../../lib/wire/records/data.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import type { Schemes } from './schemes.ts'
+import type { AuthSchemes } from './schemes.ts'
 
 /**
  * An ACL with more entries than this counts as long, and the results of its permission checks are
@@ -16,7 +16,7 @@ const LONG_ACL = 20
  * "Permission check"). If `acl` is empty, only the super user has access.
  */
 export function mayAccess(
-  schemes: Schemes,
+  schemes: AuthSchemes,
   acl: readonly Acl[],
   perm: number,
   ids: readonly Id[],
@@ -31,7 +31,7 @@ export function mayAccess(
 }
 
 /** Whether the ACL entry grants any permission in `perm` to a client with these identities. */
-function grants(schemes: Schemes, entry: Acl, perm: number, ids: readonly Id[]): boolean {
+function grants(schemes: AuthSchemes, entry: Acl, perm: number, ids: readonly Id[]): boolean {
   if ((entry.perms & perm) === 0) return false
   const { scheme: name, id: aclId } = entry.id
   if (name === 'world' && aclId === 'anyone') return true
@@ -56,7 +56,7 @@ export const UNREADABLE_ACL = 'unreadable ACL'
  * learners to read.
  */
 export function fixUpAcl(
-  schemes: Schemes,
+  schemes: AuthSchemes,
   raw: readonly RawAcl[] | null,
   ids: readonly Id[],
   maxBytes: number,

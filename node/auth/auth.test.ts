@@ -5,13 +5,13 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import type { Hash } from '../../lib/base/ports.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
-import { beforeColon, digestId, isDigestId } from '../../lib/wire/digest-id.ts'
+import { digestId, digestUserName, isDigestId } from '../../lib/wire/digest-id.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { type Acl, type Id, OPEN_ACL, type RawAcl } from '../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { aclText, fixUpAcl, INVALID_ACL, maskDigests, mayAccess, UNREADABLE_ACL } from './acl.ts'
 import { isInNetwork, javaAddress, parseAddress, parseNetwork } from './ip.ts'
-import { Schemes, saslScheme } from './schemes.ts'
+import { AuthSchemes, saslScheme } from './schemes.ts'
 import { x509Scheme } from './x509.ts'
 
 const hash: Hash = {
@@ -20,8 +20,8 @@ const hash: Hash = {
 const SUPER = 'super:lK75jTNcA+U9vtVEw5vB51mj/w4='
 const PEER = { address: '127.0.0.1' }
 
-function schemes(more: Partial<ConstructorParameters<typeof Schemes>[0]> = {}): Schemes {
-  return new Schemes({
+function schemes(more: Partial<ConstructorParameters<typeof AuthSchemes>[0]> = {}): AuthSchemes {
+  return new AuthSchemes({
     hash,
     digestEnabled: true,
     digestAlgorithm: 'SHA1',
@@ -124,8 +124,8 @@ test('digest ids: known values, and which are valid', () => {
   assert.equal(id('user:password'), 'user:tpUq/4Pn5A64fVZyQ0gOJ8ZWqkY=')
   assert.equal(id('super:secret'), SUPER)
   assert.equal(digestId(hash, 'SHA1', Buffer.from('bob:p\xe4ss', 'latin1')), id('bob:p\ufffdss'))
-  assert.equal(beforeColon(id('nocolon')), 'nocolon')
-  assert.equal(beforeColon(id('')), '')
+  assert.equal(digestUserName(id('nocolon')), 'nocolon')
+  assert.equal(digestUserName(id('')), '')
   for (const text of ['u:h', ':h', 'a:b:', 'a:b::']) assert.ok(isDigestId(text), text)
   for (const text of ['u', 'u:', 'a:b:c', '', ':', '::', 'a::c']) assert.ok(!isDigestId(text), text)
 })

@@ -4,14 +4,14 @@
  */
 
 /** The type of a value and the position of its content. */
-export interface Der {
+export interface DerValue {
   readonly tag: number
   readonly from: number
   readonly start: number
   readonly end: number
 }
 
-export function derAt(bytes: Uint8Array, from: number): Der {
+export function readDerValue(bytes: Uint8Array, from: number): DerValue {
   const short = bytes[from + 1]!
   const lengthBytes = short < 0x80 ? 0 : short & 0x7f
   let length = lengthBytes === 0 ? short : 0
@@ -23,9 +23,9 @@ export function derAt(bytes: Uint8Array, from: number): Der {
 /**
  * Returns the values that are nested directly inside a DER value, such as the items of a SEQUENCE.
  */
-export function parts(bytes: Uint8Array, { start, end }: Der): Der[] {
-  const found: Der[] = []
-  for (let at = start; at < end; at = found.at(-1)!.end) found.push(derAt(bytes, at))
+export function derChildren(bytes: Uint8Array, { start, end }: DerValue): DerValue[] {
+  const found: DerValue[] = []
+  for (let at = start; at < end; at = found.at(-1)!.end) found.push(readDerValue(bytes, at))
   return found
 }
 

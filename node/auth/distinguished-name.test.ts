@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { isDistinguishedName, subjectOf } from './distinguished-name.ts'
+import { certificateSubjectOf, isDistinguishedName } from './distinguished-name.ts'
 
 /** The subjects that Java 17 gives for these certificates. */
 const SUBJECTS = new URL('./testdata/subjects.tsv', import.meta.url)
@@ -11,7 +11,7 @@ test('subjects of certificates equal those of Java, and are valid names', () => 
   equal(lines.length, 9)
   for (const line of lines) {
     const [name = '', certificate = ''] = line.split('\t')
-    equal(subjectOf(Buffer.from(certificate, 'base64')), name)
+    equal(certificateSubjectOf(Buffer.from(certificate, 'base64')), name)
     equal(isDistinguishedName(name), true, name)
   }
 })

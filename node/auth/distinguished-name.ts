@@ -3,7 +3,7 @@
  * contain that text, so every character matters.
  */
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { type Der, derAt, parts, printOid } from './der.ts'
+import { type DerValue, derChildren, printOid, readDerValue } from './der.ts'
 
 /** The attributes that Java prints by name. Others are shown by number, with their value in hex. */
 const KEYWORDS: ReadonlyMap<string, string> = new Map([
@@ -26,24 +26,24 @@ const STRINGS: ReadonlySet<number> = new Set([0x0c, 0x13, 0x14, 0x16, 0x1b, 0x1c
  * Returns the subject of a DER-encoded certificate. The certificate must already have been accepted
  * in a TLS handshake.
  */
-export function subjectOf(certificate: Uint8Array): string {
-  const [signed] = parts(certificate, derAt(certificate, 0))
-  const fields = parts(certificate, signed!)
+export function certificateSubjectOf(certificate: Uint8Array): string {
+  const [signed] = derChildren(certificate, readDerValue(certificate, 0))
+  const fields = derChildren(certificate, signed!)
   // The subject follows the serial number, algorithm, issuer and validity. Those are preceded by a
   // version, except in old certificates.
   const subject = fields[fields[0]!.tag === CONTEXT_0 ? 5 : 4]!
-  return parts(certificate, subject)
+  return derChildren(certificate, subject)
     .reverse()
     .map(set =>
-      parts(certificate, set)
+      derChildren(certificate, set)
         .map(pair => printPair(certificate, pair))
         .join('+'),
     )
     .join(',')
 }
 
-function printPair(bytes: Uint8Array, pair: Der): string {
-  const [type, value] = parts(bytes, pair)
+function printPair(bytes: Uint8Array, pair: DerValue): string {
+  const [type, value] = derChildren(bytes, pair)
   const oid = printOid(bytes.subarray(type!.start, type!.end))
   const keyword = KEYWORDS.get(oid)
   if (keyword !== undefined && STRINGS.has(value!.tag)) {

@@ -8,7 +8,7 @@ import type { Acl, Id } from '../../lib/wire/records/data.ts'
  * - Any other id does, because the member has verified it, for example by the super user's password
  *   or by a certificate.
  */
-export function isProven(ids: readonly Id[], acl: readonly Acl[]): boolean {
+export function hasProvenIdentity(ids: readonly Id[], acl: readonly Acl[]): boolean {
   return ids.some(({ scheme, id }) => {
     if (scheme === 'ip') return false
     if (scheme !== 'digest') return true

@@ -13,7 +13,7 @@ import {
   DigestMd5Client,
   DigestMd5Server,
   makeNonce,
-  QUORUM_SERVICE,
+  QUORUM_SASL_SERVICE,
 } from '../../lib/wire/digest-md5.ts'
 import {
   AcceptingExchange,
@@ -32,13 +32,13 @@ const BEHIND = Uint8Array.of(0, 0, 0, 11, 1, 2, 3, 4, 5)
 
 function connecting(password = 'secretpw', cnonce = makeNonce(NONCES)): AuthExchange {
   const login = { user: 'zkq', password }
-  return new ConnectingExchange(new DigestMd5Client(hash, QUORUM_SERVICE, login, cnonce))
+  return new ConnectingExchange(new DigestMd5Client(hash, QUORUM_SASL_SERVICE, login, cnonce))
 }
 
 function accepting(isRequired = true, nonce = makeNonce(NONCES)): AuthExchange {
   const passwordOf = (user: string): string | undefined => (user === 'zkq' ? 'secretpw' : undefined)
   return new AcceptingExchange(
-    new DigestMd5Server(hash, QUORUM_SERVICE, passwordOf, nonce),
+    new DigestMd5Server(hash, QUORUM_SASL_SERVICE, passwordOf, nonce),
     isRequired,
   )
 }

@@ -59,7 +59,7 @@ const MAGIC_BYTES = 8
 const PACKET_FIXED_BYTES = 16
 
 /** The reason that the connecting side gives when the accepting side has reported a failure. */
-export const REFUSED = 'refused'
+export const AUTH_REFUSED_REASON = 'refused'
 
 /**
  * Checks whether a Kerberos principal belongs to a member. As in Apache ZooKeeper, the principal's
@@ -109,7 +109,7 @@ export class ConnectingExchange implements AuthExchange {
 
   #answer({ status, token }: QuorumAuthPacket, rest: Uint8Array): AuthStep {
     const isLast = status === QuorumAuthStatus.success
-    if (!isLast && status !== QuorumAuthStatus.inProgress) return failed(REFUSED)
+    if (!isLast && status !== QuorumAuthStatus.inProgress) return failed(AUTH_REFUSED_REASON)
     const answer = this.#side.answer(token ?? NOTHING)
     if (answer.outcome === 'failed') return failed(answer.reason)
     // The other side must set the status `success` on exactly the packet whose token completes the

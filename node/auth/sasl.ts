@@ -1,27 +1,29 @@
 /** SASL for clients: which clients are accepted, and which ids they get (client.md "SASL"). */
 
 import type { Hash, Random } from '../../lib/base/ports.ts'
-import { idOf, type Naming } from '../../lib/kerberos/names.ts'
-import type { Acceptor } from '../../lib/kerberos/ports.ts'
+import { aclIdOfPrincipal, type PrincipalNaming } from '../../lib/kerberos/names.ts'
+import type { GssAcceptor } from '../../lib/kerberos/ports.ts'
 import { GssapiServer } from '../../lib/kerberos/sasl-gssapi.ts'
 import {
-  CLIENT_SERVICE,
+  CLIENT_SASL_SERVICE,
   DigestMd5Server,
   makeNonce,
   type PasswordOf,
   type SaslSide,
 } from '../../lib/wire/digest-md5.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
-import type { Subtrees, SubtreesOf } from './subtrees.ts'
+import type { AllowedSubtrees, AllowedSubtreesLookup } from './subtrees.ts'
 
 export type { PasswordOf }
 
 export interface ClientSaslOptions {
   readonly hash: Hash
   readonly passwordOf: PasswordOf
-  readonly subtreesOf?: SubtreesOf
+  readonly subtreesOf?: AllowedSubtreesLookup
   /** If this is set, all clients must use GSSAPI. Otherwise they all use DIGEST-MD5. */
-  readonly kerberos?: { readonly acceptor: Acceptor; readonly naming: Naming } | undefined
+  readonly kerberos?:
+    | { readonly acceptor: GssAcceptor; readonly naming: PrincipalNaming }
+    | undefined
   /** In FIPS mode, DIGEST-MD5 is refused. */
   readonly isFipsMode: boolean
   /** The users that pass every ACL check. */
@@ -34,7 +36,7 @@ export interface ClientSaslOptions {
 }
 
 /** A SASL mechanism that refuses every client. It replaces DIGEST-MD5 in FIPS mode. */
-export const REFUSING: SaslSide = {
+export const REFUSING_MECHANISM: SaslSide = {
   answer: () => ({ outcome: 'failed', reason: 'fips-mode=true refuses DIGEST-MD5' }),
 }
 
@@ -56,11 +58,11 @@ export class ClientSasl {
     if (kerberos !== undefined) {
       const { acceptor, naming } = kerberos
       return new GssapiServer(acceptor.begin(), principal => {
-        return { user: idOf(principal, naming, acceptor.defaultRealm) }
+        return { user: aclIdOfPrincipal(principal, naming, acceptor.defaultRealm) }
       })
     }
-    if (isFipsMode) return REFUSING
-    return new DigestMd5Server(hash, CLIENT_SERVICE, passwordOf, makeNonce(random))
+    if (isFipsMode) return REFUSING_MECHANISM
+    return new DigestMd5Server(hash, CLIENT_SASL_SERVICE, passwordOf, makeNonce(random))
   }
 
   /** Whether the user has a password. */
@@ -69,7 +71,7 @@ export class ClientSasl {
   }
 
   /** Returns the subtrees that the user is confined to, or undefined if the user isn't confined. */
-  subtreesOf(user: string): Subtrees | undefined {
+  subtreesOf(user: string): AllowedSubtrees | undefined {
     return this.#options.subtreesOf?.(user)
   }
 

@@ -1,5 +1,5 @@
 import type { DigestAlgorithm, Hash } from '../../lib/base/ports.ts'
-import { beforeColon, digestId, isDigestId } from '../../lib/wire/digest-id.ts'
+import { digestId, digestUserName, isDigestId } from '../../lib/wire/digest-id.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { isInNetwork, parseNetwork } from './ip.ts'
@@ -20,7 +20,7 @@ export type AuthOutcome =
   | { readonly outcome: 'wrongEnsemble' }
 
 /** One authentication scheme (client.md "Authentication and ACLs" and "Permission check"). */
-export interface Scheme {
+export interface AuthScheme {
   readonly name: string
   /** Whether the scheme's ids prove an identity. In an ACL, `auth` stands for such ids. */
   readonly isAuthenticated: boolean
@@ -59,11 +59,11 @@ interface SchemeOptions {
 const FAILED: AuthOutcome = { outcome: 'failed' }
 
 /** The authentication schemes that a member supports, indexed by name. */
-export class Schemes {
+export class AuthSchemes {
   readonly skipAcl: boolean
   readonly sasl: ClientSasl | undefined
   readonly longAcls: LongAcls = new LongAcls()
-  readonly #byName = new Map<string, Scheme>()
+  readonly #byName = new Map<string, AuthScheme>()
 
   constructor(options: SchemeOptions) {
     this.skipAcl = options.skipAcl
@@ -73,17 +73,17 @@ export class Schemes {
     if (options.ensembleNames !== undefined) this.add(ensembleScheme(options.ensembleNames))
   }
 
-  add(scheme: Scheme): void {
+  add(scheme: AuthScheme): void {
     this.#byName.set(scheme.name, scheme)
   }
 
-  get(name: string): Scheme | undefined {
+  get(name: string): AuthScheme | undefined {
     return this.#byName.get(name)
   }
 
   /**
-   * Returns the user name in an id. Returns '' if no `Scheme` is registered for the id's scheme, as
-   * is the case for `super`.
+   * Returns the user name in an id. Returns '' if no `AuthScheme` is registered for the id's
+   * scheme, as is the case for `super`.
    */
   userName(id: Id): string {
     return this.#byName.get(id.scheme)?.userName(id.id) ?? ''
@@ -102,7 +102,7 @@ interface LoginId extends Id {
 
 const COLON = 0x3a
 
-function ipScheme(): Scheme {
+function ipScheme(): AuthScheme {
   return {
     name: 'ip',
     isAuthenticated: false,
@@ -116,13 +116,13 @@ function ipScheme(): Scheme {
   }
 }
 
-function digestScheme(options: SchemeOptions): Scheme {
+function digestScheme(options: SchemeOptions): AuthScheme {
   return {
     name: 'digest',
     isAuthenticated: true,
     isValid: isDigestId,
     matches: (id, aclId) => id === aclId,
-    userName: beforeColon,
+    userName: digestUserName,
     authenticate: credentials => {
       if (credentials === null) return FAILED
       const id = digestId(options.hash, options.digestAlgorithm, credentials)
@@ -143,7 +143,7 @@ const SASL_SUPER = 'super'
  * ACLs of scheme sasl. Clients authenticate for this scheme with sasl requests, not with auth
  * requests. An ACL for `wildcard` applies to every SASL user.
  */
-export function saslScheme(wildcard: string | undefined): Scheme {
+export function saslScheme(wildcard: string | undefined): AuthScheme {
   return {
     name: 'sasl',
     isAuthenticated: true,
@@ -159,7 +159,7 @@ export function saslScheme(wildcard: string | undefined): Scheme {
  * Creates the scheme `ensemble`, which never adds an id to a connection. Clients use this scheme
  * only to check that they have reached the right ensemble.
  */
-function ensembleScheme(names: readonly string[]): Scheme {
+function ensembleScheme(names: readonly string[]): AuthScheme {
   return {
     name: 'ensemble',
     isAuthenticated: false,

@@ -2,12 +2,12 @@
 import { CONFIG_PATH, isWithin } from '../../lib/wire/paths.ts'
 
 /** The root paths of the subtrees that a user is confined to. */
-export type Subtrees = readonly string[]
+export type AllowedSubtrees = readonly string[]
 
 /** Returns the subtrees of a user, or undefined if the user isn't confined. */
-export type SubtreesOf = (user: string) => Subtrees | undefined
+export type AllowedSubtreesLookup = (user: string) => AllowedSubtrees | undefined
 
-export function mayChange(subtrees: Subtrees, path: string): boolean {
+export function mayChange(subtrees: AllowedSubtrees, path: string): boolean {
   return subtrees.some(top => isWithin(path, top))
 }
 
@@ -15,7 +15,7 @@ export function mayChange(subtrees: Subtrees, path: string): boolean {
  * Whether the user may read or watch a path. `/zookeeper/config` is always allowed, because Curator
  * watches it.
  */
-export function mayRead(subtrees: Subtrees, path: string): boolean {
+export function mayRead(subtrees: AllowedSubtrees, path: string): boolean {
   return mayChange(subtrees, path) || path === CONFIG_PATH
 }
 
@@ -23,6 +23,6 @@ export function mayRead(subtrees: Subtrees, path: string): boolean {
  * Whether the user may call `exists` on a path. Ancestors are allowed too, because libraries check
  * each parent of a path that they create.
  */
-export function mayStat(subtrees: Subtrees, path: string): boolean {
+export function mayStat(subtrees: AllowedSubtrees, path: string): boolean {
   return mayRead(subtrees, path) || subtrees.some(top => isWithin(top, path))
 }

@@ -1,7 +1,7 @@
 /** Ids from client certificates (client.md "Certificate identities"). */
 import type { Id } from '../../lib/wire/records/data.ts'
 import { isDistinguishedName } from './distinguished-name.ts'
-import type { Scheme } from './schemes.ts'
+import type { AuthScheme } from './schemes.ts'
 
 export const X509 = 'x509'
 
@@ -9,7 +9,7 @@ export const X509 = 'x509'
  * Creates the scheme `x509`. A client whose certificate has the subject `superUser` has all
  * permissions.
  */
-export function x509Scheme(superUser: string | undefined): Scheme {
+export function x509Scheme(superUser: string | undefined): AuthScheme {
   return {
     name: X509,
     isAuthenticated: true,

@@ -1,6 +1,6 @@
 /** Builds the parts of Config about authentication, permissions and TLS. */
 import { failInvariant } from '../../lib/base/invariant.ts'
-import { type NameRules, parseRules, RuleError } from '../../lib/kerberos/names.ts'
+import { type NameRules, parseNameRules, RuleError } from '../../lib/kerberos/names.ts'
 import type {
   AuthConfig,
   ClientLogins,
@@ -9,10 +9,10 @@ import type {
   StoreConfig,
   TlsConfig,
 } from './config.ts'
-import type { Values } from './key.ts'
+import type { ConfigValues } from './key.ts'
 import { DIGEST_NAMES, type StoreKeys } from './keys/security.ts'
 import type { ParsedSettings } from './keys.ts'
-import { type Findings, shown } from './problems.ts'
+import { type ConfigFindings, formatSetting } from './problems.ts'
 import { JAAS_KEY, type SaslSections } from './sasl-users.ts'
 import type { RawSettings } from './settings.ts'
 
@@ -24,7 +24,7 @@ export function buildAuth(
   sections: SaslSections,
   hasSecurePort: boolean,
   given: RawSettings,
-  findings: Findings,
+  findings: ConfigFindings,
 ): AuthConfig {
   const { auth, client } = read
   const { digest, sasl, enforce } = auth
@@ -63,9 +63,9 @@ export function buildAuth(
   }
 }
 
-function buildRules({ auth: { kerberos } }: ParsedSettings, findings: Findings): NameRules {
+function buildRules({ auth: { kerberos } }: ParsedSettings, findings: ConfigFindings): NameRules {
   try {
-    return parseRules(kerberos.ruleText)
+    return parseNameRules(kerberos.ruleText)
   } catch (error) {
     if (!(error instanceof RuleError)) throw error
     findings.problem(`security.auth_to_local: ${error.message}`)
@@ -89,7 +89,7 @@ export function buildTls(
   read: ParsedSettings,
   side: 'client' | 'quorum',
   given: RawSettings,
-  findings: Findings,
+  findings: ConfigFindings,
 ): TlsConfig {
   const isQuorum = side === 'quorum'
   const keys = isQuorum ? read.memberTls : read.tls
@@ -119,7 +119,7 @@ export function buildTls(
  */
 export function buildMetricsTls(
   { metricsTls: keys, tls }: ParsedSettings,
-  findings: Findings,
+  findings: ConfigFindings,
 ): TlsConfig {
   const prefix = 'metricsProvider.ssl.'
   const keyStore = buildStore(keys.keyStore, `${prefix}keyStore`, findings)
@@ -157,16 +157,16 @@ const TYPE_BY_ENDING: Readonly<Record<string, StoreConfig['type']>> = {
 }
 
 function buildStore(
-  { path, type: named, ...store }: Values<StoreKeys>,
+  { path, type: named, ...store }: ConfigValues<StoreKeys>,
   name: string,
-  findings: Findings,
+  findings: ConfigFindings,
 ): StoreConfig | undefined {
   if (path === undefined) return undefined
   const ending = path.slice(path.lastIndexOf('.') + 1).toLowerCase()
   const type = named === '' ? TYPE_BY_ENDING[ending] : named
   if (type === undefined) {
     findings.problem(
-      `${shown(`${name}.location`, path)}: the file name does not tell the type; ` +
+      `${formatSetting(`${name}.location`, path)}: the file name does not tell the type; ` +
         `expected names ending in .jks, .pem, .p12, .pfx or .bcfks, or ${name}.type`,
     )
   }
@@ -176,7 +176,7 @@ function buildStore(
 export function buildClientLogins(
   read: ParsedSettings,
   sections: SaslSections,
-  findings: Findings,
+  findings: ConfigFindings,
 ): ClientLogins {
   const { section } = read.auth.sasl
   return {
@@ -194,7 +194,7 @@ export function buildClientLogins(
 function buildClientUsers(
   { auth, quorumSasl }: ParsedSettings,
   sections: SaslSections,
-  findings: Findings,
+  findings: ConfigFindings,
 ): SaslUsers | undefined {
   const { section, superPassword } = auth.sasl
   const isNamed = section !== 'Server'

@@ -1,11 +1,11 @@
 /** Builds the parts of Config that aren't simply the values of the keys in `keys/`. */
-import { memberOf } from '../../lib/wire/config-string.ts'
+import { findMember } from '../../lib/wire/config-string.ts'
 import { buildMetricsTls, buildQuorumSasl } from './build-security.ts'
 import type { AdminConfig, Config, LimitsConfig, MetricsConfig, QuorumConfig } from './config.ts'
 import type { ConfiguredEnsemble } from './ensemble.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
 import type { ParsedSettings } from './keys.ts'
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 import type { SaslSections } from './sasl-users.ts'
 import type { RawSettings } from './settings.ts'
 
@@ -58,7 +58,7 @@ export function buildAdmin({ admin, dashboard: keys }: ParsedSettings): AdminCon
 export function buildMetrics(
   read: ParsedSettings,
   given: RawSettings,
-  findings: Findings,
+  findings: ConfigFindings,
 ): MetricsConfig {
   const { metrics } = read
   if (metrics.provider !== PROMETHEUS_PROVIDER) {
@@ -93,7 +93,7 @@ export function buildQuorum(
   return {
     ...quorum,
     serverId,
-    role: memberOf(membership, serverId)?.role ?? peerType,
+    role: findMember(membership, serverId)?.role ?? peerType,
     membership,
     lastSeen,
     membershipIsStatic: quorum.dynamicConfigPath === undefined,

@@ -9,7 +9,7 @@ import type { KerberosLogin, KerberosService } from '../../lib/kerberos/ports.ts
 import type { HostPort, MemberRole, Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { ReadFile } from './ensemble.ts'
-import type { Values } from './key.ts'
+import type { ConfigValues } from './key.ts'
 import type { AdminKeys, DashboardKeys, MetricsKeys } from './keys/admin.ts'
 import type { ClientKeys, FeatureKeys, SessionKeys } from './keys/basic.ts'
 import type { LimitKeys, ThrottleKeys } from './keys/limits.ts'
@@ -32,17 +32,17 @@ export interface Config {
   readonly dataLogDir: string
   readonly tickTimeMs: number
   readonly client: ClientConfig
-  readonly sessions: Values<SessionKeys>
-  readonly storage: Values<StorageKeys>
+  readonly sessions: ConfigValues<SessionKeys>
+  readonly storage: ConfigValues<StorageKeys>
   readonly limits: LimitsConfig
-  readonly throttle: Values<ThrottleKeys>
+  readonly throttle: ConfigValues<ThrottleKeys>
   readonly auth: AuthConfig
   readonly jaasFile: JaasFile
   readonly admin: AdminConfig
   readonly metrics: MetricsConfig
-  readonly audit: Values<AuditKeys>
+  readonly audit: ConfigValues<AuditKeys>
   readonly tls: { readonly client: TlsConfig; readonly quorum: TlsConfig }
-  readonly features: Values<FeatureKeys>
+  readonly features: ConfigValues<FeatureKeys>
   /** The settings of the ensemble, or undefined on a standalone server. */
   readonly quorum: QuorumConfig | undefined
   /** Effective properties as AdminServer's system_properties shows them; secrets are hidden. */
@@ -51,14 +51,14 @@ export interface Config {
   readonly warnings: readonly string[]
 }
 
-interface ClientConfig extends Values<ClientKeys> {
+interface ClientConfig extends ConfigValues<ClientKeys> {
   /** The address for plaintext clients, if there is one. */
   readonly plain: HostPort | undefined
   /** The address for TLS clients, if there is one. */
   readonly secure: HostPort | undefined
 }
 
-export interface LimitsConfig extends Values<LimitKeys> {
+export interface LimitsConfig extends ConfigValues<LimitKeys> {
   readonly maxBufferExtraBytes: number
   /** The size limit for one field of a record. */
   readonly maxFieldBytes: number
@@ -68,7 +68,7 @@ export interface LimitsConfig extends Values<LimitKeys> {
  * The settings for authentication. If sessionRequireClientSASLAuth is on, `enforce` is set to
  * require SASL. `sasl.superUsers` includes the user from the key `superUser`.
  */
-export type AuthConfig = Values<AuthKeys> & {
+export type AuthConfig = ConfigValues<AuthKeys> & {
   readonly digest: { readonly algorithm: DigestAlgorithm }
   /** The scheme x509 is available if there is a TLS port, or if its provider is configured. */
   readonly x509: { readonly isServed: boolean }
@@ -115,16 +115,16 @@ export interface JaasFile {
   readMembers(readFile: ReadFile): QuorumSaslConfig
 }
 
-export type DashboardConfig = Values<DashboardKeys>
+export type DashboardConfig = ConfigValues<DashboardKeys>
 
-export interface AdminConfig extends Values<AdminKeys> {
+export interface AdminConfig extends ConfigValues<AdminKeys> {
   /** The dashboard's settings, or undefined if it is turned off. */
   readonly dashboard: DashboardConfig | undefined
   /** Whether the AdminServer or the dashboard's own port accepts TLS. */
   readonly hasTls: boolean
 }
 
-export interface MetricsConfig extends Omit<Values<MetricsKeys>, 'provider'> {
+export interface MetricsConfig extends Omit<ConfigValues<MetricsKeys>, 'provider'> {
   readonly provider: 'default' | 'prometheus'
   /** Empty unless the provider is Prometheus. */
   readonly ports: readonly MetricsPort[]
@@ -146,7 +146,7 @@ export interface StoreConfig {
   readonly type: 'JKS' | 'PEM' | 'PKCS12' | 'BCFKS'
 }
 
-export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStore'> {
+export interface TlsConfig extends Omit<ConfigValues<TlsKeys>, 'keyStore' | 'trustStore'> {
   readonly keyStore: StoreConfig | undefined
   readonly trustStore: StoreConfig | undefined
   /**
@@ -158,7 +158,7 @@ export interface TlsConfig extends Omit<Values<TlsKeys>, 'keyStore' | 'trustStor
   readonly reloadCertFiles: boolean
 }
 
-export interface QuorumConfig extends Values<QuorumKeys> {
+export interface QuorumConfig extends ConfigValues<QuorumKeys> {
   readonly serverId: PeerId
   /** The role in this member's `server.N` line, or `peerType` if it has no such line. */
   readonly role: MemberRole
@@ -178,11 +178,11 @@ export interface QuorumConfig extends Values<QuorumKeys> {
    */
   readonly awaitsAllVoters?: boolean
   /** TLS between members. */
-  readonly tls: Values<QuorumTlsKeys>
+  readonly tls: ConfigValues<QuorumTlsKeys>
   readonly sasl: QuorumSaslConfig
 }
 
-export interface QuorumSaslConfig extends Values<QuorumSaslKeys> {
+export interface QuorumSaslConfig extends ConfigValues<QuorumSaslKeys> {
   /** Users that other members may authenticate as; empty unless they use passwords. */
   readonly users: SaslUsers
   /** Undefined unless other members authenticate with Kerberos. */

@@ -4,20 +4,20 @@
  */
 
 import {
-  addLine,
+  addMembershipLine,
   ConfigStringError,
   completeMembership,
-  emptyDraft,
+  emptyMembershipDraft,
   type Membership,
   PEER_ID_MAX,
   parseVersion,
 } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { nextConfigPath } from './dynamic-files.ts'
-import { keptPaths, startWithKept } from './kept-members.ts'
+import { keptMembersPaths, startWithKeptMembers } from './kept-members.ts'
 import type { ParsedSettings } from './keys.ts'
-import { type Findings, shown } from './problems.ts'
-import { commentIn, parseProperties } from './properties.ts'
+import { type ConfigFindings, formatSetting } from './problems.ts'
+import { parseProperties, trailingCommentWarning } from './properties.ts'
 
 export interface ConfiguredEnsemble {
   readonly membership: Membership
@@ -49,7 +49,7 @@ interface Sources {
 }
 
 /** Reads what the sources contain about the ensemble; mistakes are reported in `findings`. */
-export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEnsemble {
+export function readEnsemble(sources: Sources, findings: ConfigFindings): ConfiguredEnsemble {
   const { path: configPath, entries, read } = sources
   const { dynamicConfigPath } = read.quorum
   const { dataDir = '' } = read.basic
@@ -62,7 +62,7 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
   if (configPath === undefined) return alone
   // The member may have saved a copy of the membership in its data directory. If reconfig is
   // disabled, ignore that copy. Use only zoo.cfg and its dynamic files, as Apache does.
-  const paths = read.features.reconfigEnabled ? keptPaths(configPath, dataDir) : undefined
+  const paths = read.features.reconfigEnabled ? keptMembersPaths(configPath, dataDir) : undefined
   const kept = paths && readWhole(sources, paths.committed, findings)
   const next = [nextConfigPath(configPath), ...(paths === undefined ? [] : [paths.next])]
     .map(path => readWhole(sources, path, findings))
@@ -72,7 +72,7 @@ export function readEnsemble(sources: Sources, findings: Findings): ConfiguredEn
   // `filed` is the membership from zoo.cfg or its dynamic file. It is undefined if that membership
   // is invalid, and the problem has then already been added to `findings`.
   if (filed === undefined || newest !== kept) return { ...alone, lastSeen }
-  const membership = startWithKept(kept, filed, own.serverId, paths!.committed, findings)
+  const membership = startWithKeptMembers(kept, filed, own.serverId, paths!.committed, findings)
   return { membership, lastSeen, isKept: true, ...own }
 }
 
@@ -81,7 +81,7 @@ function newerOf(a: Membership | undefined, b: Membership | undefined): Membersh
   return a === undefined || (b !== undefined && b.version > a.version) ? b : a
 }
 
-const NO_MEMBERS: Membership = completeMembership(emptyDraft())
+const NO_MEMBERS: Membership = completeMembership(emptyMembershipDraft())
 
 function isMembershipKey(key: string): boolean {
   return /^(server|group|weight)\./.test(key)
@@ -94,7 +94,7 @@ function membershipEntries(entries: ReadonlyMap<string, string>): [string, strin
 function readDynamic(
   sources: Sources,
   dynamicConfigPath: string,
-  findings: Findings,
+  findings: ConfigFindings,
 ): Membership | undefined {
   for (const key of sources.entries.keys()) {
     if (isMembershipKey(key)) {
@@ -132,17 +132,21 @@ function versionOfName(path: string): string | undefined {
  * Reads a dynamic configuration file that includes a `version` line. Returns undefined if the file
  * doesn't exist.
  */
-function readWhole(sources: Sources, path: string, findings: Findings): Membership | undefined {
+function readWhole(
+  sources: Sources,
+  path: string,
+  findings: ConfigFindings,
+): Membership | undefined {
   const text = sources.readFile(path)
   if (text === undefined) return undefined
   return readLines(readEntries(text, path, findings), sources.read, path, findings)
 }
 
-function readEntries(text: string, path: string, findings: Findings): Map<string, string> {
+function readEntries(text: string, path: string, findings: ConfigFindings): Map<string, string> {
   const { entries, problems } = parseProperties(text)
   for (const problem of problems) findings.problem(`${path}: ${problem}`)
   for (const [key, value] of entries) {
-    const comment = commentIn(key, value)
+    const comment = trailingCommentWarning(key, value)
     if (comment !== undefined) findings.warn(comment)
   }
   return new Map(entries)
@@ -152,13 +156,16 @@ function readLines(
   entries: Iterable<readonly [string, string]>,
   { quorum }: ParsedSettings,
   where: string,
-  findings: Findings,
+  findings: ConfigFindings,
 ): Membership | undefined {
-  const draft = emptyDraft()
+  const draft = emptyMembershipDraft()
   const areRead = [...entries].map(([key, value]) =>
     attempt(findings, () => {
       if (key === 'version') draft.version = parseVersion(value)
-      else if (!isMembershipKey(key) || !addLine(draft, key, value, quorum.multiAddress.enabled)) {
+      else if (
+        !isMembershipKey(key) ||
+        !addMembershipLine(draft, key, value, quorum.multiAddress.enabled)
+      ) {
         throw new ConfigStringError(
           `${key} in ${where}: expected server.N, group.N and weight.N lines only`,
         )
@@ -174,7 +181,7 @@ function readLines(
 /**
  * Runs `action`. If it throws a ConfigStringError, reports that as a problem and returns undefined.
  */
-function attempt<T>(findings: Findings, action: () => T): T | undefined {
+function attempt<T>(findings: ConfigFindings, action: () => T): T | undefined {
   try {
     return action()
   } catch (error) {
@@ -192,7 +199,7 @@ export function myIdPath(dataDir: string): string {
 function readServerId(
   dataDir: string,
   readFile: ReadFile,
-  findings: Findings,
+  findings: ConfigFindings,
 ): Pick<ConfiguredEnsemble, 'serverId' | 'serverIdProblem'> {
   const none = { serverId: undefined, serverIdProblem: undefined }
   if (dataDir === '') return none
@@ -203,7 +210,7 @@ function readServerId(
   if (/^\d{1,10}$/.test(line) && Number(line) <= PEER_ID_MAX) {
     return { ...none, serverId: Number(line) }
   }
-  const problem = `${shown(path, line)}: expected one line with a number from 0 to ${PEER_ID_MAX}`
+  const problem = `${formatSetting(path, line)}: expected one line with a number from 0 to ${PEER_ID_MAX}`
   // A standalone server doesn't need its id, so it accepts any number, such as the -1 that some
   // templates write. Other text is an error. Apache does the same.
   if (!/^[+-]?\d{1,19}$/.test(line)) findings.problem(problem)

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { configFromEnvironment, type EnvironmentSetup } from './env.ts'
 import { splitWords, systemPropertiesOf } from './jvm-flags.ts'
-import { ConfigError, Findings } from './problems.ts'
+import { ConfigError, ConfigFindings } from './problems.ts'
 
 function setup(
   environment: Record<string, string>,
@@ -147,7 +147,7 @@ test('errors about variables name the keys that they set', () => {
 })
 
 test('-D flags in JVMFLAGS and SERVER_JVMFLAGS are read', () => {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const properties = systemPropertiesOf(
     new Map([
       ['SERVER_JVMFLAGS', '-Dzookeeper.snapCount=1 -Dzookeeper.a="b c" -Dflag'],
@@ -187,11 +187,11 @@ test('variables that a JVM reads are read in its order, and others cause a warni
   const environment = new Map<string, string>()
   for (const variable of order) {
     environment.set(variable, `-Dzookeeper.x="${variable}" -D${variable}`)
-    const properties = systemPropertiesOf(new Map([...environment].reverse()), new Findings())
+    const properties = systemPropertiesOf(new Map([...environment].reverse()), new ConfigFindings())
     deepEqual(properties.get('zookeeper.x'), variable)
     equal(properties.size, environment.size + 1)
   }
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const others = {
     JAVA_OPTS: '-Xmx1g -Dzookeeper.skipACL=yes',
     KAFKA_OPTS: '-Djava.security.auth.login.config=/jaas',
@@ -224,7 +224,7 @@ test('an unclosed quotation mark is an error that does not show the text', () =>
 })
 
 test('flags that another variable has contributed to SERVER_JVMFLAGS cause no warning', () => {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const part = '-Dzookeeper.skipACL=yes'
   const variables = { PART: part, SERVER_JVMFLAGS: `-Dzookeeper.snapCount=9 ${part}` }
   equal(systemPropertiesOf(new Map(Object.entries(variables)), findings).size, 2)

@@ -7,14 +7,14 @@ import { checkForeignVariables } from './image/foreign-variables.ts'
 import { checkKnownPlaces, type ListFolder } from './image/known-places.ts'
 import {
   type Environment,
-  type Layout,
+  type ImageLayout,
+  imitatedImage,
   type NewFile,
-  standsInFor,
   withStandInDefaults,
 } from './image/layout.ts'
 import { officialLayout } from './image/official.ts'
 import { checkProtections, warnOfAnonymous } from './image/protections.ts'
-import { Findings, shown } from './problems.ts'
+import { ConfigFindings, formatSetting } from './problems.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
 interface EnvironmentInput {
@@ -44,10 +44,10 @@ const SERVER_ID = '1'
  * variables. Throws ConfigError with all problems.
  */
 export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const { environment, readFile } = input
   const layout =
-    standsInFor(environment) === 'bitnami'
+    imitatedImage(environment) === 'bitnami'
       ? bitnamiLayout(environment, readFile, findings)
       : officialLayout(environment, findings)
   const { path, text: generated } = layout.zooCfg
@@ -79,13 +79,13 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
  * Runs a container's start-up checks before any file is written. Returns `config` with the warnings
  * of those checks added. Throws ConfigError if a check fails.
  */
-export function checkStart(
+export function checkContainerStart(
   config: Config,
   environment: Environment,
   readFile: ReadFile,
   list: ListFolder,
 ): Config {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const variables = new BitnamiVariables(environment, readFile, findings)
   checkProtections(config, variables, findings)
   checkKnownPlaces(config, environment, list, findings)
@@ -100,9 +100,9 @@ export function checkStart(
  * contradicts the existing file, because two members could end up with the same id.
  */
 function serverId(
-  { dataDir, ids }: Layout,
+  { dataDir, ids }: ImageLayout,
   readFile: ReadFile,
-  findings: Findings,
+  findings: ConfigFindings,
 ): NewFile | undefined {
   const path = myIdPath(dataDir)
   // Treat an empty myid file as missing, because a power failure right after the first start can
@@ -113,16 +113,18 @@ function serverId(
     if (existing === undefined) return { path, text: `${wanted}\n` }
     const found = existing.split(/\r?\n/)[0]!.trim()
     if (found !== wanted.trim()) {
-      findings.problem(`${shown(name, wanted)}: ${path} says ${found}; expected that number`)
+      findings.problem(
+        `${formatSetting(name, wanted)}: ${path} says ${found}; expected that number`,
+      )
     }
   }
   return existing === undefined ? { path, text: `${SERVER_ID}\n` } : undefined
 }
 
 function warnIgnored(
-  { zooCfg, written }: Layout,
+  { zooCfg, written }: ImageLayout,
   environment: Environment,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
   const ignored = written.filter(name => (environment.get(name) ?? '') !== '')
   if (ignored.length > 0) {
@@ -136,7 +138,7 @@ function warnIgnored(
  * passwords, every member is open to all. There is no warning for the variables that Kubernetes
  * creates for Services called `zoo` or `zookeeper`.
  */
-function warnUnread(layout: Layout, environment: Environment, findings: Findings): void {
+function warnUnread(layout: ImageLayout, environment: Environment, findings: ConfigFindings): void {
   const unread = [...environment]
     .filter(([name]) => /^ZOO(KEEPER)?_/.test(name) && !layout.isRead(name))
     .filter(([name, value]) => !/_(SERVICE|PORT_\d+)_/.test(name) && !value.includes('://'))

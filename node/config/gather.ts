@@ -1,10 +1,10 @@
 /** Merges zoo.cfg and system properties with Apache's precedence (see `KeySource` in key.ts). */
-import type { PropertyOf } from './jaas.ts'
+import type { SystemPropertyLookup } from './jaas.ts'
 import type { Key } from './key.ts'
 import { findKey } from './keys.ts'
-import type { Findings } from './problems.ts'
-import { commentIn } from './properties.ts'
-import { HIDDEN } from './secret.ts'
+import type { ConfigFindings } from './problems.ts'
+import { trailingCommentWarning } from './properties.ts'
+import { REDACTED_TEXT } from './secret.ts'
 import type { RawSettings } from './settings.ts'
 import { PROPERTY_PREFIX, UnreadKeys } from './unread-keys.ts'
 
@@ -19,7 +19,7 @@ interface Gathered {
    * Looks up a system property by name. Unlike `properties`, this function returns the real values
    * of secrets.
    */
-  readonly propertyOf: PropertyOf
+  readonly propertyOf: SystemPropertyLookup
   /** Whether the value of a key must not be shown. */
   readonly isSecret: (name: string) => boolean
 }
@@ -32,10 +32,10 @@ const JAVA_STORES = 'javax.net.ssl.'
  * a warning that suggests the most similar known key. The value of an unknown key is never shown,
  * because it may be a secret.
  */
-export function gather(
+export function mergeConfigSources(
   entries: ReadonlyMap<string, string>,
   systemProperties: ReadonlyMap<string, string>,
-  findings: Findings,
+  findings: ConfigFindings,
 ): Gathered {
   const given = new Map<string, string>()
   const properties = new Map(systemProperties)
@@ -50,10 +50,10 @@ export function gather(
       properties.set(PROPERTY_PREFIX + name, value)
     }
     if (key === undefined || key.source === 'jvm') {
-      if (unread.takes(name)) findings.warn(unreadInZooCfg(name, unread))
+      if (unread.takes(name)) findings.warn(unreadKeysInZooCfg(name, unread))
       continue
     }
-    const comment = key.type.kind === 'secret' ? undefined : commentIn(name, value)
+    const comment = key.type.kind === 'secret' ? undefined : trailingCommentWarning(name, value)
     if (comment !== undefined) findings.warn(comment)
     const before = given.get(name)
     if (before !== undefined && before !== value) {
@@ -66,7 +66,7 @@ export function gather(
   return {
     given,
     properties: new Map(
-      [...properties].map(([name, value]) => [name, isSecret(name) ? HIDDEN : value]),
+      [...properties].map(([name, value]) => [name, isSecret(name) ? REDACTED_TEXT : value]),
     ),
     propertyOf: name => properties.get(name),
     isSecret,
@@ -77,7 +77,11 @@ export function gather(
  * Converts the name of a system property to the name of its key in keys.ts. Returns undefined if
  * the property isn't one of our keys.
  */
-function nameOfProperty(name: string, unread: UnreadKeys, findings: Findings): string | undefined {
+function nameOfProperty(
+  name: string,
+  unread: UnreadKeys,
+  findings: ConfigFindings,
+): string | undefined {
   const key = findKey(name)
   if (!name.startsWith(PROPERTY_PREFIX)) {
     if (key?.source === 'jvm') return name
@@ -116,7 +120,7 @@ function unreadProperty(
 }
 
 /** Explains why a key has no effect in zoo.cfg. */
-export function unreadInZooCfg(name: string, unread: UnreadKeys): string {
+export function unreadKeysInZooCfg(name: string, unread: UnreadKeys): string {
   const start = `${name} in zoo.cfg has no effect`
   if (findKey(name)?.source === 'jvm') {
     return `${start}; it is a JVM system property, so set -D${name} in SERVER_JVMFLAGS`

@@ -7,16 +7,16 @@
 import { buildClientLogins, buildQuorumSasl } from './build-security.ts'
 import type { ClientLogins, JaasFile, QuorumSaslConfig } from './config.ts'
 import type { ReadFile } from './ensemble.ts'
-import type { PropertyOf } from './jaas.ts'
+import type { SystemPropertyLookup } from './jaas.ts'
 import type { ParsedSettings } from './keys.ts'
-import { Findings } from './problems.ts'
+import { ConfigFindings } from './problems.ts'
 import { SaslSections } from './sasl-users.ts'
 
 export class JaasFileReader implements JaasFile {
   readonly #settings: ParsedSettings
-  readonly #propertyOf: PropertyOf
+  readonly #propertyOf: SystemPropertyLookup
 
-  constructor(settings: ParsedSettings, propertyOf: PropertyOf) {
+  constructor(settings: ParsedSettings, propertyOf: SystemPropertyLookup) {
     this.#settings = settings
     this.#propertyOf = propertyOf
   }
@@ -35,8 +35,8 @@ export class JaasFileReader implements JaasFile {
     return this.#read(readFile, sections => buildQuorumSasl(this.#settings, sections))
   }
 
-  #read<T>(readFile: ReadFile, build: (sections: SaslSections, findings: Findings) => T): T {
-    const findings = new Findings()
+  #read<T>(readFile: ReadFile, build: (sections: SaslSections, findings: ConfigFindings) => T): T {
+    const findings = new ConfigFindings()
     const { path } = this.#settings.auth.sasl
     const result = build(new SaslSections(path, readFile, this.#propertyOf, findings), findings)
     findings.throwIfAny()

@@ -69,7 +69,7 @@ function parseModule(tokens: Tokens): LoginModule {
 }
 
 /** Returns the value of a system property, or undefined if it isn't set. */
-export type PropertyOf = (name: string) => string | undefined
+export type SystemPropertyLookup = (name: string) => string | undefined
 
 /** Thrown if `${name}` refers to a system property that is missing or empty. */
 export class MissingProperty extends Error {
@@ -85,7 +85,7 @@ export class MissingProperty extends Error {
  * whole file in that case. We call this function only for the values that we use, so a missing
  * property elsewhere in the file does no harm.
  */
-export function expand(text: string, propertyOf: PropertyOf): string {
+export function expandSystemProperties(text: string, propertyOf: SystemPropertyLookup): string {
   return text.replaceAll(
     /\$\{\{(?:[^]*?\}\}|[^]*$)|\$\{(?:([^}]*)\}|[^}]*$)/g,
     (whole, name?: string) => {

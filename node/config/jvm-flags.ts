@@ -3,7 +3,7 @@
  * administrators set system properties like this, in variables that zkServer.sh or the JVM itself
  * reads.
  */
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 
 /** Variables that configure or monitor a Java process, and what to use instead. */
 const JAVA_ONLY: readonly (readonly [string, string])[] = [
@@ -34,7 +34,7 @@ const OURS = /(^|[\s"'])-D(zookeeper\.|jute\.|java\.security\.auth\.login\.confi
  */
 export function systemPropertiesOf(
   environment: ReadonlyMap<string, string>,
-  findings: Findings,
+  findings: ConfigFindings,
 ): ReadonlyMap<string, string> {
   const properties = new Map<string, string>()
   const takeAll = (variables: readonly string[]): void => {
@@ -64,7 +64,7 @@ function takeFlags(
   variable: string,
   text: string,
   properties: Map<string, string>,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
   const words = splitWords(text)
   if (words === undefined) {

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { printMembership } from '../../lib/wire/config-string.ts'
 import type { Config } from './config.ts'
-import { keptPaths } from './kept-members.ts'
+import { keptMembersPaths } from './kept-members.ts'
 import { ConfigError } from './problems.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
@@ -128,6 +128,6 @@ test('the newer of two proposals counts, unless it is committed', () => {
 })
 
 test('the members are kept beside the data unless zoo.cfg is there too', () => {
-  equal(keptPaths('/data/conf/zoo.cfg', '/data/'), undefined)
-  equal(keptPaths('/data-conf/zoo.cfg', '/data')?.committed, '/data/membership')
+  equal(keptMembersPaths('/data/conf/zoo.cfg', '/data/'), undefined)
+  equal(keptMembersPaths('/data-conf/zoo.cfg', '/data')?.committed, '/data/membership')
 })

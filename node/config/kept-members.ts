@@ -5,16 +5,16 @@
  * membership, and may serve a tree that lacks acknowledged writes.
  */
 import {
+  findMember,
   hasSameMembers,
   isAnyHost,
   type Member,
   type Membership,
-  memberOf,
 } from '../../lib/wire/config-string.ts'
 import { hexDigits, type PeerId } from '../../lib/wire/ids.ts'
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 
-export interface KeptPaths {
+export interface KeptMembersPaths {
   readonly committed: string
   /** The file for a membership that has been proposed but isn't known to be committed. */
   readonly next: string
@@ -25,7 +25,10 @@ export interface KeptPaths {
  * itself inside the data directory. No copy is needed then, because the dynamic configuration files
  * next to zoo.cfg last as long as the data.
  */
-export function keptPaths(configPath: string, dataDir: string): KeptPaths | undefined {
+export function keptMembersPaths(
+  configPath: string,
+  dataDir: string,
+): KeptMembersPaths | undefined {
   const folder = dataDir.replace(/(.)\/+$/, '$1')
   if (folder === '' || configPath.startsWith(`${folder}/`)) return undefined
   return { committed: `${folder}/membership`, next: `${folder}/membership.next` }
@@ -36,12 +39,12 @@ export function keptPaths(configPath: string, dataDir: string): KeptPaths | unde
  * directory, and was read from the file `path`. `filed` is the server list in zoo.cfg. Call this
  * only if `kept` is newer than `filed`.
  */
-export function startWithKept(
+export function startWithKeptMembers(
   kept: Membership,
   filed: Membership,
   me: PeerId | undefined,
   path: string,
-  findings: Findings,
+  findings: ConfigFindings,
 ): Membership {
   const version = hexDigits(kept.version)
   if (!haveCommonPlace(kept, filed)) {
@@ -58,8 +61,8 @@ export function startWithKept(
         `zoo.cfg instead, add version=${version} to it`,
     )
   }
-  const own = me === undefined ? undefined : memberOf(filed, me)
-  if (own === undefined || memberOf(kept, own.id) !== undefined) return kept
+  const own = me === undefined ? undefined : findMember(filed, me)
+  if (own === undefined || findMember(kept, own.id) !== undefined) return kept
   // zoo.cfg lists this member, but the newer membership in the data directory doesn't. So the
   // member either has been removed or hasn't joined yet. Start it as an observer, so that it can't
   // vote. Also lower the version of its configuration by one. The other members' configuration then

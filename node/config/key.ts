@@ -55,7 +55,9 @@ export interface Key<T = unknown> extends Value<T> {
    * suffix.
    */
   readonly name: string
-  /** The name as it is declared in its table, before `prefixed` adds a prefix such as `ssl.`. */
+  /**
+   * The name as it is declared in its table, before `withKeyPrefix` adds a prefix such as `ssl.`.
+   */
   readonly declaredAs: string
   readonly source: KeySource
   readonly use: KeyUse
@@ -64,8 +66,10 @@ export interface Key<T = unknown> extends Value<T> {
 }
 
 /** The configuration that a table describes. Times are in milliseconds, sizes in bytes. */
-export type Values<Table> = {
-  readonly [Field in keyof Table]: Table[Field] extends Key<infer T> ? T : Values<Table[Field]>
+export type ConfigValues<Table> = {
+  readonly [Field in keyof Table]: Table[Field] extends Key<infer T>
+    ? T
+    : ConfigValues<Table[Field]>
 }
 
 interface Range {
@@ -75,7 +79,7 @@ interface Range {
 }
 
 const INTEGER_MAX = 0x7fff_ffff
-export const PORTS: Range = { max: 0xffff }
+export const PORT_RANGE: Range = { max: 0xffff }
 
 export function booleanValue(value: boolean, otherwise: boolean = false): Value<boolean> {
   return { type: { kind: 'boolean', otherwise }, default: String(value), unit: '' }
@@ -106,36 +110,36 @@ function integer({ min = 0, max = INTEGER_MAX, raiseTo = min }: Range): KeyType 
   return { kind: 'integer', min, max, raiseTo }
 }
 
-export function fraction(value: number, min: number = 0, max: number = 1): Value<number> {
+export function fractionValue(value: number, min: number = 0, max: number = 1): Value<number> {
   return { type: { kind: 'number', min, max }, default: String(value), unit: '' }
 }
 
-export function choice<const T extends string>(value: T, choices: readonly T[]): Value<T> {
+export function choiceValue<const T extends string>(value: T, choices: readonly T[]): Value<T> {
   return { type: { kind: 'choice', choices }, default: value, unit: '' }
 }
 
-export function text(value: string): Value<string> {
+export function textValue(value: string): Value<string> {
   return { type: { kind: 'text' }, default: value, unit: '' }
 }
 
-export function host(value: string): Value<string> {
+export function hostValue(value: string): Value<string> {
   return { type: { kind: 'host' }, default: value, unit: '' }
 }
 
-export function optional(kind: 'text' | 'host' | 'path'): Value<string | undefined> {
+export function optionalValue(kind: 'text' | 'host' | 'path'): Value<string | undefined> {
   return { type: { kind }, default: '', unit: '' }
 }
 
-export function list(value: string = ''): Value<readonly string[]> {
+export function listValue(value: string = ''): Value<readonly string[]> {
   return { type: { kind: 'list' }, default: value, unit: '' }
 }
 
-export function secret(): Value<Secret | undefined> {
+export function secretValue(): Value<Secret | undefined> {
   return { type: { kind: 'secret' }, default: '', unit: '' }
 }
 
 /** The values of all keys of a family (`superUser.1`, `superUser.2`), sorted by suffix. */
-export function family({ type }: Value<unknown>): Value<readonly string[]> {
+export function familyValues({ type }: Value<unknown>): Value<readonly string[]> {
   return { type, default: '', unit: '' }
 }
 
@@ -145,25 +149,25 @@ export function membershipLine(): Value<undefined> {
 
 /** Declares a key that can only be set in zoo.cfg. */
 export function zooCfg<T>(name: string, value: Value<T>): Key<T> {
-  return keyFrom('zoo.cfg', name, value)
+  return declareKey('zoo.cfg', name, value)
 }
 
 /** Declares a property that can be set in zoo.cfg or on the command line. */
 export function property<T>(name: string, value: Value<T>): Key<T> {
-  return keyFrom('property', name, value)
+  return declareKey('property', name, value)
 }
 
 /** Declares a system property whose name doesn't start with `zookeeper.`. */
-export function jvm<T>(name: string, value: Value<T>): Key<T> {
-  return keyFrom('jvm', name, value)
+export function jvmProperty<T>(name: string, value: Value<T>): Key<T> {
+  return declareKey('jvm', name, value)
 }
 
 /** Declares a key of zoo.cfg whose default comes from a system property. */
-export function both<T>(name: string, value: Value<T>): Key<T> {
-  return keyFrom('both', name, value)
+export function zooCfgOrProperty<T>(name: string, value: Value<T>): Key<T> {
+  return declareKey('both', name, value)
 }
 
-export function keyFrom<T>(source: KeySource, name: string, value: Value<T>): Key<T> {
+export function declareKey<T>(source: KeySource, name: string, value: Value<T>): Key<T> {
   return { name, declaredAs: name, source, ...value, use: 'honoured', reason: '' }
 }
 
@@ -172,15 +176,17 @@ export function isKey(entry: object): entry is Key {
 }
 
 /** All keys of a table and of the tables in it. */
-export function keysOf(table: object): readonly Key[] {
-  return Object.values(table).flatMap((entry: object) => (isKey(entry) ? [entry] : keysOf(entry)))
+export function keysInTable(table: object): readonly Key[] {
+  return Object.values(table).flatMap((entry: object) =>
+    isKey(entry) ? [entry] : keysInTable(entry),
+  )
 }
 
 /** Returns a copy of the table in which the name of every key starts with `prefix`. */
-export function prefixed<Table extends object>(prefix: string, table: Table): Table {
+export function withKeyPrefix<Table extends object>(prefix: string, table: Table): Table {
   const entries = Object.entries(table).map(([field, entry]: [string, object]) => [
     field,
-    isKey(entry) ? { ...entry, name: prefix + entry.name } : prefixed(prefix, entry),
+    isKey(entry) ? { ...entry, name: prefix + entry.name } : withKeyPrefix(prefix, entry),
   ])
   return Object.fromEntries(entries) as Table
 }
@@ -189,7 +195,7 @@ export function prefixed<Table extends object>(prefix: string, table: Table): Ta
  * Checks whether a key stands for a family of keys that differ only in their suffix, such as
  * `server.N`.
  */
-export function isFamily(key: Key): boolean {
+export function isKeyFamily(key: Key): boolean {
   return key.name.endsWith('.N')
 }
 

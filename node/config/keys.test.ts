@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type KeySource, keysOf } from './key.ts'
-import { DOCUMENTED_NAMES, findKey, KEYS, nearestKey, TABLES } from './keys.ts'
+import { type KeySource, keysInTable } from './key.ts'
+import { CONFIG_KEYS, DOCUMENTED_NAMES, findKey, KEY_TABLES, nearestKey } from './keys.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
 
 /** Every key that Apache 3.9 reads. */
@@ -114,7 +114,7 @@ const OWN: ReadonlySet<string> = new Set([
   'sasl.rootUsers',
   'ruok.failsInConflict',
   'metricsProvider.httpsPort',
-  ...keysOf(TABLES.metricsTls).map(key => key.name),
+  ...keysInTable(KEY_TABLES.metricsTls).map(key => key.name),
   'quorum.compression',
   'fsync.quickms',
   'fsync.direct',
@@ -132,7 +132,7 @@ const OWN: ReadonlySet<string> = new Set([
 test('the table has every key that Apache reads, with its source, and few others', () => {
   for (const [source, text] of Object.entries(REFERENCE)) {
     const expected = text.trim().split(/\s+/).sort()
-    const found = KEYS.filter(key => key.source === source && !OWN.has(key.name)).map(
+    const found = CONFIG_KEYS.filter(key => key.source === source && !OWN.has(key.name)).map(
       key => key.name,
     )
     ok(expected.length > 0)
@@ -141,8 +141,8 @@ test('the table has every key that Apache reads, with its source, and few others
 })
 
 test('names are unique, and keys without a use have a reason', () => {
-  equal(new Set(KEYS.map(key => key.name)).size, KEYS.length)
-  for (const key of KEYS) {
+  equal(new Set(CONFIG_KEYS.map(key => key.name)).size, CONFIG_KEYS.length)
+  for (const key of CONFIG_KEYS) {
     equal(key.reason === '', key.use === 'honoured', key.name)
     ok(key.reason === '' || key.reason.endsWith('.'), key.name)
   }
@@ -151,7 +151,7 @@ test('names are unique, and keys without a use have a reason', () => {
 test('every default is a value that the key may have', () => {
   // A problem would be thrown.
   const { warnings } = parseZooCfg({
-    text: `dataDir=/d\nclientPort=1\n${KEYS.filter(
+    text: `dataDir=/d\nclientPort=1\n${CONFIG_KEYS.filter(
       key => key.default !== '' && key.source !== 'jvm' && !key.name.endsWith('.N'),
     )
       .map(key => `${key.name}=${key.default}`)
@@ -159,7 +159,7 @@ test('every default is a value that the key may have', () => {
       .join('\n')}`,
     path: undefined,
     systemProperties: new Map(
-      KEYS.filter(key => key.source === 'jvm' && key.default !== '').map(key => [
+      CONFIG_KEYS.filter(key => key.source === 'jvm' && key.default !== '').map(key => [
         key.name,
         key.default,
       ]),

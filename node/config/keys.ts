@@ -1,5 +1,12 @@
 /** All configuration keys by topic. `npm run generate` generates docs/reference/configuration.md from them. */
-import { familyPrefix, isFamily, type Key, keysOf, prefixed, type Values } from './key.ts'
+import {
+  type ConfigValues,
+  familyPrefix,
+  isKeyFamily,
+  type Key,
+  keysInTable,
+  withKeyPrefix,
+} from './key.ts'
 import { AdminKeys, DashboardKeys, MetricsKeys } from './keys/admin.ts'
 import { BasicKeys, ClientKeys, ClientPortKeys, FeatureKeys, SessionKeys } from './keys/basic.ts'
 import { LimitKeys, ThrottleKeys } from './keys/limits.ts'
@@ -38,24 +45,24 @@ class Tables {
   auth: AuthKeys = new AuthKeys()
   audit: AuditKeys = new AuditKeys()
   certReload: CertReloadKeys = new CertReloadKeys()
-  tls: TlsKeys = prefixed('ssl.', new TlsKeys())
-  memberTls: TlsKeys = prefixed('ssl.quorum.', new MemberTlsKeys())
+  tls: TlsKeys = withKeyPrefix('ssl.', new TlsKeys())
+  memberTls: TlsKeys = withKeyPrefix('ssl.quorum.', new MemberTlsKeys())
   admin: AdminKeys = new AdminKeys()
   dashboard: DashboardKeys = new DashboardKeys()
   metrics: MetricsKeys = new MetricsKeys()
-  metricsTls: MetricsTlsKeys = prefixed('metricsProvider.ssl.', new MetricsTlsKeys())
+  metricsTls: MetricsTlsKeys = withKeyPrefix('metricsProvider.ssl.', new MetricsTlsKeys())
   features: FeatureKeys = new FeatureKeys()
 }
 
 /** The values of all keys as they were read, before build.ts derives the Config from them. */
-export type ParsedSettings = Values<Tables>
+export type ParsedSettings = ConfigValues<Tables>
 
-export const TABLES: Tables = new Tables()
+export const KEY_TABLES: Tables = new Tables()
 
-export const KEYS: readonly Key[] = [...keysOf(TABLES), ...UNUSED_KEYS]
+export const CONFIG_KEYS: readonly Key[] = [...keysInTable(KEY_TABLES), ...UNUSED_KEYS]
 
-const BY_NAME: ReadonlyMap<string, Key> = new Map(KEYS.map(key => [key.name, key]))
-const FAMILIES: readonly Key[] = KEYS.filter(isFamily)
+const BY_NAME: ReadonlyMap<string, Key> = new Map(CONFIG_KEYS.map(key => [key.name, key]))
+const FAMILIES: readonly Key[] = CONFIG_KEYS.filter(isKeyFamily)
 
 /**
  * Apache's documentation of 3.9 describes some keys under names that its code never reads. This
@@ -96,7 +103,7 @@ export function nearestKey(name: string): Key | undefined {
   // A short name is similar to many keys, so at most a third of it may differ.
   let nearest = Math.min(SUGGESTION_EDITS_MAX, Math.floor(name.length / 3)) + 1
   let found: Key | undefined
-  for (const key of KEYS) {
+  for (const key of CONFIG_KEYS) {
     const edits = editDistance(wanted, key.name.toLowerCase(), nearest)
     if (edits < nearest) {
       nearest = edits

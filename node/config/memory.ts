@@ -72,6 +72,6 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
 }
 
 /** Returns the memory limit that a member needs in order to have `dataBytes` for its znodes. */
-export function limitFor(dataBytes: number): number {
+export function memoryLimitForData(dataBytes: number): number {
   return RUNTIME_BYTES + Math.ceil((dataBytes * 4) / 3)
 }

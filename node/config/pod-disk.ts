@@ -2,15 +2,15 @@
 
 import { unusableListReason } from './adopted-disk.ts'
 import { incompleteDiskReason } from './foreign-disk.ts'
-import { otherDomain, otherNamespace } from './pod-domain.ts'
+import { findForeignDomain, findForeignNamespace } from './pod-domain.ts'
 import {
   hasLogVolume,
   isMigrating,
-  lineOf,
-  membersOf,
+  lineValueForId,
   type PodDisk,
-  type PodWorld,
-  presentCreation,
+  type PodEnvironment,
+  savedMembersFile,
+  uidOfClusterBeingCreated,
 } from './pod-facts.ts'
 
 export type DiskClass =
@@ -36,13 +36,13 @@ export type DiskClass =
   /** The disk may hold the only copy of some data, so an administrator has to decide. */
   | { readonly is: 'unusable'; readonly reason: string }
 
-export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskClass {
-  const removedAt = lineOf(world.wipe, id)
+export function classifyDisk(world: PodEnvironment, disk: PodDisk, id: number): DiskClass {
+  const removedAt = lineValueForId(world.wipe, id)
   const incomplete = disk.foreign && incompleteDiskReason(disk.foreign)
   if (incomplete !== undefined && removedAt === undefined && !world.isEphemeral) {
     return { is: 'unusable', reason: incomplete }
   }
-  const restored = lineOf(world.restored, id)
+  const restored = lineValueForId(world.restored, id)
   if (disk.hasData && restored !== undefined && restored !== disk.restored) {
     return classifySnapshot(world, disk)
   }
@@ -51,7 +51,7 @@ export function classifyDisk(world: PodWorld, disk: PodDisk, id: number): DiskCl
     : classifyRemoved(world, disk, id, removedAt)
 }
 
-function classifySnapshot(world: PodWorld, { myid, zooCfg, isLogLost }: PodDisk): DiskClass {
+function classifySnapshot(world: PodEnvironment, { myid, zooCfg, isLogLost }: PodDisk): DiskClass {
   if (myid === undefined) {
     return { is: 'unusable', reason: 'the snapshot has no myid; expected one of a volume for data' }
   }
@@ -72,10 +72,15 @@ const LOG_LOST: DiskClass = { is: 'obsolete', version: 'log lost' }
  * the disk has already been erased for this removal, the member keeps the data that it has received
  * since.
  */
-function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: string): DiskClass {
+function classifyRemoved(
+  world: PodEnvironment,
+  disk: PodDisk,
+  id: number,
+  version: string,
+): DiskClass {
   const isOlder =
     version !== disk.wipedAt ||
-    isOfEarlierCreation(disk, presentCreation(world)) ||
+    isOfEarlierCreation(disk, uidOfClusterBeingCreated(world)) ||
     isCopiedCluster(world, disk, id) ||
     ofOtherNamespace(world, disk) !== undefined
   if (isOlder) return { is: 'obsolete', version }
@@ -84,10 +89,10 @@ function classifyRemoved(world: PodWorld, disk: PodDisk, id: number, version: st
 }
 
 /** Classifies the disk of a member that the operator hasn't listed as removed. */
-function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
+function classifyKept(world: PodEnvironment, disk: PodDisk, id: number): DiskClass {
   const otherMember = ofOtherMember(world, disk, id)
   if (otherMember !== undefined && world.isVoter) return { is: 'unusable', reason: otherMember }
-  const isAbandoned = isOfEarlierCreation(disk, presentCreation(world))
+  const isAbandoned = isOfEarlierCreation(disk, uidOfClusterBeingCreated(world))
   const isClone = isCopiedCluster(world, disk, id)
   const elsewhere = isClone ? undefined : ofOtherNamespace(world, disk)
   if (!isAbandoned) {
@@ -105,7 +110,7 @@ function classifyKept(world: PodWorld, disk: PodDisk, id: number): DiskClass {
 }
 
 function ofOtherMember(
-  world: PodWorld,
+  world: PodEnvironment,
   { myid, foreign }: PodDisk,
   id: number,
 ): string | undefined {
@@ -121,12 +126,12 @@ function ofOtherMember(
  * another namespace. The server list on a copied disk names the members of the original cluster,
  * which may still be running.
  */
-function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
+function isCopiedCluster(world: PodEnvironment, disk: PodDisk, id: number): boolean {
   return (
     !isMigrating(world) &&
-    lineOf(world.inherited, id) !== undefined &&
-    otherDomain(membersOf(disk), world.domain) !== undefined &&
-    otherDomain(world.members, world.domain) === undefined
+    lineValueForId(world.inherited, id) !== undefined &&
+    findForeignDomain(savedMembersFile(disk), world.domain) !== undefined &&
+    findForeignDomain(world.members, world.domain) === undefined
   )
 }
 
@@ -134,12 +139,12 @@ function isCopiedCluster(world: PodWorld, disk: PodDisk, id: number): boolean {
  * Checks whether the disk comes from a cluster with the same name in another namespace. If so,
  * returns the reason to refuse the disk.
  */
-function ofOtherNamespace(world: PodWorld, disk: PodDisk): string | undefined {
+function ofOtherNamespace(world: PodEnvironment, disk: PodDisk): string | undefined {
   // Skip this check during a migration, because the old members may have the same names as these
   // pods, in another namespace.
   if (isMigrating(world)) return undefined
   const { podName, domain } = world
-  const namespace = otherNamespace(membersOf(disk), domain)
+  const namespace = findForeignNamespace(savedMembersFile(disk), domain)
   if (namespace === undefined) return undefined
   const expected = 'expected the claim of this pod, or a new ZkCluster over copies of all claims'
   return `the disk is that of ${podName} in namespace ${namespace}; ${expected}`
@@ -167,7 +172,7 @@ function isOfEarlierCreation(disk: PodDisk, firstStartOf: string | undefined): b
  * separate log volume. The member would then not find its old log, and acknowledged writes would be
  * lost.
  */
-function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
+function logMoved(world: PodEnvironment, { zooCfg }: PodDisk): string | undefined {
   if (zooCfg === undefined || hasLogVolume({ zooCfg }) === hasLogVolume(world)) return undefined
   return hasLogVolume(world)
     ? 'the disk holds its transaction log itself; expected a pod without a volume for that'
@@ -181,12 +186,12 @@ function logMoved(world: PodWorld, { zooCfg }: PodDisk): string | undefined {
  * of its ensemble.
  */
 function ofOtherCluster(
-  { podName, isVoter }: PodWorld,
+  { podName, isVoter }: PodEnvironment,
   disk: PodDisk,
   id: number,
 ): string | undefined {
   const own = new RegExp(`^server\\.${id}=(([^.:]+)-\\d+)\\.\\2-headless\\.`, 'm').exec(
-    membersOf(disk),
+    savedMembersFile(disk),
   )?.[1]
   if (!isVoter || own === undefined || own === podName) return undefined
   return `the disk is that of ${own}, and this is ${podName}; expected the claim of this pod`

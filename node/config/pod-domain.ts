@@ -22,7 +22,7 @@ export function ownDomain(given: string, podName: string, hosts: string): string
  * starts with the same label as `domain`. Returns undefined if any of those hosts is in `domain`
  * itself.
  */
-export function otherDomain(lines: string, domain: string): string | undefined {
+export function findForeignDomain(lines: string, domain: string): string | undefined {
   const [service] = domain.split('.')
   const found = [...lines.matchAll(/^server\.\d+=[^.:\s]+\.([^:\\\s]+)/gm)]
     .map(([, each = '']) => each)
@@ -31,10 +31,10 @@ export function otherDomain(lines: string, domain: string): string | undefined {
 }
 
 /**
- * Like `otherDomain`, but compares only the namespace, because a Kubernetes cluster may have
+ * Like `findForeignDomain`, but compares only the namespace, because a Kubernetes cluster may have
  * several DNS domains.
  */
-export function otherNamespace(lines: string, domain: string): string | undefined {
-  const other = otherDomain(lines, domain)?.split('.')[1]
+export function findForeignNamespace(lines: string, domain: string): string | undefined {
+  const other = findForeignDomain(lines, domain)?.split('.')[1]
   return other === domain.split('.')[1] ? undefined : other
 }

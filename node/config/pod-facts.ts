@@ -1,7 +1,7 @@
 import type { ForeignDisk } from './foreign-disk.ts'
 
 /** Describes the pod and the settings that are mounted into it. */
-export interface PodWorld {
+export interface PodEnvironment {
   /** The pod's name, which ends with a dash and its ordinal. */
   readonly podName: string
   /** Id of the member with ordinal 0. */
@@ -77,13 +77,13 @@ export interface PodDisk {
   readonly isLogLost: boolean
   /**
    * The member erases its disk after it has been removed from the configuration. This is the
-   * configuration version (from `PodWorld.wipe`) of the removal for which it last did so.
+   * configuration version (from `PodEnvironment.wipe`) of the removal for which it last did so.
    */
   readonly wipedAt: string | undefined
   /**
    * Set if this disk began as a copy of another member's disk. It is the uid of the ZkCluster that
-   * restored the disk. The member saved that uid from `PodWorld.restored` when it took the disk
-   * over.
+   * restored the disk. The member saved that uid from `PodEnvironment.restored` when it took the
+   * disk over.
    */
   readonly restored: string | undefined
   /**
@@ -99,12 +99,12 @@ export interface PodDisk {
 }
 
 /** Whether the transaction log has a volume of its own. */
-export function hasLogVolume({ zooCfg }: Pick<PodWorld, 'zooCfg'>): boolean {
+export function hasLogVolume({ zooCfg }: Pick<PodEnvironment, 'zooCfg'>): boolean {
   return /^dataLogDir=/m.test(zooCfg)
 }
 
 /** Returns the value of the line that starts with `id=`. */
-export function lineOf(text: string, id: number): string | undefined {
+export function lineValueForId(text: string, id: number): string | undefined {
   const line = text.split('\n').find(each => each.startsWith(`${id}=`))
   return line?.slice(line.indexOf('=') + 1).trim()
 }
@@ -113,12 +113,12 @@ export function lineOf(text: string, id: number): string | undefined {
  * Returns the saved file that has the member's `server.N` lines: the dynamic file if there is one,
  * and otherwise zoo.cfg.
  */
-export function membersOf({ zooCfg = '', dynamicCfg = zooCfg }: PodDisk): string {
+export function savedMembersFile({ zooCfg = '', dynamicCfg = zooCfg }: PodDisk): string {
   return dynamicCfg
 }
 
 /** Whether this pod takes part in a migration. A copy of the pod in another namespace does not. */
-export function isMigrating({ migrating, domain }: PodWorld): boolean {
+export function isMigrating({ migrating, domain }: PodEnvironment): boolean {
   return migrating === domain
 }
 
@@ -126,7 +126,7 @@ export function isMigrating({ migrating, domain }: PodWorld): boolean {
  * Whether the cluster is starting for the first time, so that the voters in `members` may start
  * with empty disks.
  */
-export function isFirstStart({ firstStartUntil = 0, nowSeconds }: PodWorld): boolean {
+export function isFirstStart({ firstStartUntil = 0, nowSeconds }: PodEnvironment): boolean {
   return firstStartUntil > nowSeconds
 }
 
@@ -134,6 +134,6 @@ export function isFirstStart({ firstStartUntil = 0, nowSeconds }: PodWorld): boo
  * Returns the uid of the ZkCluster if that cluster is being created now and this member is one of
  * its first voters. Otherwise returns undefined.
  */
-export function presentCreation(world: PodWorld): string | undefined {
+export function uidOfClusterBeingCreated(world: PodEnvironment): string | undefined {
   return isFirstStart(world) && world.isVoter ? world.firstStartOf : undefined
 }

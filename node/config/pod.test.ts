@@ -2,13 +2,13 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type PodStart, planPodStart } from './pod.ts'
 import { ownDomain } from './pod-domain.ts'
-import type { PodDisk, PodWorld } from './pod-facts.ts'
+import type { PodDisk, PodEnvironment } from './pod-facts.ts'
 
 const MEMBERS = [1, 2, 3]
   .map(id => `server.${id}=zk-${id - 1}.d:2888:3888:participant;0.0.0.0:2181`)
   .join('\n')
 
-const WORLD: PodWorld = {
+const WORLD: PodEnvironment = {
   podName: 'zk-1',
   firstId: 1,
   isVoter: true,
@@ -38,7 +38,10 @@ const EMPTY: PodDisk = {
 
 const USED: PodDisk = { ...EMPTY, myid: '2\n', hasData: true }
 
-function started(world: Partial<PodWorld>, disk: PodDisk): Extract<PodStart, { do: 'start' }> {
+function started(
+  world: Partial<PodEnvironment>,
+  disk: PodDisk,
+): Extract<PodStart, { do: 'start' }> {
   const start = planPodStart({ ...WORLD, ...world }, disk)
   ok(start.do === 'start', JSON.stringify(start))
   return start
@@ -135,7 +138,7 @@ test('a disk whose transaction log is missing or new is refused and kept', () =>
   const refusal = (
     zooCfg: string,
     disk: Partial<PodDisk>,
-    world: Partial<PodWorld> = {},
+    world: Partial<PodEnvironment> = {},
   ): string => {
     return planPodStart({ ...WORLD, ...world, zooCfg }, { ...USED, ...disk }).do
   }
@@ -227,7 +230,7 @@ const domainIn = (namespace: string): string => `zk-headless.${namespace}.svc.cl
 const membersIn = (namespace: string): string =>
   MEMBERS.replaceAll('.d:', `.${domainIn(namespace)}:`)
 
-const IN_COPY: Partial<PodWorld> = {
+const IN_COPY: Partial<PodEnvironment> = {
   domain: domainIn('copy'),
   members: membersIn('copy'),
   inherited: '1=a\n2=b\n3=c\n',
@@ -308,7 +311,7 @@ test('each sign alone decides whether a disk is kept, wiped or refused', () => {
   const removed = { podName: 'zk-3', wipe: '14=0x9\n4=0x5\n' }
   const wiped = { myid: '4', wipedAt: '0x5' }
   const pravega = (line?: string) => ({ zooCfg: 'skipACL=yes\n', dynamicCfg: line })
-  const table: readonly [Partial<PodWorld>, Partial<PodDisk>, RegExp][] = [
+  const table: readonly [Partial<PodEnvironment>, Partial<PodDisk>, RegExp][] = [
     [{ podName: 'zk' }, {}, /ends in -<ordinal>/],
     [{ podName: 'zk-3-10' }, { myid: '11' }, /^kept$/],
     [{ wipe: '20=0x5\n' }, {}, /^kept$/],

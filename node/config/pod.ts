@@ -6,15 +6,15 @@
 
 import { hexDigits, unseenEpoch } from '../../lib/wire/ids.ts'
 import { classifyDisk } from './pod-disk.ts'
-import { otherNamespace } from './pod-domain.ts'
+import { findForeignNamespace } from './pod-domain.ts'
 import {
   isFirstStart,
   isMigrating,
-  lineOf,
-  membersOf,
+  lineValueForId,
   type PodDisk,
-  type PodWorld,
-  presentCreation,
+  type PodEnvironment,
+  savedMembersFile,
+  uidOfClusterBeingCreated,
 } from './pod-facts.ts'
 import { parseProperties, printProperty } from './properties.ts'
 
@@ -66,7 +66,7 @@ export type PodStart =
   | { readonly do: 'wait'; readonly reason: string }
   | { readonly do: 'refuse'; readonly reason: string }
 
-export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
+export function planPodStart(world: PodEnvironment, disk: PodDisk): PodStart {
   const ordinal = /-(\d+)$/.exec(world.podName)?.[1]
   if (ordinal === undefined) {
     return {
@@ -77,7 +77,7 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
   const id = world.firstId + Number(ordinal)
   const original = isMigrating(world)
     ? undefined
-    : (world.migrating?.split('.')[1] ?? otherNamespace(world.members, world.domain))
+    : (world.migrating?.split('.')[1] ?? findForeignNamespace(world.members, world.domain))
   if (original !== undefined) {
     const reason = `the mounted list of members is a copy from namespace ${original}`
     return { do: 'wait', reason: `${reason}: the operator has to replace it first` }
@@ -102,7 +102,7 @@ export function planPodStart(world: PodWorld, disk: PodDisk): PodStart {
       // During a migration, a new member first follows the old ensemble without being in that
       // ensemble's configuration. If the member saved its zoo.cfg in that phase, the saved list of
       // servers doesn't include the member itself. So don't start with that zoo.cfg.
-      const isShadow = isMigrating(world) && !listsVoter(membersOf(disk), id)
+      const isShadow = isMigrating(world) && !listsVoter(savedMembersFile(disk), id)
       return start(world, id, { hasData, savedCfg: isShadow ? undefined : disk.zooCfg })
     }
   }
@@ -118,7 +118,7 @@ interface KeptState {
 }
 
 function start(
-  world: PodWorld,
+  world: PodEnvironment,
   id: number,
   { hasData, wipe, savedCfg, copy }: KeptState,
 ): PodStart {
@@ -138,8 +138,8 @@ function start(
     wipe,
     isCopy: copy !== undefined,
     epoch: copy?.epoch,
-    restored: lineOf(world.restored, id),
-    firstStartOf: presentCreation(world),
+    restored: lineValueForId(world.restored, id),
+    firstStartOf: uidOfClusterBeingCreated(world),
     zooCfg: zooCfgOf(world, id, savedCfg) + version,
     initialize: isEmptyVoter && (isFirstStart(world) || isAlone(world)),
   }
@@ -150,11 +150,11 @@ function start(
  * copied configuration is dropped, because it names the members of the original ensemble. Those
  * members may still be running, and this member must not vote in their elections.
  */
-function startRestored(world: PodWorld, disk: PodDisk, id: number): PodStart {
+function startRestored(world: PodEnvironment, disk: PodDisk, id: number): PodStart {
   const epoch = epochAt(world.nowSeconds, disk)
   const zooCfg = zooCfgOf(world, id, undefined) + versionLine(epoch)
   const kept = { wipe: undefined, isCopy: true, epoch, firstStartOf: undefined }
-  const restored = lineOf(world.restored, id)
+  const restored = lineValueForId(world.restored, id)
   return { do: 'start', id, ...kept, restored, zooCfg, initialize: false }
 }
 
@@ -187,7 +187,7 @@ function isVoterWithId(line: string, id: number): boolean {
  * Whether the ensemble has a single voter, whose disk is deleted with its pod. In that case, no
  * other member could restore the data.
  */
-function isAlone({ isEphemeral, members }: PodWorld): boolean {
+function isAlone({ isEphemeral, members }: PodEnvironment): boolean {
   return isEphemeral && members.split('\n').filter(isVoter).length === 1
 }
 
@@ -197,7 +197,7 @@ function isAlone({ isEphemeral, members }: PodWorld): boolean {
  * operator's list. If a member is missing from the operator's list, it adds itself as an observer.
  * That way, members that are still joining can never form a quorum among themselves.
  */
-function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string {
+function zooCfgOf(world: PodEnvironment, id: number, kept: string | undefined): string {
   const lines = [world.zooCfg.trimEnd()]
   if (!world.isVoter) lines.push('peerType=observer')
   if (world.isPinned || shadowsAsObserver(world)) lines.push('observer.pinned=true')
@@ -222,7 +222,7 @@ function zooCfgOf(world: PodWorld, id: number, kept: string | undefined): string
  * with a single voter can't commit the reconfig that adds a second voter without the new member's
  * ack. In that case, the new member must be a follower.
  */
-function shadowsAsObserver({ migrating, members }: PodWorld): boolean {
+function shadowsAsObserver({ migrating, members }: PodEnvironment): boolean {
   return migrating !== undefined && members.split('\n').filter(isVoter).length > 1
 }
 

@@ -37,7 +37,7 @@ function cutText(text: string, length: number): string {
 }
 
 /** Problems and warnings that are found while a configuration is read. */
-export class Findings {
+export class ConfigFindings {
   readonly problems: string[] = []
   readonly warnings: string[] = []
 
@@ -62,6 +62,6 @@ export class Findings {
 }
 
 /** Formats `key=value` for a message. */
-export function shown(key: string, value: string): string {
+export function formatSetting(key: string, value: string): string {
   return `${key}=${cutText(value, SHOWN_VALUE_MAX)}`
 }

@@ -47,7 +47,7 @@ interface LogicalLine {
  * Returns a warning if a value seems to end with a comment. In this format, such text is part of
  * the value.
  */
-export function commentIn(key: string, value: string): string | undefined {
+export function trailingCommentWarning(key: string, value: string): string | undefined {
   const sign = /(?:^\d*|\s)(#|\/\/|;)/.exec(value)?.[1]
   if (sign === undefined) return undefined
   return `${key}: what follows ${sign} belongs to the value; comments need a line of their own`

@@ -1,18 +1,18 @@
 /** Reads SASL users, logins and Kerberos keytabs from the JAAS file (client.md "SASL"). */
 
 import type { KerberosLogin, KerberosService } from '../../lib/kerberos/ports.ts'
-import { pathFault } from '../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../lib/wire/paths.ts'
 import type { SaslLogin, SaslUsers } from './config.ts'
 import type { ReadFile } from './ensemble.ts'
 import {
-  expand,
+  expandSystemProperties,
   JaasError,
   type JaasSections,
   MissingProperty,
-  type PropertyOf,
   parseJaas,
+  type SystemPropertyLookup,
 } from './jaas.ts'
-import { type Findings, shown } from './problems.ts'
+import { type ConfigFindings, formatSetting } from './problems.ts'
 import { Secret } from './secret.ts'
 
 export const JAAS_KEY = 'java.security.auth.login.config'
@@ -30,15 +30,15 @@ export class SaslSections {
   /** The path of the file, or undefined if there is none. */
   readonly path: string | undefined
   readonly #sections: JaasSections | undefined
-  readonly #propertyOf: PropertyOf
-  readonly #findings: Findings
+  readonly #propertyOf: SystemPropertyLookup
+  readonly #findings: ConfigFindings
 
   /** `given` is the value of JAAS_KEY. Without it, there are no sections. */
   constructor(
     given: string | undefined,
     readFile: ReadFile,
-    propertyOf: PropertyOf,
-    findings: Findings,
+    propertyOf: SystemPropertyLookup,
+    findings: ConfigFindings,
   ) {
     this.#propertyOf = propertyOf
     this.#findings = findings
@@ -54,10 +54,10 @@ export class SaslSections {
   #pathOf(given: string): string {
     const path = given.replace(/^=/, '')
     try {
-      return expand(path, this.#propertyOf).replace(/^file:(\/\/(?=\/))?/, '')
+      return expandSystemProperties(path, this.#propertyOf).replace(/^file:(\/\/(?=\/))?/, '')
     } catch (error) {
       if (!(error instanceof MissingProperty)) throw error
-      this.#findings.problem(`${shown(JAAS_KEY, given)}: ${error.message}`)
+      this.#findings.problem(`${formatSetting(JAAS_KEY, given)}: ${error.message}`)
       return path
     }
   }
@@ -152,7 +152,7 @@ export class SaslSections {
       if (!name.startsWith(SUBTREES_PREFIX)) continue
       const user = name.slice(SUBTREES_PREFIX.length)
       const paths = value === '' ? [] : value.split(',').map(path => path.trim())
-      if (paths.some(path => pathFault(path) !== undefined)) {
+      if (paths.some(path => invalidPathReason(path) !== undefined)) {
         this.#problem(section, `${name}: expected paths between commas, such as "/a,/b/c"`)
       }
       // Report a `subtrees_<name>` option for a user who doesn't exist. The name may be a typo, and
@@ -201,7 +201,7 @@ export class SaslSections {
 
   #secret(section: string, value: string): Secret {
     try {
-      return new Secret(expand(value, this.#propertyOf))
+      return new Secret(expandSystemProperties(value, this.#propertyOf))
     } catch (error) {
       if (!(error instanceof MissingProperty)) throw error
       this.#problem(section, error.message)
@@ -234,10 +234,14 @@ export class SaslSections {
   }
 }
 
-function read(path: string, readFile: ReadFile, findings: Findings): JaasSections | undefined {
+function read(
+  path: string,
+  readFile: ReadFile,
+  findings: ConfigFindings,
+): JaasSections | undefined {
   const text = readFile(path)
   if (text === undefined) {
-    findings.problem(`${shown(JAAS_KEY, path)}: expected a file that exists`)
+    findings.problem(`${formatSetting(JAAS_KEY, path)}: expected a file that exists`)
     return undefined
   }
   try {

@@ -14,13 +14,13 @@ export class Secret {
   }
 
   toString(): string {
-    return HIDDEN
+    return REDACTED_TEXT
   }
 
   toJSON(): string {
-    return HIDDEN
+    return REDACTED_TEXT
   }
 }
 
 /** The text that is shown in place of a secret. */
-export const HIDDEN = '(hidden)'
+export const REDACTED_TEXT = '(hidden)'

@@ -1,8 +1,8 @@
 /** Reads the configured values, using the types and defaults in the tables of keys.ts. */
-import { isFamily, isKey, type Key, type KeyType, type Unit, type Values } from './key.ts'
+import { type ConfigValues, isKey, isKeyFamily, type Key, type KeyType, type Unit } from './key.ts'
 import { UNUSED_KEYS } from './keys/unused.ts'
 import { findKey } from './keys.ts'
-import { type Findings, shown } from './problems.ts'
+import { type ConfigFindings, formatSetting } from './problems.ts'
 import { Secret } from './secret.ts'
 
 /**
@@ -32,25 +32,25 @@ const FACTORS: Readonly<Record<Unit, number>> = {
  */
 export class SettingsReader {
   readonly #given: RawSettings
-  readonly #findings: Findings
+  readonly #findings: ConfigFindings
 
-  constructor(given: RawSettings, findings: Findings) {
+  constructor(given: RawSettings, findings: ConfigFindings) {
     this.#given = given
     this.#findings = findings
   }
 
-  read<Table extends object>(table: Table): Values<Table> {
+  read<Table extends object>(table: Table): ConfigValues<Table> {
     const values = Object.entries(table).map(([field, entry]: [string, object]) => [
       field,
       isKey(entry) ? this.#valueOf(entry) : this.read(entry),
     ])
-    return Object.fromEntries(values) as Values<Table>
+    return Object.fromEntries(values) as ConfigValues<Table>
   }
 
   #valueOf(key: Key): unknown {
     const { type } = key
     if (type.kind === 'membership') return undefined
-    if (isFamily(key)) return this.#family(key)
+    if (isKeyFamily(key)) return this.#family(key)
     const text = this.#text(key)
     switch (type.kind) {
       case 'boolean':
@@ -84,11 +84,11 @@ export class SettingsReader {
     if (word === 'true' || word === 'false') return word === 'true'
     if (isProperty(key)) {
       this.#findings.warn(
-        `${shown(key.name, text)} is treated as ${otherwise}; expected true or false`,
+        `${formatSetting(key.name, text)} is treated as ${otherwise}; expected true or false`,
       )
       return otherwise
     }
-    this.#findings.problem(`${shown(key.name, text)}: expected true or false`)
+    this.#findings.problem(`${formatSetting(key.name, text)}: expected true or false`)
     return false
   }
 
@@ -96,7 +96,9 @@ export class SettingsReader {
   #yesNo(key: Key, text: string): boolean {
     const word = text.toLowerCase()
     if (word === 'yes' || word === 'no') return word === 'yes'
-    this.#findings.warn(`${shown(key.name, text)} is treated as ${key.default}; expected yes or no`)
+    this.#findings.warn(
+      `${formatSetting(key.name, text)} is treated as ${key.default}; expected yes or no`,
+    )
     return key.default === 'yes'
   }
 
@@ -113,11 +115,11 @@ export class SettingsReader {
     if (!isValid) {
       const units = key.unit === 'hours' ? ', alone or with ms, s, m, h or d' : ''
       const valid = `expected a whole number from ${min} to ${max}${units}`
-      this.#findings.problem(`${shown(key.name, text)}: ${valid}`)
+      this.#findings.problem(`${formatSetting(key.name, text)}: ${valid}`)
       if (key.default === '') return undefined
     } else if (parsed < raiseTo) {
       const raised = `is raised to ${raiseTo}, the smallest supported value`
-      this.#findings.warn(`${shown(key.name, text)} ${raised}`)
+      this.#findings.warn(`${formatSetting(key.name, text)} ${raised}`)
     }
     const value = isValid ? Math.max(parsed, raiseTo) : Number(key.default)
     return value < 0 ? value : value * FACTORS[key.unit]
@@ -128,7 +130,9 @@ export class SettingsReader {
       ? Number.parseFloat(text)
       : Number.NaN
     if (value >= min && value <= max) return value
-    this.#findings.problem(`${shown(key.name, text)}: expected a number from ${min} to ${max}`)
+    this.#findings.problem(
+      `${formatSetting(key.name, text)}: expected a number from ${min} to ${max}`,
+    )
     return Number(key.default)
   }
 
@@ -139,7 +143,7 @@ export class SettingsReader {
     const found = choices.find(each => each.toLowerCase() === text.toLowerCase())
     if (found !== undefined) return found
     const valid = choices.filter(each => each !== '').join(', ')
-    this.#findings.problem(`${shown(name, text)}: expected ${valid}`)
+    this.#findings.problem(`${formatSetting(name, text)}: expected ${valid}`)
     return key.default
   }
 
@@ -225,15 +229,15 @@ function decode(text: string): number | undefined {
  * Checks the configured keys that zkcluster doesn't use. Each one causes a warning, or an error if
  * the key must not be set.
  */
-export function judgeUse(given: RawSettings, findings: Findings): void {
+export function checkUnusedKeys(given: RawSettings, findings: ConfigFindings): void {
   for (const key of UNUSED_KEYS) {
     const value = given.get(key.name)
     if (!value || value.toLowerCase() === key.default.toLowerCase()) continue
     const valid = key.default === '' ? 'leaving it out' : key.default
     if (key.use === 'refused') {
-      findings.problem(`${shown(key.name, value)}: ${key.reason} Expected ${valid}`)
+      findings.problem(`${formatSetting(key.name, value)}: ${key.reason} Expected ${valid}`)
     } else {
-      findings.warn(`${shown(key.name, value)} has no effect in zkcluster. ${key.reason}`)
+      findings.warn(`${formatSetting(key.name, value)} has no effect in zkcluster. ${key.reason}`)
     }
   }
 }

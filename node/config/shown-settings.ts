@@ -2,7 +2,7 @@
 import type { Config } from './config.ts'
 import { findKey } from './keys.ts'
 import { parseProperties } from './properties.ts'
-import { HIDDEN } from './secret.ts'
+import { REDACTED_TEXT } from './secret.ts'
 import { PROPERTY_PREFIX } from './unread-keys.ts'
 
 /**
@@ -28,5 +28,7 @@ export function shownValue(name: string, value: string): string | undefined {
   const key = findKey(name)
   if (key === undefined) return undefined
   // Text after `#` or `//` is part of the value, but was probably meant as a comment.
-  return key.type.kind === 'secret' ? HIDDEN : value.replace(/(\s(?:#|\/\/|;)).*/s, `$1 ${HIDDEN}`)
+  return key.type.kind === 'secret'
+    ? REDACTED_TEXT
+    : value.replace(/(\s(?:#|\/\/|;)).*/s, `$1 ${REDACTED_TEXT}`)
 }

@@ -2,7 +2,7 @@
  * Handles unknown keys: it finds the key that was probably meant, and decides whether the value may
  * be shown.
  */
-import { isFamily, type Key } from './key.ts'
+import { isKeyFamily, type Key } from './key.ts'
 import { findKey, nearestKey } from './keys.ts'
 
 export const PROPERTY_PREFIX = 'zookeeper.'
@@ -56,7 +56,7 @@ export class UnreadKeys {
   isSecret(name: string): boolean {
     const own = name.startsWith(PROPERTY_PREFIX) ? name.slice(PROPERTY_PREFIX.length) : name
     const key = findKey(own)
-    if (key !== undefined && !isFamily(key)) return key.type.kind === 'secret'
+    if (key !== undefined && !isKeyFamily(key)) return key.type.kind === 'secret'
     if (key === undefined) {
       // Also hide the value if the name resembles a secret key. The value of a misspelt password
       // key is still a password.

@@ -4,9 +4,9 @@
  * requires TLS stays closed, and never falls back to plaintext.
  */
 import type { Config } from './config.ts'
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 
-export function withoutUnusableTls(config: Config, findings: Findings): Config {
+export function withoutUnusableTls(config: Config, findings: ConfigFindings): Config {
   const { tls } = config
   let { admin, client, quorum } = config
   if (client.secure !== undefined && tls.client.keyStore === undefined) {

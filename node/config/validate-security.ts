@@ -6,10 +6,14 @@ import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import { hasProvider } from './build-security.ts'
 import type { Config } from './config.ts'
 import type { ParsedSettings } from './keys.ts'
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 import { JAAS_KEY } from './sasl-users.ts'
 
-export function validateSecurity(config: Config, read: ParsedSettings, findings: Findings): void {
+export function validateSecurity(
+  config: Config,
+  read: ParsedSettings,
+  findings: ConfigFindings,
+): void {
   quorumSaslFlags(read, findings)
   fipsMode(config, findings)
   keyStores(config, findings)
@@ -18,7 +22,7 @@ export function validateSecurity(config: Config, read: ParsedSettings, findings:
 }
 
 /** Checks that the quorum's SASL flags are consistent, even on a standalone server. */
-function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: Findings): void {
+function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: ConfigFindings): void {
   const { enabled, serverRequired, learnerRequired } = quorumSasl
   if (serverRequired && !(learnerRequired && enabled)) {
     findings.problem(
@@ -30,7 +34,7 @@ function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: Findings): vo
   }
 }
 
-function fipsMode(config: Config, findings: Findings): void {
+function fipsMode(config: Config, findings: ConfigFindings): void {
   if (!config.auth.fipsMode) return
   const sasl = config.quorum?.sasl
   if (sasl?.login !== undefined && sasl.learnerRequired) {
@@ -56,7 +60,7 @@ function fipsMode(config: Config, findings: Findings): void {
  * other members couldn't connect to it with TLS. A rolling restart would then break every member in
  * the same way.
  */
-function keyStores(config: Config, findings: Findings): void {
+function keyStores(config: Config, findings: ConfigFindings): void {
   const { client, quorum, tls } = config
   if (client.tlsRequired && client.secure === undefined && !client.portUnification) {
     findings.problem(
@@ -92,7 +96,7 @@ function availableSchemes(config: Config): ReadonlySet<string> {
   return schemes
 }
 
-function enforcedSchemes(config: Config, read: ParsedSettings, findings: Findings): void {
+function enforcedSchemes(config: Config, read: ParsedSettings, findings: ConfigFindings): void {
   const { enabled, schemes } = config.auth.enforce
   if (!enabled) return
   if (schemes.length === 0) {
@@ -124,7 +128,7 @@ function enforcedSchemes(config: Config, read: ParsedSettings, findings: Finding
   }
 }
 
-function warnOfOpenAccess(config: Config, findings: Findings): void {
+function warnOfOpenAccess(config: Config, findings: ConfigFindings): void {
   if (config.auth.sasl.rootUsers.length > 0 && !config.auth.sasl.isInAcls) {
     findings.problem('sasl.rootUsers: expected an authProvider.N with SASLAuthenticationProvider')
   }

@@ -5,16 +5,16 @@
  */
 import {
   addressClash,
+  findMember,
   type HostPort,
   isAnyHost,
-  memberOf,
   printHostPort,
   votersOf,
 } from '../../lib/wire/config-string.ts'
 import type { Config } from './config.ts'
 import { type ConfiguredEnsemble, myIdPath } from './ensemble.ts'
 import type { ParsedSettings } from './keys.ts'
-import type { Findings } from './problems.ts'
+import type { ConfigFindings } from './problems.ts'
 import type { RawSettings } from './settings.ts'
 import { validateSecurity } from './validate-security.ts'
 
@@ -23,7 +23,7 @@ interface Facts {
   readonly ensemble: ConfiguredEnsemble
   readonly read: ParsedSettings
   readonly given: RawSettings
-  readonly findings: Findings
+  readonly findings: ConfigFindings
 }
 
 type Rule = (facts: Facts) => void
@@ -53,7 +53,7 @@ const RULES: readonly Rule[] = [
   dataIsSafe,
 ]
 
-export function validate(facts: Facts): void {
+export function validateConfig(facts: Facts): void {
   for (const rule of RULES) rule(facts)
   validateSecurity(facts.config, facts.read, facts.findings)
 }
@@ -169,7 +169,7 @@ function memberIsListed({ config, ensemble, findings }: Facts): void {
     findings.problem(ensemble.serverIdProblem)
   } else if (ensemble.serverId === undefined) {
     findings.problem(`${path} is missing: expected a file with one of the ids ${ids}`)
-  } else if (memberOf(ensemble.membership, ensemble.serverId) === undefined) {
+  } else if (findMember(ensemble.membership, ensemble.serverId) === undefined) {
     findings.problem(`${path} says ${ensemble.serverId}: expected an id of a server line: ${ids}`)
   }
 }
@@ -309,7 +309,7 @@ function portsAreDistinct({ config, findings }: Facts): void {
   if (dashboard?.port !== undefined) add('dashboard.port', { ...address, port: dashboard.port })
   // Also check the quorum and election ports in this member's `server.N` line.
   if (config.quorum === undefined) return
-  const own = memberOf(config.quorum.membership, config.quorum.serverId)
+  const own = findMember(config.quorum.membership, config.quorum.serverId)
   for (const { host, quorumPort, electionPort } of own?.addresses ?? []) {
     for (const port of [quorumPort, electionPort]) {
       const clash = listeners.find(({ address }) => overlap(address, { host, port }))
@@ -407,7 +407,7 @@ export function resolveClientAddress(
   fromKeys: HostPort | undefined,
   line: HostPort,
   serverId: number,
-  findings: Findings,
+  findings: ConfigFindings,
 ): HostPort {
   if (fromKeys === undefined) return line
   const isSamePort = fromKeys.port === line.port

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import type { Config } from './config.ts'
 import { PROMETHEUS_PROVIDER } from './keys/admin.ts'
-import { KEYS } from './keys.ts'
-import { limitFor, memoryShares } from './memory.ts'
+import { CONFIG_KEYS } from './keys.ts'
+import { memoryLimitForData, memoryShares } from './memory.ts'
 import { ConfigError } from './problems.ts'
 import { parseStartArguments, parseZooCfg } from './zoo-cfg.ts'
 
@@ -325,7 +325,7 @@ test('the standalone form of the arguments', () => {
 
 test('any text gives a configuration or a ConfigError', () => {
   const key = fc.oneof(
-    fc.constantFrom(...KEYS.map(one => one.name.replace(/N$/, '1'))),
+    fc.constantFrom(...CONFIG_KEYS.map(one => one.name.replace(/N$/, '1'))),
     fc.string(),
   )
   const value = fc.oneof(
@@ -441,7 +441,7 @@ test('a memory limit in zoo.cfg can only lower that of the machine', () => {
     [0, 512, 4096].map(mb => sharesAt(mb).limitBytes),
     [2 ** 30, 2 ** 29, 2 ** 30],
   )
-  equal(limitFor(sharesAt(512).dataBytes), 2 ** 29)
+  equal(memoryLimitForData(sharesAt(512).dataBytes), 2 ** 29)
 })
 
 test('a value is hidden if its name sounds secret, or if there are too many unknown names to tell', () => {

@@ -1,5 +1,5 @@
 /** The entry point: turns zoo.cfg and system properties into one complete Config. */
-import { ANY_HOST, type HostPort, memberOf, votersOf } from '../../lib/wire/config-string.ts'
+import { ANY_HOST, findMember, type HostPort, votersOf } from '../../lib/wire/config-string.ts'
 import {
   buildAdmin,
   buildLimits,
@@ -11,16 +11,16 @@ import {
 import { buildAuth, buildTls } from './build-security.ts'
 import type { Config } from './config.ts'
 import { type ConfiguredEnsemble, type ReadFile, readEnsemble } from './ensemble.ts'
-import { gather } from './gather.ts'
+import { mergeConfigSources } from './gather.ts'
 import { JaasFileReader } from './jaas-file.ts'
-import { TABLES } from './keys.ts'
-import { ConfigError, Findings } from './problems.ts'
+import { KEY_TABLES } from './keys.ts'
+import { ConfigError, ConfigFindings } from './problems.ts'
 import { parseProperties, redactProperties } from './properties.ts'
 import { SaslSections } from './sasl-users.ts'
-import { HIDDEN } from './secret.ts'
-import { judgeUse, SettingsReader } from './settings.ts'
+import { REDACTED_TEXT } from './secret.ts'
+import { checkUnusedKeys, SettingsReader } from './settings.ts'
 import { withoutUnusableTls } from './unusable-tls.ts'
-import { resolveClientAddress, validate } from './validate.ts'
+import { resolveClientAddress, validateConfig } from './validate.ts'
 
 export interface ConfigInput {
   /** The content of zoo.cfg. */
@@ -42,7 +42,10 @@ export interface ConfigInput {
  * reported in the result's `warnings`. The caller can pass in earlier problems and warnings as
  * `findings`.
  */
-export function parseZooCfg(input: ConfigInput, findings: Findings = new Findings()): Config {
+export function parseZooCfg(
+  input: ConfigInput,
+  findings: ConfigFindings = new ConfigFindings(),
+): Config {
   const file = parseProperties(input.text)
   for (const problem of file.problems) findings.problem(`${input.path ?? 'zoo.cfg'}: ${problem}`)
   // If the text couldn't be parsed at all, stop here, so that we don't also report every required
@@ -50,13 +53,13 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
   if (file.entries.size === 0) findings.throwIfAny()
   for (const key of file.duplicates)
     findings.warn(`${key} occurs more than once; the last value is used`)
-  const { given, properties, propertyOf, isSecret } = gather(
+  const { given, properties, propertyOf, isSecret } = mergeConfigSources(
     file.entries,
     input.systemProperties,
     findings,
   )
-  judgeUse(given, findings)
-  const read = new SettingsReader(given, findings).read(TABLES)
+  checkUnusedKeys(given, findings)
+  const read = new SettingsReader(given, findings).read(KEY_TABLES)
   const ensemble = readEnsemble({ ...input, entries: file.entries, read }, findings)
   const { features, basic, clientPort } = read
   const { dataDir = '' } = basic
@@ -67,7 +70,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
   const secure = clientAddress('secureClientPort', securePort, secureHost, ensemble, findings)
   const asked: Config = {
     configPath: input.path,
-    configText: redactProperties(input.text, isSecret, HIDDEN),
+    configText: redactProperties(input.text, isSecret, REDACTED_TEXT),
     dataDir,
     dataLogDir: basic.dataLogDir ?? dataDir,
     tickTimeMs: basic.tickTimeMs,
@@ -95,7 +98,7 @@ export function parseZooCfg(input: ConfigInput, findings: Findings = new Finding
     warnings: [],
   }
   const config = withoutUnusableTls(asked, findings)
-  validate({ config, ensemble, read, given, findings })
+  validateConfig({ config, ensemble, read, given, findings })
   findings.throwIfAny()
   return { ...config, warnings: findings.listed }
 }
@@ -121,11 +124,11 @@ function clientAddress(
   port: number | undefined,
   host: string | undefined,
   ensemble: ConfiguredEnsemble,
-  findings: Findings,
+  findings: ConfigFindings,
 ): HostPort | undefined {
   const fromKeys = listenAddress(portKey, port, host, findings)
   if (ensemble.serverId === undefined) return fromKeys
-  const own = memberOf(ensemble.membership, ensemble.serverId)
+  const own = findMember(ensemble.membership, ensemble.serverId)
   const line = portKey === 'clientPort' ? own?.clientAddress : own?.secureClientAddress
   if (line === undefined) return fromKeys
   // If the membership comes from the data directory, use its address and ignore keys such as
@@ -139,7 +142,7 @@ function listenAddress(
   portKey: 'clientPort' | 'secureClientPort',
   port: number | undefined,
   host: string | undefined,
-  findings: Findings,
+  findings: ConfigFindings,
 ): HostPort | undefined {
   if (port) return { host: withoutBrackets(host ?? ANY_HOST), port }
   if (host !== undefined) {

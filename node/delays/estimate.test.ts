@@ -2,16 +2,16 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeDelayFrame, readDelayFrame } from '../../lib/wire/delay-frame.ts'
 import { readNotification } from '../../lib/wire/notification.ts'
-import { type Reports, writeMsUnder } from './estimate.ts'
-import { findingsOf } from './findings.ts'
+import { type DelayReports, writeMsUnderLeader } from './estimate.ts'
+import { findSlowMembersAndLinks } from './findings.ts'
 import { isQuorum, reportsOf, VOTERS } from './testing/reports.ts'
 
-function estimates(reports: Reports): readonly number[] {
-  return VOTERS.map(id => writeMsUnder(id, reports, isQuorum))
+function estimates(reports: DelayReports): readonly number[] {
+  return VOTERS.map(id => writeMsUnderLeader(id, reports, isQuorum))
 }
 
-function named(reports: Reports): readonly string[] {
-  return findingsOf(reports, VOTERS, 1).map(
+function named(reports: DelayReports): readonly string[] {
+  return findSlowMembersAndLinks(reports, VOTERS, 1).map(
     ({ kind, member, others }) => `${kind} ${member} ${others.join()}`,
   )
 }

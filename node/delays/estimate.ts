@@ -9,7 +9,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import { meanOf } from './samples.ts'
 
 /** The newest report of each member. */
-export type Reports = ReadonlyMap<PeerId, DelayReport>
+export type DelayReports = ReadonlyMap<PeerId, DelayReport>
 
 /**
  * A member's CPU delay, which is measured by how late its timers fire, is ignored below this value.
@@ -30,7 +30,7 @@ const GAIN_LEAST_MS = 20
 
 export type IsQuorum = (has: (id: PeerId) => boolean) => boolean
 
-export interface Link {
+export interface LinkDelay {
   /**
    * The link's base round-trip time, without packet loss and without waiting for either process.
    */
@@ -48,7 +48,7 @@ export interface Link {
  * Returns how long an incoming packet waits until the member's process handles it. Returns 0 if the
  * delay is small enough to come from ordinary load.
  */
-export function cpuDelayMs(reports: Reports, id: PeerId): number {
+export function cpuDelayMs(reports: DelayReports, id: PeerId): number {
   const cpuMs = reports.get(id)?.cpuMs ?? 0
   return cpuMs >= CPU_COUNTS_FROM_MS ? cpuMs : 0
 }
@@ -57,7 +57,7 @@ export function cpuDelayMs(reports: Reports, id: PeerId): number {
  * Returns how long a write to the member's disk takes. This excludes the time that the member's
  * process needs to notice that the write has finished.
  */
-export function diskDelayMs(reports: Reports, id: PeerId): number {
+export function diskDelayMs(reports: DelayReports, id: PeerId): number {
   const { cpuMs = 0, diskMs = 0 } = reports.get(id) ?? {}
   return Math.max(0, diskMs - 2 * cpuMs)
 }
@@ -67,7 +67,7 @@ export function diskDelayMs(reports: Reports, id: PeerId): number {
  * traffic can delay its links. The member isn't blamed for those delays, because any other member
  * in the same role would have the same traffic.
  */
-export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
+export function hasHeavyTraffic(reports: DelayReports, id: PeerId): boolean {
   return reports.get(id)?.hasHeavyTraffic === true
 }
 
@@ -75,7 +75,7 @@ export function hasHeavyTraffic(reports: Reports, id: PeerId): boolean {
  * Combines what the members at both ends of a link have measured. Returns undefined if neither has
  * measured it.
  */
-export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | undefined {
+export function linkBetween(reports: DelayReports, a: PeerId, b: PeerId): LinkDelay | undefined {
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
   if (sides.length === 0) return undefined
   const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
@@ -92,12 +92,16 @@ export function linkBetween(reports: Reports, a: PeerId, b: PeerId): Link | unde
 }
 
 /** Whether `listener` has recently received a ping or an answer from `speaker`. */
-export function hears(reports: Reports, listener: PeerId, speaker: PeerId): boolean {
+export function hasHeardRecently(
+  reports: DelayReports,
+  listener: PeerId,
+  speaker: PeerId,
+): boolean {
   return sideOf(reports, listener, speaker)?.isSilent === false
 }
 
 /** Whether `from` has found that it can't connect to the quorum port of `to`. */
-export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolean {
+export function isPortClosed(reports: DelayReports, from: PeerId, to: PeerId): boolean {
   return sideOf(reports, from, to)?.isPortClosed === true
 }
 
@@ -105,7 +109,11 @@ export function isPortClosed(reports: Reports, from: PeerId, to: PeerId): boolea
  * Returns how long it takes until a quorum has logged a write that `leader` proposes. The result is
  * infinite if the members that are known to reach `leader` don't form a quorum.
  */
-export function writeMsUnder(leader: PeerId, reports: Reports, isQuorum: IsQuorum): number {
+export function writeMsUnderLeader(
+  leader: PeerId,
+  reports: DelayReports,
+  isQuorum: IsQuorum,
+): number {
   const loggedMs = new Map<PeerId, number>([[leader, diskDelayMs(reports, leader)]])
   for (const id of reports.keys()) {
     const link = id === leader ? undefined : linkBetween(reports, leader, id)
@@ -121,7 +129,7 @@ export function writeMsUnder(leader: PeerId, reports: Reports, isQuorum: IsQuoru
 }
 
 /** Returns what the members would report if only their distances remained. */
-export function withoutFaults(reports: Reports): Reports {
+export function reportsWithoutFaults(reports: DelayReports): DelayReports {
   const healed = [...reports].map(([id, report]): [PeerId, DelayReport] => {
     const links = report.links.map(link => ({ ...link, meanMs: link.leastMs }))
     return [id, { ...report, cpuMs: 0, diskMs: 0, links }]
@@ -133,6 +141,6 @@ export function isClearlySlower(writeMs: number, thanMs: number): boolean {
   return Number.isFinite(thanMs) && writeMs >= Math.max(2 * thanMs, thanMs + GAIN_LEAST_MS)
 }
 
-function sideOf(reports: Reports, from: PeerId, to: PeerId): LinkReport | undefined {
+function sideOf(reports: DelayReports, from: PeerId, to: PeerId): LinkReport | undefined {
   return reports.get(from)?.links.find(link => link.to === to)
 }

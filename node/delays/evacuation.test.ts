@@ -1,10 +1,10 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
-import { areClientsBetterOffElsewhere, Evacuation } from './evacuation.ts'
-import { Lasting } from './lasting.ts'
+import { areClientsBetterOffElsewhere, ClientEvacuation } from './evacuation.ts'
+import { LastingConditions } from './lasting.ts'
 import { reportsOf, VOTERS } from './testing/reports.ts'
-import { Traffic } from './traffic.ts'
+import { TrafficMeter } from './traffic.ts'
 
 /** Calls `each` once a second, and returns the seconds at which it had a result. */
 function during<T>(seconds: number, each: (second: number) => T | undefined): [number, T][] {
@@ -15,7 +15,7 @@ function during<T>(seconds: number, each: (second: number) => T | undefined): [n
 }
 
 function rounds(seconds: number, isSlow: (second: number) => boolean, isPausing = isSlow) {
-  const evacuation = new Evacuation()
+  const evacuation = new ClientEvacuation()
   return during(seconds, at => evacuation.next(isSlow(at), isPausing(at), 1000 * at)).map(
     ([at, { olderThanMs, percentage }]) =>
       `${percentage}% at ${at} from ${at - olderThanMs / 1000}`,
@@ -70,7 +70,7 @@ test('clients are sent away only from a slow process, to healthy members in the 
 })
 
 test('a condition lasts after 12 s, survives a gap, and is forgotten within 20 s', () => {
-  const lasting = new Lasting<true>()
+  const lasting = new LastingConditions<true>()
   const lasts = during(100, at => {
     const holds = (at < 40 && at !== 20) || at > 90
     lasting.update(new Map(holds ? [['slow', true]] : []), 1000 * at)
@@ -81,7 +81,7 @@ test('a condition lasts after 12 s, survives a gap, and is forgotten within 20 s
 
 test('traffic excuses slow links only if it is large and has risen', () => {
   const isExcused = (beforeMb: number, afterMb: number): boolean => {
-    const traffic = new Traffic()
+    const traffic = new TrafficMeter()
     const heavy = during(120, at =>
       traffic.isHeavy(1e6 * (at < 60 ? beforeMb : afterMb), at >= 63, 1000 * at),
     )

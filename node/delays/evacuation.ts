@@ -3,7 +3,7 @@
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type DelayFinding, shouldHaveClients } from '../../lib/wire/slow-members.ts'
-import type { Reports } from './estimate.ts'
+import type { DelayReports } from './estimate.ts'
 
 /**
  * The percentage of the remaining clients that is disconnected in each round. There are several
@@ -23,13 +23,13 @@ const FIRST_ROUND_AFTER_MS = 30_000
  */
 const REPEAT_AFTER_MS = 600_000
 
-export interface Round {
+export interface EvacuationRound {
   readonly percentage: number
   /** Younger connections are spared, because their clients may have been sent away already. */
   readonly olderThanMs: number
 }
 
-export class Evacuation {
+export class ClientEvacuation {
   /** The next round of the present episode. Undefined while this member is well. */
   #next: { readonly round: number; readonly dueAtMs: number } | undefined = undefined
   /** When clients were first disconnected within the last `REPEAT_AFTER_MS`. */
@@ -39,7 +39,7 @@ export class Evacuation {
    * Returns the clients to disconnect now, if any. `hasLasted` stays true while a problem fades,
    * whereas `isPausing` says whether the member has paused just now.
    */
-  next(hasLasted: boolean, isPausing: boolean, nowMs: number): Round | undefined {
+  next(hasLasted: boolean, isPausing: boolean, nowMs: number): EvacuationRound | undefined {
     const mayRepeat = nowMs - this.#beganAtMs >= REPEAT_AFTER_MS
     if (!hasLasted || (mayRepeat && this.#next?.round !== 0)) this.#next = undefined
     if (!hasLasted) return undefined
@@ -65,7 +65,7 @@ export function areClientsBetterOffElsewhere(
   leader: PeerId,
   voters: readonly PeerId[],
   findings: readonly DelayFinding[],
-  reports: Reports,
+  reports: DelayReports,
 ): boolean {
   if (!findings.some(({ kind, member }) => kind === 'cpu' && member === me)) return false
   const well = voters.filter(id => shouldHaveClients(id, findings))

@@ -3,11 +3,11 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 import {
   cpuDelayMs,
+  type DelayReports,
+  hasHeardRecently,
   hasHeavyTraffic,
-  hears,
   isPortClosed,
   linkBetween,
-  type Reports,
 } from './estimate.ts'
 
 /**
@@ -20,8 +20,8 @@ const DISTANCE_MOST_MS = 500
  * Returns the members and links that are slow or unreachable at this moment, as member `me` sees
  * them. Only `voters` measure their links to each other.
  */
-export function findingsOf(
-  reports: Reports,
+export function findSlowMembersAndLinks(
+  reports: DelayReports,
   voters: readonly PeerId[],
   me: PeerId,
 ): readonly DelayFinding[] {
@@ -45,14 +45,19 @@ export function findingsOf(
  * can detect this, because a cut link looks like a crashed member from either end.
  */
 function cutLinks(
-  reports: Reports,
+  reports: DelayReports,
   voters: readonly PeerId[],
   me: PeerId,
 ): readonly DelayFinding[] {
-  const running = voters.filter(id => reports.has(id) && hears(reports, me, id))
+  const running = voters.filter(id => reports.has(id) && hasHeardRecently(reports, me, id))
   return running.flatMap(member =>
     running
-      .filter(id => id > member && !hears(reports, member, id) && !hears(reports, id, member))
+      .filter(
+        id =>
+          id > member &&
+          !hasHeardRecently(reports, member, id) &&
+          !hasHeardRecently(reports, id, member),
+      )
       .map(id => ({ kind: 'link', member, others: [id], delayMs: 0 })),
   )
 }
@@ -61,7 +66,7 @@ function cutLinks(
  * Whether the ensemble's own heavy traffic explains why a member's network or a link was found to
  * be slow.
  */
-function isCausedByTraffic(reports: Reports, { kind, member, others }: DelayFinding): boolean {
+function isCausedByTraffic(reports: DelayReports, { kind, member, others }: DelayFinding): boolean {
   const isFar = others.some(
     other => (linkBetween(reports, member, other)?.distanceMs ?? 0) > DISTANCE_MOST_MS,
   )
@@ -80,7 +85,7 @@ interface MeasuredLink {
  * silent members, because those members are already shown as down. It also leaves out links to
  * members that are short of CPU, because all their links look slow.
  */
-function measuredLinks(reports: Reports, ids: readonly PeerId[]): readonly MeasuredLink[] {
+function measuredLinks(reports: DelayReports, ids: readonly PeerId[]): readonly MeasuredLink[] {
   const running = ids.filter(id => cpuDelayMs(reports, id) === 0)
   return running.flatMap((a, i) =>
     running.slice(i + 1).flatMap(b => {

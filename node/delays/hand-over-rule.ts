@@ -5,14 +5,14 @@
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
 import {
+  type DelayReports,
   diskDelayMs,
-  hears,
+  hasHeardRecently,
   type IsQuorum,
   isClearlySlower,
   linkBetween,
-  type Reports,
-  withoutFaults,
-  writeMsUnder,
+  reportsWithoutFaults,
+  writeMsUnderLeader,
 } from './estimate.ts'
 
 /** A disk counts as hung once the other voters have committed without it for this long. */
@@ -34,7 +34,7 @@ export interface LeaderDisk {
 }
 
 /** A voter that is in sync with the leader. */
-export interface Follower {
+export interface SyncedFollower {
   readonly id: PeerId
   /** Undefined until the follower has answered a ping. */
   readonly hasSpace: boolean | undefined
@@ -53,8 +53,8 @@ export interface LeaderSituation {
   readonly disk: LeaderDisk
   /** Whether a learner is waiting to be synchronised, which may need the leader's disk. */
   readonly hasWaitingLearner: boolean
-  readonly followers: readonly Follower[]
-  readonly reports: Reports
+  readonly followers: readonly SyncedFollower[]
+  readonly reports: DelayReports
   readonly isQuorum: IsQuorum
 }
 
@@ -116,17 +116,18 @@ function needsFullFollower({ followers, isQuorum, me }: LeaderSituation): boolea
 function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId): boolean {
   const { disk, followers, me, reports } = situation
   if (voter === me) return !disk.isNearlyFull
-  if (followers.some(({ id }) => id === voter) || !hears(reports, successor, voter)) return false
+  if (followers.some(({ id }) => id === voter) || !hasHeardRecently(reports, successor, voter))
+    return false
   // Two leaders with space must not keep handing over for a voter that joins neither of them.
-  return disk.isNearlyFull || !hears(reports, me, voter)
+  return disk.isNearlyFull || !hasHeardRecently(reports, me, voter)
 }
 
 function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
   const { isQuorum, me, reports } = situation
-  const ownMs = writeMsUnder(me, reports, isQuorum)
+  const ownMs = writeMsUnderLeader(me, reports, isQuorum)
   return ids.filter(id => {
     // The report of a voter that we don't hear is outdated. Its links may be just as bad by now.
-    const link = hears(reports, me, id) ? linkBetween(reports, me, id) : undefined
+    const link = hasHeardRecently(reports, me, id) ? linkBetween(reports, me, id) : undefined
     const writeMs = successorMs(id, reports, isQuorum)
     if (link === undefined || !isClearlySlower(ownMs, writeMs)) return false
     if (strandsFollower(situation, id)) return false
@@ -155,7 +156,7 @@ function bestOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly Pe
   const { isAsked, isQuorum, me, reports } = situation
   const detourMs = (id: PeerId): number =>
     isAsked ? 0 : (linkBetween(reports, me, id)?.distanceMs ?? 0)
-  const fastest = (among: readonly PeerId[], measured: Reports): readonly PeerId[] => {
+  const fastest = (among: readonly PeerId[], measured: DelayReports): readonly PeerId[] => {
     const rated = among.map(id => ({ id, ms: successorMs(id, measured, isQuorum) }))
     const bestMs = Math.min(...rated.map(({ ms }) => ms))
     const kept = rated.filter(({ ms }) => !isClearlySlower(ms, bestMs))
@@ -163,12 +164,12 @@ function bestOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly Pe
       .sort((a, b) => a.ms + detourMs(a.id) - b.ms - detourMs(b.id) || 0)
       .map(({ id }) => id)
   }
-  const near = fastest(fastest(ids, reports), withoutFaults(reports))
+  const near = fastest(fastest(ids, reports), reportsWithoutFaults(reports))
   const rank = (id: PeerId): number => (reports.get(id)?.hasYielded === true ? 0 : 1)
   return fastest(near, reports).toSorted((a, b) => rank(a) - rank(b))
 }
 
 /** A new leader has to write to its own disk before it can serve, so that disk counts too. */
-function successorMs(id: PeerId, reports: Reports, isQuorum: IsQuorum): number {
-  return Math.max(writeMsUnder(id, reports, isQuorum), diskDelayMs(reports, id))
+function successorMs(id: PeerId, reports: DelayReports, isQuorum: IsQuorum): number {
+  return Math.max(writeMsUnderLeader(id, reports, isQuorum), diskDelayMs(reports, id))
 }

@@ -3,14 +3,14 @@
  * credit. The credit grows while the condition is true and shrinks while it is false. So the count
  * doesn't restart from zero when a problem goes away for a moment.
  */
-import { WINDOW_MS } from './link-meter.ts'
+import { DELAY_WINDOW_MS } from './link-meter.ts'
 
 /**
  * How long a condition must be true before it counts as lasting. A single pause distorts the
- * measured averages for WINDOW_MS. This limit is twice as long, so that one pause doesn't count as
- * a lasting problem.
+ * measured averages for DELAY_WINDOW_MS. This limit is twice as long, so that one pause doesn't
+ * count as a lasting problem.
  */
-const LASTS_FROM_MS = 2 * WINDOW_MS
+const LASTS_FROM_MS = 2 * DELAY_WINDOW_MS
 /**
  * The upper limit of a condition's time counter. So a condition that has become false is forgotten
  * after this time at the latest.
@@ -24,7 +24,7 @@ interface Tracked<T> {
   readonly lasts: boolean
 }
 
-export class Lasting<T> {
+export class LastingConditions<T> {
   #tracked: ReadonlyMap<string, Tracked<T>> = new Map()
   #updatedAtMs = 0
 

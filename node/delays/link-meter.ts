@@ -1,9 +1,9 @@
 /** Measures the round trips to one other member. Times are those of the monotonic clock. */
 import type { LinkReport } from '../../lib/wire/delay-frame.ts'
-import { meanOf, Samples } from './samples.ts'
+import { meanOf, RecentSamples } from './samples.ts'
 
 /** The period over which round trips and other delays are averaged. */
-export const WINDOW_MS = 6000
+export const DELAY_WINDOW_MS = 6000
 /**
  * A link that has become slower counts as faulty for this long. Only then is its delay accepted as
  * the distance between the two members.
@@ -16,7 +16,7 @@ const DISTANCE_KEPT_MS = 3_600_000
 const UNANSWERED_MAX = 30
 
 export class LinkMeter {
-  readonly #roundTrips = new Samples(WINDOW_MS)
+  readonly #roundTrips = new RecentSamples(DELAY_WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
   #heardAtMs = Number.NEGATIVE_INFINITY
   #leastMs = Number.POSITIVE_INFINITY
@@ -60,7 +60,7 @@ export class LinkMeter {
   /** Returns the link's current measurements, or undefined if no ping has been answered yet. */
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
     if (!Number.isFinite(this.#leastMs)) return undefined
-    const recent = this.#roundTrips.since(nowMs - WINDOW_MS)
+    const recent = this.#roundTrips.since(nowMs - DELAY_WINDOW_MS)
     // Take unanswered pings into account too. Their round trip is at least as long as the time
     // since they were sent.
     const answeredMs = meanOf(recent)
@@ -68,7 +68,7 @@ export class LinkMeter {
     return {
       leastMs: this.#leastMs,
       meanMs: meanOf([...recent, ...late]),
-      isSilent: nowMs - this.#heardAtMs > WINDOW_MS,
+      isSilent: nowMs - this.#heardAtMs > DELAY_WINDOW_MS,
     }
   }
 }

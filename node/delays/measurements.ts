@@ -5,11 +5,11 @@
  */
 import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { linkBetween, type Reports } from './estimate.ts'
-import { LinkMeter, WINDOW_MS } from './link-meter.ts'
+import { type DelayReports, linkBetween } from './estimate.ts'
+import { DELAY_WINDOW_MS, LinkMeter } from './link-meter.ts'
 import { PortCheck } from './port-check.ts'
-import { meanOf, Samples } from './samples.ts'
-import { Traffic } from './traffic.ts'
+import { meanOf, RecentSamples } from './samples.ts'
+import { TrafficMeter } from './traffic.ts'
 
 export const PING_EVERY_MS = 1000
 /**
@@ -50,7 +50,7 @@ export interface DelayNetwork {
 }
 
 /** This member's current view of the leader and the voters. */
-export interface Place {
+export interface LeaderAndVoters {
   readonly voters: readonly PeerId[]
   /** The leader's id. Undefined while this member isn't serving clients. */
   readonly leader: PeerId | undefined
@@ -65,7 +65,7 @@ interface Peer {
   heard: { readonly report: DelayReport; readonly atMs: number } | undefined
 }
 
-export class Measurements {
+export class DelayMeasurements {
   readonly #me: PeerId
   readonly #network: DelayNetwork
   readonly #peers = new Map<PeerId, Peer>()
@@ -79,9 +79,9 @@ export class Measurements {
    * version.
    */
   readonly #unable = new Set<PeerId>()
-  readonly #lateness = new Samples(WINDOW_MS)
-  readonly #logWrites = new Samples(WINDOW_MS)
-  readonly #traffic = new Traffic()
+  readonly #lateness = new RecentSamples(DELAY_WINDOW_MS)
+  readonly #logWrites = new RecentSamples(DELAY_WINDOW_MS)
+  readonly #traffic = new TrafficMeter()
   #writtenMs = 0
   #writes = 0
   #sequence = 0
@@ -106,7 +106,7 @@ export class Measurements {
   }
 
   /** This member's report, and the recent ones of the others. */
-  reports(nowMs: number): Reports {
+  reports(nowMs: number): DelayReports {
     const reports = new Map([[this.#me, this.#own]])
     for (const [id, { heard }] of this.#peers) {
       if (heard !== undefined && nowMs - heard.atMs < REPORT_KEPT_MS) reports.set(id, heard.report)
@@ -160,7 +160,11 @@ export class Measurements {
    * Pings the other members. Call this from a timer every `PING_EVERY_MS`. `lateMs` says how much
    * later than planned the timer fired.
    */
-  ping({ hasYielded, leader, voters, writingForMs }: Place, lateMs: number, nowMs: number): void {
+  ping(
+    { hasYielded, leader, voters, writingForMs }: LeaderAndVoters,
+    lateMs: number,
+    nowMs: number,
+  ): void {
     const isVoter = voters.includes(this.#me)
     const watched = (isVoter ? voters : voters.filter(id => id === leader)).filter(
       id => id !== this.#me && !this.#unable.has(id),
@@ -176,9 +180,9 @@ export class Measurements {
     const answersChecks = isVoter && leader !== undefined && leader !== this.#me
     this.#network.answerChecks(answersChecks)
     this.#own = {
-      cpuMs: meanOf(this.#lateness.since(nowMs - WINDOW_MS)),
+      cpuMs: meanOf(this.#lateness.since(nowMs - DELAY_WINDOW_MS)),
       // A disk that hangs finishes no write, and must not look like the fastest one.
-      diskMs: Math.max(writingForMs, meanOf(this.#logWrites.since(nowMs - WINDOW_MS))),
+      diskMs: Math.max(writingForMs, meanOf(this.#logWrites.since(nowMs - DELAY_WINDOW_MS))),
       answersChecks,
       hasYielded,
       hasHeavyTraffic,

@@ -1,5 +1,5 @@
 /** Values that were measured recently. Times are those of the monotonic clock. */
-export class Samples {
+export class RecentSamples {
   readonly #keptMs: number
   readonly #samples: { readonly atMs: number; readonly value: number }[] = []
 

@@ -12,7 +12,7 @@ import type { PodFacts } from './http/health-pages.ts'
 import { listen, type RunningServer } from './http/http-listen.ts'
 import type { RecentLog } from './log/recent-log.ts'
 import { ClientListener } from './net/client-listener.ts'
-import { type Listening, MovingPort } from './net/moving-port.ts'
+import { type AddressListener, MovingPort } from './net/moving-port.ts'
 import { EXIT_ADMIN, EXIT_UNEXPECTED } from './process/exit-codes.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
@@ -40,7 +40,7 @@ interface HttpPorts {
 /** All open ports of a member. */
 export interface Listeners extends HttpPorts {
   readonly clients: MovingPort | undefined
-  readonly secureClients: Listening | undefined
+  readonly secureClients: AddressListener | undefined
 }
 
 export async function listenToHttp(
@@ -139,7 +139,9 @@ export async function listenToClients(member: OpenMember): Promise<MovingPort | 
  * Opens the TLS client port. If a reconfig changes that port in the `server.N` line, the change
  * takes effect at the next start.
  */
-export async function listenToSecureClients(member: OpenMember): Promise<Listening | undefined> {
+export async function listenToSecureClients(
+  member: OpenMember,
+): Promise<AddressListener | undefined> {
   const { config, server, security, log } = member
   const { secure } = config.client
   if (secure === undefined) return undefined

@@ -3,13 +3,13 @@
 import { statSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
+import { type AuditRecorder, NO_AUDIT } from '../../lib/base/audit.ts'
 import { withSourceLines } from '../../lib/base/io/source-lines.ts'
 import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
 import type { Log, LogLevel } from '../../lib/base/ports.ts'
 import { identityFields } from '../admin/diagnostics.ts'
 import { LOAD_SAMPLE_MS } from '../admin/load-meter.ts'
-import { SAMPLE_MS } from '../admin/trend.ts'
+import { TREND_SAMPLE_MS } from '../admin/trend.ts'
 import type { Config } from '../config/config.ts'
 import { memoryShares } from '../config/memory.ts'
 import { hasOtherVoters } from '../member/options.ts'
@@ -17,7 +17,7 @@ import { closeRemovedUsers } from '../pipeline/auth-requests.ts'
 import { updateConfinements } from '../pipeline/confinement.ts'
 import { Server } from '../server.ts'
 import { dataDirs } from '../storage/file-names.ts'
-import { adviceFor, StorageError } from '../storage/storage-error.ts'
+import { adviceForStorageError, StorageError } from '../storage/storage-error.ts'
 import { systemClock, systemLoop, systemRandom, systemTimers } from './clock.ts'
 import { connectCommand } from './dev/connect-command.ts'
 import { configFilesOf } from './disk/config-files.ts'
@@ -44,7 +44,7 @@ import { AuditFile, AuditLog, LoggedAudit } from './log/audit-log.ts'
 import { lineWriter, standardOutput, writesToJournal } from './log/log-output.ts'
 import { RecentLog } from './log/recent-log.ts'
 import { IP_STACK } from './net/member-lookup.ts'
-import { followOwnLine, type MovingPort } from './net/moving-port.ts'
+import { followOwnServerLine, type MovingPort } from './net/moving-port.ts'
 import { cpuTimes } from './process/cpu-times.ts'
 import {
   EXIT_DATA_DIR,
@@ -54,14 +54,14 @@ import {
   EXIT_STORAGE,
   EXIT_UNEXPECTED,
 } from './process/exit-codes.ts'
-import { collectAfterDeletions, collectRarely } from './process/full-collections.ts'
+import { collectAfterDeletions, makeFullGcRarer } from './process/full-collections.ts'
 import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberKerberos, memberSecurity } from './process/member-security.ts'
 import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { maxMemoryBytes } from './process/process-memory.ts'
-import { type PresentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
+import { type CurrentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
 import { reportStarted } from './process/service-manager.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
@@ -131,7 +131,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   let clients: MovingPort | undefined
   const logins = watchSaslUsers(config, systemTimers, log)
   let network: MemberNetwork | undefined
-  const onLoaded = collectRarely(memoryShares(config, maxMemoryBytes()).limitBytes, systemTimers)
+  const onLoaded = makeFullGcRarer(memoryShares(config, maxMemoryBytes()).limitBytes, systemTimers)
   const server = await Server.open(config, {
     disk: new FileDisk(config.storage),
     compression: zlibCompression,
@@ -157,7 +157,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     configFiles: {
       writeNext: membership => files.writeNext(membership),
       activate: membership => {
-        if (clients !== undefined && me !== undefined) followOwnLine(clients, membership, me)
+        if (clients !== undefined && me !== undefined) followOwnServerLine(clients, membership, me)
         return files.activate(membership)
       },
     },
@@ -180,7 +180,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     }
     updateConfinements(server.pipeline)
   })
-  systemTimers.every(SAMPLE_MS, () => server.view.sampleGrowth())
+  systemTimers.every(TREND_SAMPLE_MS, () => server.view.sampleGrowth())
   systemTimers.every(LOAD_SAMPLE_MS, () =>
     server.view.loadMeter.sample(cpuTimes(), systemClock.monotonicMs()),
   )
@@ -267,7 +267,7 @@ function makeLog(recentLog: RecentLog): LineLog {
 function podFacts(
   { pod, config }: MemberSettings,
   server: Server,
-  logins: PresentLogins,
+  logins: CurrentLogins,
   network: MemberNetwork | undefined,
   log: LineLog,
 ): PodFacts | undefined {
@@ -311,7 +311,7 @@ const AUDIT_FILES_KEPT = 10
 function makeAudit(
   { audit: { enabled, path } }: Config,
   log: LineLog,
-): { readonly audit: Audit; readonly closeAudit: () => Promise<void> } {
+): { readonly audit: AuditRecorder; readonly closeAudit: () => Promise<void> } {
   const done = (): Promise<void> => Promise.resolve()
   if (!enabled) return { audit: NO_AUDIT, closeAudit: done }
   if (path === undefined) return { audit: new LoggedAudit(log, userName()), closeAudit: done }
@@ -337,7 +337,7 @@ async function takeDirectories(
 
 function endWithoutData(error: unknown, config: Config, log: Log): never {
   if (error instanceof StorageError) {
-    const advice = adviceFor(error, hasOtherVoters(config))
+    const advice = adviceForStorageError(error, hasOtherVoters(config))
     log.error('the data directory cannot be loaded', { error: error.message, advice })
     const isUnusable = error.kind === 'io' || error.kind === 'misplaced'
     process.exit(isUnusable ? EXIT_DATA_DIR : EXIT_UNEXPECTED)

@@ -5,10 +5,10 @@ import { basename } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { CpuLimit } from '../../lib/base/io/control-groups.ts'
-import { standsInFor } from '../config/image/layout.ts'
-import { inPackage } from './package-root.ts'
+import { imitatedImage } from '../config/image/layout.ts'
+import { pathInPackage } from './package-root.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './process/exit-codes.ts'
-import { environmentOf, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
+import { environmentAsMap, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
 import { awaitMounts, mountProblem } from './process/mounts.ts'
 import { IS_OLDER_NODE } from './process/older-node.ts'
 import { prepareFiles, runIfProgram } from './process/run-program.ts'
@@ -52,7 +52,7 @@ if (values.check) {
     process.exit(EXIT_INVALID)
   }
   const { checkConfig } = await import('./check/check-config.ts')
-  const { config } = loadMemberConfig(positionals, environmentOf(process.env))
+  const { config } = loadMemberConfig(positionals, environmentAsMap(process.env))
   const { text, isValid } = await checkConfig(config)
   // Exit explicitly, because the timers that watch certificates would keep the process alive.
   process.stdout.write(text, () => process.exit(isValid ? 0 : EXIT_INVALID))
@@ -60,7 +60,7 @@ if (values.check) {
   const { memberArguments, healthProblem } = await import('./process/health-check.ts')
   const args =
     positionals.length > 0 ? argumentsOf(positionals) : await memberArguments(process.argv[1] ?? '')
-  const reason = await healthProblem(args, environmentOf(process.env))
+  const reason = await healthProblem(args, environmentAsMap(process.env))
   if (reason !== undefined) {
     process.stdout.write(`${reason}\n`)
     process.exitCode = 1
@@ -83,7 +83,7 @@ if (values.check) {
     dataDir: values.data,
   })
 } else {
-  const environment = environmentOf(process.env)
+  const environment = environmentAsMap(process.env)
   const settings = values.laptop
     ? loadMemberConfig(['--laptop', values.data], environment)
     : values.pod
@@ -173,7 +173,7 @@ async function loadOwnConfig(
 ): Promise<MemberSettings> {
   if (!(await awaitMounts(args))) process.exit(EXIT_DATA_DIR)
   const settings = loadMemberConfig(args, environment)
-  if (standsInFor(environment) === undefined) return settings
+  if (imitatedImage(environment) === undefined) return settings
   const { deferToStandalone } = await import('./image/growth.ts')
   return { ...settings, config: await deferToStandalone(settings.config) }
 }
@@ -193,6 +193,6 @@ async function loadPodConfig(environment: ReadonlyMap<string, string>): Promise<
  * this file.
  */
 function packageVersion(): string {
-  const path = inPackage('package.json')
+  const path = pathInPackage('package.json')
   return (JSON.parse(readFileSync(path, 'utf8')) as { version: string }).version
 }

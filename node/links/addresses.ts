@@ -11,7 +11,7 @@ import {
 } from '../../lib/wire/config-string.ts'
 
 /** The addresses of a member in one configuration. Any of them can be used. */
-export type Addresses = readonly HostPort[]
+export type MemberAddresses = readonly HostPort[]
 
 /**
  * The maximum number of addresses that a peer may send in its first message. No real member has
@@ -23,7 +23,7 @@ const NAMED_MAX = 8
  * Formats the addresses as `host:port|host:port...`, as in the first message of an election
  * connection.
  */
-export function printAddresses(addresses: Addresses): string {
+export function printAddresses(addresses: MemberAddresses): string {
   return addresses.map(printHostPort).join('|')
 }
 
@@ -32,7 +32,7 @@ export function printAddresses(addresses: Addresses): string {
  * is the address that the message came from. Wildcard addresses are ignored. Loopback addresses are
  * ignored if the message came from another machine.
  */
-export function parseAddresses(text: string, from: string): Addresses {
+export function parseAddresses(text: string, from: string): MemberAddresses {
   const isNear = isLoopback(from.replace(/^::ffff:/, ''))
   return text
     .split('|', NAMED_MAX)
@@ -41,8 +41,10 @@ export function parseAddresses(text: string, from: string): Addresses {
 }
 
 /** Removes empty sets and duplicates, and keeps the order. */
-export function distinctAddresses(candidates: readonly Addresses[]): readonly Addresses[] {
-  const distinct = new Map<string, Addresses>()
+export function distinctAddresses(
+  candidates: readonly MemberAddresses[],
+): readonly MemberAddresses[] {
+  const distinct = new Map<string, MemberAddresses>()
   for (const addresses of candidates) {
     const name = printAddresses(addresses)
     if (addresses.length > 0 && !distinct.has(name)) distinct.set(name, addresses)

@@ -14,11 +14,11 @@
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import type { QuorumConfig } from '../config/config.ts'
-import type { Addresses } from './addresses.ts'
-import type { Failure, Lookup, Target, Transport } from './ports.ts'
+import type { MemberAddresses } from './addresses.ts'
+import type { ConnectFailure, DialTarget, HostLookup, Transport } from './ports.ts'
 
 export interface DialerOptions {
-  readonly resolve: Lookup
+  readonly resolve: HostLookup
   readonly timers: Timers
   /**
    * The time limit for opening a TCP connection. The handshakes that follow have a separate limit
@@ -33,13 +33,13 @@ export interface DialRequest<Socket> {
    * The member's addresses, with one list for each known configuration. The list that is most
    * likely to be current comes first.
    */
-  readonly candidates: readonly Addresses[]
+  readonly candidates: readonly MemberAddresses[]
   readonly transport: Transport<Socket>
   /** Replaces the configured limit for connecting. */
   readonly timeoutMs?: number
   readonly onConnected: (socket: Socket) => void
   /** Reports a failure, whose code is ECONNREFUSED if any address has refused the connection. */
-  readonly onFailed: (failure: Failure) => void
+  readonly onFailed: (failure: ConnectFailure) => void
 }
 
 /**
@@ -51,7 +51,7 @@ const RETRY_MS = 500
 const NEARBY_MS = 100
 /** The time that a machine on another continent is given to answer. */
 const DISTANT_MS = 400
-const TIMED_OUT: Failure = { message: 'timed out' }
+const TIMED_OUT: ConnectFailure = { message: 'timed out' }
 
 /**
  * Calls either `onConnected` or `onFailed`, once and asynchronously. The returned function cancels
@@ -67,7 +67,7 @@ export function dial<Socket>(options: DialerOptions, request: DialRequest<Socket
  * Returns the time limit for connecting. It is shorter for a member with several addresses, so that
  * we don't wait long for an address whose network is down.
  */
-function connectLimitMs(addresses: Addresses, options: DialerOptions): number {
+function connectLimitMs(addresses: MemberAddresses, options: DialerOptions): number {
   const { reachabilityCheckEnabled, reachabilityCheckTimeoutMs } = options.multiAddress
   if (addresses.length < 2 || !reachabilityCheckEnabled) return options.connectTimeoutMs
   return Math.min(options.connectTimeoutMs, reachabilityCheckTimeoutMs)
@@ -110,7 +110,7 @@ class DialAttempt<Socket> {
   readonly #options: DialerOptions
   readonly #request: DialRequest<Socket>
   readonly #routes: readonly Route[]
-  readonly #failures: Failure[] = []
+  readonly #failures: ConnectFailure[] = []
   /** Functions that each stop a timer, a lookup or a connection that is being opened. */
   readonly #running = new Set<() => void>()
 
@@ -210,9 +210,9 @@ class DialAttempt<Socket> {
   }
 
   /** Opens a connection. `onFailed` is called only if the TCP connection can't be made. */
-  #open(route: Route, target: Target, onFailed: () => void): void {
+  #open(route: Route, target: DialTarget, onFailed: () => void): void {
     let isAccepted = false
-    const startAgain = (failure: Failure): void => {
+    const startAgain = (failure: ConnectFailure): void => {
       this.#failures.push(failure)
       this.cancel()
       route.ips = route.ips?.filter(ip => ip !== target.ip)

@@ -10,22 +10,27 @@
  */
 import type { Alarm, Clock, Log } from '../../lib/base/ports.ts'
 import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
-import { type HostPort, type Membership, memberOf } from '../../lib/wire/config-string.ts'
+import { findMember, type HostPort, type Membership } from '../../lib/wire/config-string.ts'
 import { FrameCutter } from '../../lib/wire/frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { NOTIFICATION_MAX_BYTES } from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
+  ANONYMOUS_OBSERVER_ID,
   encodeInitialMessage,
   type InitialMessage,
   InitialVersion,
-  NAMELESS_ID,
   readInitialMessage,
 } from '../../lib/wire/records/quorum.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { type Addresses, distinctAddresses, parseAddresses, printAddresses } from './addresses.ts'
+import {
+  distinctAddresses,
+  type MemberAddresses,
+  parseAddresses,
+  printAddresses,
+} from './addresses.ts'
 import { dial } from './dialer.ts'
-import type { Connection, Failure, Transport } from './ports.ts'
+import type { ConnectFailure, ElectionConnection, Transport } from './ports.ts'
 import { hasSpareAddress, type ProbeOptions, stillAnswers } from './reachability.ts'
 
 export interface ElectionSettings {
@@ -38,7 +43,7 @@ export interface ElectionSettings {
 
 interface ElectionLinksOptions extends ElectionSettings, ProbeOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>
-  readonly transport: Transport<Connection>
+  readonly transport: Transport<ElectionConnection>
 }
 
 /** What the member learns from its election connections. */
@@ -51,7 +56,7 @@ export interface ElectionEvents {
 
 class PeerLink {
   /** The established connection. */
-  socket: Connection | undefined = undefined
+  socket: ElectionConnection | undefined = undefined
   /** How many connections have been established so far. */
   connections = 0
   /** The attempt to open a connection, if one is running. */
@@ -73,7 +78,7 @@ class PeerLink {
 }
 
 interface Attempt {
-  readonly candidates: readonly Addresses[]
+  readonly candidates: readonly MemberAddresses[]
   readonly giveUp: () => void
 }
 
@@ -103,7 +108,7 @@ export class ElectionLinks {
   readonly #options: ElectionLinksOptions
   readonly #warnings: WarningLimiter
   readonly #peers = new Map<PeerId, PeerLink>()
-  readonly #sockets = new Set<Connection>()
+  readonly #sockets = new Set<ElectionConnection>()
   #membership: Membership
   /** The newest known configuration, which may not be in force yet. */
   #lastSeen: () => Membership
@@ -131,7 +136,7 @@ export class ElectionLinks {
    * The addresses at which the owner of this object must listen. The owner then passes incoming
    * connections to `accept`.
    */
-  get ownAddresses(): Addresses {
+  get ownAddresses(): MemberAddresses {
     return this.#own
   }
 
@@ -208,7 +213,7 @@ export class ElectionLinks {
       const addresses = this.#listed(id) ?? []
       const host = addresses[0]?.host ?? ''
       if (this.#isStopped || this.callers.has(id) || !isAsked(host)) continue
-      const ask = (socket: Connection): void => {
+      const ask = (socket: ElectionConnection): void => {
         this.#track(socket).write(this.#initialMessage(asId))
         socket.authenticateTo(host, () => this.#end(socket))
       }
@@ -222,7 +227,7 @@ export class ElectionLinks {
    * Checks whether the network of a connection has failed, and if so, reconnects over another of
    * the peer's addresses.
    */
-  #checkAddress(id: PeerId, peer: PeerLink, socket: Connection): void {
+  #checkAddress(id: PeerId, peer: PeerLink, socket: ElectionConnection): void {
     const addresses = this.#listed(id) ?? []
     if (!hasSpareAddress(addresses, this.#options) || peer.isChecking) return
     peer.isChecking = true
@@ -241,8 +246,8 @@ export class ElectionLinks {
     return peer
   }
 
-  #listed(id: PeerId, membership: Membership = this.#membership): Addresses | undefined {
-    const member = memberOf(membership, id)
+  #listed(id: PeerId, membership: Membership = this.#membership): MemberAddresses | undefined {
+    const member = findMember(membership, id)
     return member?.addresses.map(({ host, electionPort: port }) => ({ host, port }))
   }
 
@@ -251,7 +256,7 @@ export class ElectionLinks {
    * and then the addresses in the configuration. `named` is not kept for later attempts, because
    * any client could have sent those addresses.
    */
-  #open(id: PeerId, named: Addresses = [], how?: 'quietly'): void {
+  #open(id: PeerId, named: MemberAddresses = [], how?: 'quietly'): void {
     const listed = [this.#listed(id) ?? [], this.#listed(id, this.#lastSeen()) ?? []]
     const candidates = distinctAddresses([named, ...listed])
     if (candidates.length === 0 || this.#isStopped) return
@@ -291,8 +296,8 @@ export class ElectionLinks {
   #warnUnreachable(
     id: PeerId,
     peer: PeerLink,
-    candidates: readonly Addresses[],
-    error: Failure,
+    candidates: readonly MemberAddresses[],
+    error: ConnectFailure,
   ): void {
     const nowMs = this.#options.clock.monotonicMs()
     peer.unreachedSinceMs ??= nowMs
@@ -301,7 +306,12 @@ export class ElectionLinks {
     this.#warnings.warn('a member cannot be reached', { peer: id, at, error: error.message })
   }
 
-  #opened(id: PeerId, peer: PeerLink, candidates: readonly Addresses[], socket: Connection): void {
+  #opened(
+    id: PeerId,
+    peer: PeerLink,
+    candidates: readonly MemberAddresses[],
+    socket: ElectionConnection,
+  ): void {
     const attempt = { candidates, giveUp: () => socket.destroy() }
     const end = (): boolean => {
       if (peer.attempt !== attempt) return false
@@ -328,7 +338,7 @@ export class ElectionLinks {
   }
 
   /** Registers a socket, so that `stop` can close it. */
-  #track(socket: Connection): Connection {
+  #track(socket: ElectionConnection): ElectionConnection {
     this.#sockets.add(socket)
     socket.onClose(() => this.#sockets.delete(socket))
     return socket
@@ -338,12 +348,12 @@ export class ElectionLinks {
    * Ends a connection, with a time limit. A suspended peer never closes its side, so without the
    * limit we would leak one socket for each vote that we try to send to it.
    */
-  #end(socket: Connection): void {
+  #end(socket: ElectionConnection): void {
     socket.end()
     this.#destroyLater(socket)
   }
 
-  #destroyLater(socket: Connection): Alarm {
+  #destroyLater(socket: ElectionConnection): Alarm {
     const { handshakeTimeoutMs, timers } = this.#options
     const limit = timers.after(handshakeTimeoutMs, () => socket.destroy())
     socket.onClose(() => limit.cancel())
@@ -366,7 +376,7 @@ export class ElectionLinks {
   }
 
   /** Takes a connection that has arrived at the election port. */
-  accept(socket: Connection): void {
+  accept(socket: ElectionConnection): void {
     if (this.#isStopped) {
       socket.destroy()
       return
@@ -396,9 +406,9 @@ export class ElectionLinks {
     })
   }
 
-  #introduced(socket: Connection, { serverId, address }: InitialMessage): void {
+  #introduced(socket: ElectionConnection, { serverId, address }: InitialMessage): void {
     const { me } = this.#options
-    if (serverId === NAMELESS_ID) {
+    if (serverId === ANONYMOUS_OBSERVER_ID) {
       this.#establish(--this.#lastNameless, socket)
       return
     }
@@ -420,7 +430,7 @@ export class ElectionLinks {
     this.#open(id, named)
   }
 
-  #establish(id: PeerId, socket: Connection): void {
+  #establish(id: PeerId, socket: ElectionConnection): void {
     const peer = this.#peer(id)
     const former = peer.socket
     peer.socket = socket
@@ -463,14 +473,17 @@ export class ElectionLinks {
     this.#write(peer, socket, waiting)
   }
 
-  #write(peer: PeerLink, socket: Connection, content: Uint8Array): void {
+  #write(peer: PeerLink, socket: ElectionConnection, content: Uint8Array): void {
     if (++peer.unanswered === 2) peer.unansweredSinceMs = this.#options.clock.monotonicMs()
     socket.write(new Writer(4 + content.length).buffer(content).written())
   }
 }
 
 /** Reads length-prefixed messages. An invalid length, including 0, ends the connection. */
-function messageCutter(socket: Connection, onContent: (content: Uint8Array) => void): FrameCutter {
+function messageCutter(
+  socket: ElectionConnection,
+  onContent: (content: Uint8Array) => void,
+): FrameCutter {
   const badLength = (): boolean => {
     socket.destroy()
     return false

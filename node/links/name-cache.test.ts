@@ -2,13 +2,13 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { World } from '../../test/sim/world.ts'
 import { NameCache } from './name-cache.ts'
-import type { Lookup } from './ports.ts'
+import type { HostLookup } from './ports.ts'
 
 const FAILED = { message: 'EAI_AGAIN' }
 
 function cache() {
   const world = new World(1)
-  const questions: Parameters<Lookup>[1][] = []
+  const questions: Parameters<HostLookup>[1][] = []
   const names = new NameCache((_name, done) => void questions.push(done), world)
   const answers: unknown[] = []
   const ask = () => names.resolve('zk-0', found => answers.push(found))

@@ -4,7 +4,7 @@
  * fail.
  */
 import type { Timers } from '../../lib/base/ports.ts'
-import type { Failure, Lookup } from './ports.ts'
+import type { ConnectFailure, HostLookup } from './ports.ts'
 
 /**
  * How long to wait for DNS before the cached addresses are used, if there are any. The name server
@@ -14,7 +14,7 @@ import type { Failure, Lookup } from './ports.ts'
  */
 const LOOKUP_WAIT_MS = 300
 
-type Done = Parameters<Lookup>[1]
+type Done = Parameters<HostLookup>[1]
 
 interface PendingLookup {
   readonly waiting: Done[]
@@ -26,7 +26,7 @@ interface PendingLookup {
 }
 
 export class NameCache {
-  readonly #lookup: Lookup
+  readonly #lookup: HostLookup
   readonly #timers: Pick<Timers, 'after'>
   readonly #known = new Map<string, readonly string[]>()
   /**
@@ -35,7 +35,7 @@ export class NameCache {
    */
   readonly #pending = new Map<string, PendingLookup>()
 
-  constructor(lookup: Lookup, timers: Pick<Timers, 'after'>) {
+  constructor(lookup: HostLookup, timers: Pick<Timers, 'after'>) {
     this.#lookup = lookup
     this.#timers = timers
   }
@@ -45,7 +45,7 @@ export class NameCache {
    * come first, as in Java. A member resolves its own name in the same order, so the first address
    * is the one that it listens on.
    */
-  readonly resolve: Lookup = (name, done) => {
+  readonly resolve: HostLookup = (name, done) => {
     const pending = this.#pending.get(name)
     if (pending === undefined) this.#ask(name, done)
     else if (pending.substitute === undefined) pending.waiting.push(done)
@@ -60,7 +60,7 @@ export class NameCache {
   #ask(name: string, first: Done): void {
     const pending: PendingLookup = { waiting: [first], substitute: undefined }
     const before = this.#known.get(name)
-    const answer = (found: readonly string[] | Failure): void => {
+    const answer = (found: readonly string[] | ConnectFailure): void => {
       for (const done of pending.waiting.splice(0)) done(found)
     }
     const limit =

@@ -5,19 +5,22 @@
 import type { HostPort } from '../../lib/wire/config-string.ts'
 
 /** Why a lookup or a connection has failed. `code` is the system's, such as ECONNREFUSED. */
-export interface Failure {
+export interface ConnectFailure {
   readonly message: string
   readonly code?: string | undefined
 }
 
 /** Finds the IP addresses of a host name. A failure is never reported synchronously. */
-export type Lookup = (name: string, done: (found: readonly string[] | Failure) => void) => void
+export type HostLookup = (
+  name: string,
+  done: (found: readonly string[] | ConnectFailure) => void,
+) => void
 
 /**
  * One IP address of a member. `host` is the name under which the configuration lists it, which TLS
  * and Kerberos need.
  */
-export interface Target extends HostPort {
+export interface DialTarget extends HostPort {
   readonly ip: string
 }
 
@@ -26,17 +29,17 @@ export interface ConnectEvents<Socket> {
   /** The TCP connection exists. Handshakes, such as that of TLS, follow. */
   onAccepted(): void
   onReady(socket: Socket): void
-  onFailed(failure: Failure): void
+  onFailed(failure: ConnectFailure): void
 }
 
 /**
  * Opens a connection. The returned function abandons the attempt, after which no more events are
  * reported.
  */
-export type Transport<Socket> = (target: Target, events: ConnectEvents<Socket>) => () => void
+export type Transport<Socket> = (target: DialTarget, events: ConnectEvents<Socket>) => () => void
 
 /** An open connection on the election port. An error closes it. */
-export interface Connection {
+export interface ElectionConnection {
   readonly remoteAddress: string
   /** True if the send buffer is full. It stays full until the listener of `onDrain` is called. */
   readonly isFull: boolean

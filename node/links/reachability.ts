@@ -1,6 +1,6 @@
 /** Notices that one of a member's networks has failed while another one works (multiAddress). */
 import type { Alarm } from '../../lib/base/ports.ts'
-import type { Addresses } from './addresses.ts'
+import type { MemberAddresses } from './addresses.ts'
 import { type DialerOptions, dial } from './dialer.ts'
 import type { Transport } from './ports.ts'
 
@@ -13,12 +13,19 @@ export interface ProbeOptions extends DialerOptions {
  * Whether a member has another address to switch to, so that it is worth checking the address in
  * use.
  */
-export function hasSpareAddress(addresses: Addresses, { multiAddress }: DialerOptions): boolean {
+export function hasSpareAddress(
+  addresses: MemberAddresses,
+  { multiAddress }: DialerOptions,
+): boolean {
   return multiAddress.reachabilityCheckEnabled && addresses.length > 1
 }
 
 /** Whether a machine responds at one of its addresses. A refusal counts as a response. */
-function answers(options: ProbeOptions, addresses: Addresses, done: (is: boolean) => void): void {
+function answers(
+  options: ProbeOptions,
+  addresses: MemberAddresses,
+  done: (is: boolean) => void,
+): void {
   let left = addresses.length
   const onOutcome = (hasAnswered: boolean): void => {
     if (left === 0) return
@@ -47,7 +54,7 @@ function answers(options: ProbeOptions, addresses: Addresses, done: (is: boolean
 export function stillAnswers(
   options: ProbeOptions,
   host: string,
-  addresses: Addresses,
+  addresses: MemberAddresses,
   done: (isThere: boolean) => void,
 ): void {
   const { port = 0 } = addresses.find(address => address.host === host) ?? addresses[0] ?? {}
@@ -69,7 +76,7 @@ interface WatchedSocket {
 export function watchAddress(
   options: ProbeOptions & { readonly silentMs: number },
   socket: WatchedSocket,
-  addresses: Addresses,
+  addresses: MemberAddresses,
   onGone: () => void,
 ): Alarm {
   let receivedBytes = socket.bytesRead

@@ -4,15 +4,21 @@
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
-import { type Connection, Phase } from '../pipeline/connection.ts'
+import { type Connection, ConnectionPhase } from '../pipeline/connection.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
 import { holdConnects, releaseConnects } from '../pipeline/handshake.ts'
 import type { Pipeline, RoleName } from '../pipeline/pipeline.ts'
-import { abandon, assume, loseRole, startServing, suspend } from '../pipeline/role-change.ts'
+import {
+  assumeRole,
+  loseRole,
+  startServing,
+  stopServing,
+  suspendRequests,
+} from '../pipeline/role-change.ts'
 import { renewalWaitMs } from '../sessions/lease-times.ts'
 import type { Effect, Role } from '../zab/effects.ts'
 import type { Peer } from '../zab/peer.ts'
-import { useConfig } from './config-in-force.ts'
+import { applyEnsembleConfig } from './config-in-force.ts'
 import type { Leases } from './leases.ts'
 import { closeRestoredSessions } from './restored-sessions.ts'
 
@@ -118,7 +124,7 @@ export class ClientService {
     this.#isWithoutLease = false
     if (role !== 'looking') {
       if (this.#state === 'lingering') this.#suspend()
-      if (this.#pipeline.isServing) abandon(this.#pipeline, 'this member is in a quorum again')
+      if (this.#pipeline.isServing) stopServing(this.#pipeline, 'this member is in a quorum again')
       this.#cancel('election', 'lease', 'leaseEnd')
       return
     }
@@ -139,7 +145,7 @@ export class ClientService {
 
   /** Stops taking requests, because the leader is about to hand over. */
   stopProposing(): void {
-    suspend(this.#pipeline)
+    suspendRequests(this.#pipeline)
     this.#awaitRole()
   }
 
@@ -149,11 +155,11 @@ export class ClientService {
     this.#cancel('role')
     this.#state = 'serving'
     this.#wasHandedOver = false
-    assume(pipeline, name, { epoch, isHistoryWhole })
-    useConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
+    assumeRole(pipeline, name, { epoch, isHistoryWhole })
+    applyEnsembleConfig(pipeline, this.#peer.describe().committedConfig, role === 'observing')
     const takesClients = name !== 'leader' || pipeline.config.client.leaderServes
     if (!takesClients)
-      abandon(pipeline, 'this member leads, and accepts no clients (leaderServes=no)')
+      stopServing(pipeline, 'this member leads, and accepts no clients (leaderServes=no)')
     if (name === 'leader') {
       pipeline.lastProposed = (this.#peer.nextZxid - 1n) as Zxid
       adoptSessions(pipeline)
@@ -184,7 +190,7 @@ export class ClientService {
 
   endReadOnly(reason: string): void {
     if (this.#pipeline.isServing && this.#pipeline.role === 'readOnly')
-      abandon(this.#pipeline, reason)
+      stopServing(this.#pipeline, reason)
   }
 
   stop(): void {
@@ -287,7 +293,9 @@ export class ClientService {
    */
   #disconnect(reason: string, isAffected: (connection: Connection) => boolean = () => true): void {
     const { connections, ports } = this.#pipeline
-    const clients = [...connections].filter(({ phase }) => phase !== Phase.fresh).filter(isAffected)
+    const clients = [...connections]
+      .filter(({ phase }) => phase !== ConnectionPhase.fresh)
+      .filter(isAffected)
     if (clients.length > 0)
       ports.log.warn('disconnects its clients', { reason, count: clients.length })
     for (const connection of clients) connection.reset(reason)
@@ -311,8 +319,8 @@ export class ClientService {
         return
       }
       this.stop()
-      abandon(pipeline, 'serving read-only from now on')
-      assume(pipeline, 'readOnly')
+      stopServing(pipeline, 'serving read-only from now on')
+      assumeRole(pipeline, 'readOnly')
       // Serve without a lease. That is safe because clients are told that this member is read-only.
       // They don't rely on their sessions while they use a read-only member.
       pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false)

@@ -12,7 +12,7 @@ import type { Database } from '../tree/database.ts'
  * Writes the configuration into the znode `/zookeeper/config`. No transaction is created for this
  * change (client.md "Configuration node").
  */
-export function showConfig({ tree }: Database, membership: Membership, clock: Clock): void {
+export function writeConfigZnode({ tree }: Database, membership: Membership, clock: Clock): void {
   tree.setConfig(utf8Bytes(printMembership(membership)), membership.version, clock.wallMs())
 }
 
@@ -20,9 +20,13 @@ export function showConfig({ tree }: Database, membership: Membership, clock: Cl
  * Applies a configuration: it becomes visible in `/zookeeper/config`, and `globalOutstandingLimit`
  * is divided according to its number of voters.
  */
-export function useConfig(pipeline: Pipeline, membership: Membership, isObserver: boolean): void {
+export function applyEnsembleConfig(
+  pipeline: Pipeline,
+  membership: Membership,
+  isObserver: boolean,
+): void {
   const { config, database, ports } = pipeline
-  showConfig(database, membership, ports.clock)
+  writeConfigZnode(database, membership, ports.clock)
   const voters = isObserver ? 0 : votersOf(membership).length
   pipeline.limits.outstandingLimit = shareOf(config.limits.globalOutstandingLimit, voters)
 }

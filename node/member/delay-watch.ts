@@ -6,12 +6,26 @@
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { type DelayFinding, findingText, isCutLink, keyOf } from '../../lib/wire/slow-members.ts'
-import { CPU_COUNTS_FROM_MS, cpuDelayMs, type Reports, writeMsUnder } from '../delays/estimate.ts'
-import { areClientsBetterOffElsewhere, Evacuation, type Round } from '../delays/evacuation.ts'
-import { findingsOf } from '../delays/findings.ts'
-import { Lasting } from '../delays/lasting.ts'
-import { type DelayNetwork, Measurements, PING_EVERY_MS } from '../delays/measurements.ts'
+import {
+  type DelayFinding,
+  describeDelayFinding,
+  findingKeyOf,
+  isCutLink,
+} from '../../lib/wire/slow-members.ts'
+import {
+  CPU_COUNTS_FROM_MS,
+  cpuDelayMs,
+  type DelayReports,
+  writeMsUnderLeader,
+} from '../delays/estimate.ts'
+import {
+  areClientsBetterOffElsewhere,
+  ClientEvacuation,
+  type EvacuationRound,
+} from '../delays/evacuation.ts'
+import { findSlowMembersAndLinks } from '../delays/findings.ts'
+import { LastingConditions } from '../delays/lasting.ts'
+import { DelayMeasurements, type DelayNetwork, PING_EVERY_MS } from '../delays/measurements.ts'
 import type { Peer, PeerDescription } from '../zab/peer.ts'
 
 /**
@@ -41,12 +55,12 @@ interface DelayWatchOptions {
   /** How long the running write to the transaction log has taken so far. */
   readonly writingForMs: () => number
   /** Disconnects some of the clients that may be moved, so that they choose other members. */
-  readonly moveClients: (round: Round) => void
+  readonly moveClients: (round: EvacuationRound) => void
 }
 
 /** What one member knows about the delays in its ensemble. */
-export interface Delays {
-  readonly reports: Reports
+export interface EnsembleDelays {
+  readonly reports: DelayReports
   /**
    * For each possible leader, the estimated duration of a write if that member led. It is infinite
    * if it can't be estimated.
@@ -57,17 +71,17 @@ export interface Delays {
 }
 
 export class DelayWatch {
-  readonly measurements: Measurements
+  readonly measurements: DelayMeasurements
   readonly #options: DelayWatchOptions
-  readonly #findings = new Lasting<DelayFinding>()
-  readonly #evacuation = new Evacuation()
+  readonly #findings = new LastingConditions<DelayFinding>()
+  readonly #evacuation = new ClientEvacuation()
   #dueMs = Number.POSITIVE_INFINITY
   #offsetMs = 0
   #alarm: Alarm | undefined = undefined
 
   constructor(options: DelayWatchOptions) {
     this.#options = options
-    this.measurements = new Measurements(options.me, options.network)
+    this.measurements = new DelayMeasurements(options.me, options.network)
   }
 
   start(): void {
@@ -97,7 +111,7 @@ export class DelayWatch {
     this.#options.network.answerChecks(false)
   }
 
-  get delays(): Delays {
+  get delays(): EnsembleDelays {
     const { clock, peer } = this.#options
     const reports = this.measurements.reports(clock.monotonicMs())
     const writeMs = this.#estimate(reports, voterIds(peer.describe()))
@@ -123,7 +137,7 @@ export class DelayWatch {
     const place = { voters, leader, hasYielded: hasYielded(), writingForMs: writingForMs() }
     this.measurements.ping(place, lateMs, nowMs)
     const reports = this.measurements.reports(nowMs)
-    this.#logFindings(findingsOf(reports, voters, me), member, nowMs)
+    this.#logFindings(findSlowMembersAndLinks(reports, voters, me), member, nowMs)
     const findings = [...this.#findings.lasting.values()]
     const shouldLeave =
       leader !== undefined && areClientsBetterOffElsewhere(me, leader, voters, findings, reports)
@@ -140,7 +154,7 @@ export class DelayWatch {
   #logFindings(present: readonly DelayFinding[], { role }: PeerDescription, nowMs: number): void {
     const { log, me } = this.#options
     const before = this.#findings.lasting
-    this.#findings.update(new Map(present.map(finding => [keyOf(finding), finding])), nowMs)
+    this.#findings.update(new Map(present.map(finding => [findingKeyOf(finding), finding])), nowMs)
     const after = this.#findings.lasting
     for (const [key, finding] of new Map([...before, ...after])) {
       const { kind, member } = finding
@@ -149,15 +163,16 @@ export class DelayWatch {
       const subject = kind === 'quorumPort' ? 'a quorum port' : 'a member or link'
       const [problem, end] =
         kind === 'quorumPort' ? ['is closed', 'is open again'] : ['is slow', 'is fast again']
-      if (after.has(key)) log.warn(`${subject} ${problem}`, { member, why: findingText(finding) })
+      if (after.has(key))
+        log.warn(`${subject} ${problem}`, { member, why: describeDelayFinding(finding) })
       else log.info(`${subject} ${end}`, { member, kind })
     }
   }
 
-  #estimate(reports: Reports, voters: readonly PeerId[]): ReadonlyMap<PeerId, number> {
+  #estimate(reports: DelayReports, voters: readonly PeerId[]): ReadonlyMap<PeerId, number> {
     const { peer } = this.#options
     const able = voters.filter(id => peer.mayLead(id))
-    return new Map(able.map(id => [id, writeMsUnder(id, reports, has => peer.isQuorum(has))]))
+    return new Map(able.map(id => [id, writeMsUnderLeader(id, reports, has => peer.isQuorum(has))]))
   }
 }
 

@@ -4,7 +4,7 @@
  */
 import type { Timers } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import { feedLimit, LogCursor } from '../storage/log-cursor.ts'
+import { LogCursor, maxLogBytesForLearner } from '../storage/log-cursor.ts'
 import type { RecoveryOptions } from '../storage/recovery.ts'
 import type { Effect } from '../zab/effects.ts'
 import type { LinkId, LogSlice } from '../zab/inputs.ts'
@@ -108,7 +108,7 @@ export class DiskDiffs {
     const { disk, dirs, log } = recovery
     if (isLimited && after <= this.#brokenAfter) return undefined
     const limitBytes = isLimited
-      ? await feedLimit(disk, dirs, snapshotSizeFactor, treeBytes())
+      ? await maxLogBytesForLearner(disk, dirs, snapshotSizeFactor, treeBytes())
       : undefined
     const feed = await LogCursor.open({ disk, dirs, after, limitBytes })
     if (feed === undefined) log.info('a snapshot is cheaper than the log', { link, limitBytes })

@@ -10,8 +10,8 @@ import { DiskRecords } from '../storage/disk-records.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { LogWriter } from '../storage/log-writer.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
-import type { Recovered } from '../storage/recovery.ts'
-import { recover } from '../storage/recovery.ts'
+import type { RecoveredDatabase } from '../storage/recovery.ts'
+import { recoverDatabase } from '../storage/recovery.ts'
 import { RECORD_FILES } from '../storage/side-files.ts'
 import { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { StorageError } from '../storage/storage-error.ts'
@@ -26,15 +26,15 @@ import {
 } from '../storage/testing/world.ts'
 import type { LogRecord } from '../storage/txn-log.ts'
 import type { Database } from '../tree/database.ts'
-import type { DurableState, Entry } from '../zab/inputs.ts'
+import type { DurableState, TxnEntry } from '../zab/inputs.ts'
 import { termsOf } from '../zab/testing/disks.ts'
 import { TXN } from '../zab/testing/driver.ts'
 import { type Ack, type DiskTaskEvents, DiskTasks } from './disk-tasks.ts'
-import { openMemberDisk, stateOf } from './member-disk.ts'
+import { durableStateOf, openMemberDisk } from './member-disk.ts'
 import { RecentEntries } from './recent-entries.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 
-function entries(from: number, to: number): Entry[] {
+function entries(from: number, to: number): TxnEntry[] {
   return Array.from({ length: to - from + 1 }, (_, i) => {
     const writer = new Writer()
     writeTxn(writer, createTxn(from + i, `/n${from + i}`))
@@ -57,7 +57,7 @@ async function tasksOver(
   } = {},
 ): Promise<DiskTasks> {
   const recovery = { ...recoveryOptions(disk), ...options }
-  const database = options.database ?? (await recover(recovery)).database
+  const database = options.database ?? (await recoverDatabase(recovery)).database
   const snapshots = new SnapshotKeeper({
     database: () => database,
     disk,
@@ -162,7 +162,7 @@ async function behindHistory(isRun: boolean): Promise<void> {
     ...(isRun ? [] : ['ack 4501 of 4503', 'ack 4502 of 4503']),
     'ack 4503 of 4503',
   ])
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4503))
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, makeZxid(1, 4503))
 }
 
 test('a history and the entries behind it go to the log in bounded batches', async () => {
@@ -212,7 +212,7 @@ test('after a refused truncation, nothing is written until the role ends', async
   )
   tasks.append({ do: 'append', entries: entries(4, 4), ackTo: undefined, isRun: false })
   await tasks.stop()
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
 })
 
 test('a snapshot waits for transactions that are queued behind another disk task', async () => {
@@ -239,7 +239,7 @@ test('a snapshot waits for transactions that are queued behind another disk task
 
 test('entries that are committed already are written without haste', async () => {
   const disk = new MemoryDisk()
-  const { database } = await recover(recoveryOptions(disk))
+  const { database } = await recoverDatabase(recoveryOptions(disk))
   let rings = 0
   const after = (): Alarm => {
     rings++
@@ -374,7 +374,7 @@ test('a received snapshot replaces a longer log', async () => {
   tasks.persist(7, [{ step: 'install', zxid: makeZxid(1, 3) }], [])
   await persisted.promise
   assert.deepEqual(await disk.list('/data/version-2'), ['snapshot.100000003'])
-  const { database, lastZxid } = await recover(recoveryOptions(disk))
+  const { database, lastZxid } = await recoverDatabase(recoveryOptions(disk))
   assert.equal(lastZxid, makeZxid(1, 3))
   assert.ok(database.tree.find('/leaders3') >= 0 && database.tree.find('/n3') < 0)
 })
@@ -443,8 +443,8 @@ test('transactions are set aside before a truncation, and later ones go to anoth
   await persisted.promise
   const [name] = await disk.listDirs('/data/set-aside')
   const dirs = dataDirs(`/data/set-aside/${name}`)
-  assert.equal((await recover(recoveryOptions(disk, { dirs }))).lastZxid, makeZxid(1, 5))
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
+  assert.equal((await recoverDatabase(recoveryOptions(disk, { dirs }))).lastZxid, makeZxid(1, 5))
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, makeZxid(1, 4))
 })
 
 test('a member without disk space to set data aside stops before the truncation', async () => {
@@ -458,7 +458,7 @@ test('a member without disk space to set data aside stops before the truncation'
   tasks.persist(7, [{ step: 'setAside', reason: 'a test' }, { step: 'reset' }], [])
   assert.match((await failed.promise).message, /ENOSPC.*set-aside/)
   disk.capacityBytes = Number.MAX_SAFE_INTEGER
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, makeZxid(1, 5))
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, makeZxid(1, 5))
 })
 
 for (const step of ['append', 'currentEpoch'] as const) {
@@ -512,7 +512,7 @@ test('a restored history replaces the log, and raises the epochs only if it is a
 for (const cause of ['given up for a snapshot that never came', 'ahead of the log'] as const) {
   test(`a tree that is ${cause} is read again when the role ends`, async () => {
     const disk = new MemoryDisk()
-    const { database } = await recover(recoveryOptions(disk))
+    const { database } = await recoverDatabase(recoveryOptions(disk))
     const used: Database[] = []
     const settled = Promise.withResolvers<number>()
     const tasks = await tasksOver(
@@ -558,7 +558,9 @@ test('a restart finds the epochs, the identity and the recovery, which accepts a
     [],
   )
   await tasks.stop()
-  const state = stateOf(await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 }))
+  const state = durableStateOf(
+    await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 }),
+  )
   const last = makeZxid(1, 2)
   assert.partialDeepStrictEqual(state, {
     acceptedEpoch: 5,
@@ -573,10 +575,11 @@ test('a restart finds the epochs, the identity and the recovery, which accepts a
 
 test('a disk that has lost transactions says so at each start, until the file initialize accepts it', async () => {
   const disk = new MemoryDisk()
-  await recover(recoveryOptions(disk))
+  await recoverDatabase(recoveryOptions(disk))
   await (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).lose('a hole')
   const isIncomplete = async () =>
-    stateOf(await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 })).isIncomplete
+    durableStateOf(await openMemberDisk(recoveryOptions(disk), { count: 1, bytes: 1000 }))
+      .isIncomplete
   assert.equal(await isIncomplete(), true)
   disk.poke('/data/initialize', new Uint8Array(0))
   assert.deepEqual([await isIncomplete(), await isIncomplete()], [false, false])
@@ -619,7 +622,7 @@ test('entries count as waiting only until they reach the log', async () => {
 
 test('a truncation takes the tree back further than the log, if it is told to', async () => {
   const disk = new MemoryDisk()
-  let { database } = await recover(recoveryOptions(disk))
+  let { database } = await recoverDatabase(recoveryOptions(disk))
   const tasks = await tasksOver(disk, { useDatabase: each => (database = each) }, { database })
   for (const n of [1, 2]) database.apply(createTxn(n, `/n${n}`))
   const [tree, log] = [makeZxid(1, 1), makeZxid(1, 2)]
@@ -633,7 +636,7 @@ test('a truncation takes the tree back further than the log, if it is told to', 
   )
   await tasks.stop()
   assert.deepEqual(
-    [database.lastZxid, (await recover(recoveryOptions(disk))).lastZxid],
+    [database.lastZxid, (await recoverDatabase(recoveryOptions(disk))).lastZxid],
     [tree, log],
   )
 })
@@ -643,7 +646,7 @@ test('each replayed term ends where the next begins, and older ones come from th
   const lastZxid = makeZxid(4, 1)
   for (const at of [makeZxid(3, 1), makeZxid(3, 2), lastZxid])
     replayed.add({ zxid: at, bytes: TXN, start: 0, end: TXN.length } as LogRecord)
-  const recovered = { lastZxid, snapshot: { zxid: makeZxid(2, 7) } } as Recovered
+  const recovered = { lastZxid, snapshot: { zxid: makeZxid(2, 7) } } as RecoveredDatabase
   const { terms } = replayed.lineage(recovered, {
     terms: termsOf('1a:5 2b:3'),
     recovery: undefined,

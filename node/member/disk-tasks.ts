@@ -7,26 +7,26 @@
  *   disk.
  */
 import { InvariantError, invariant, unreachable } from '../../lib/base/invariant.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { Config } from '../config/config.ts'
-import { databaseAt, discardAll, installDatabase } from '../storage/discard.ts'
+import { discardAll, installDatabase, loadDatabaseAt } from '../storage/discard.ts'
 import type { DiskRecords } from '../storage/disk-records.ts'
 import { EPOCH_FILES, type Epochs, writeEpoch } from '../storage/epoch-files.ts'
 import type { LogWriter } from '../storage/log-writer.ts'
-import { type RecoveryOptions, recover } from '../storage/recovery.ts'
+import { type RecoveryOptions, recoverDatabase } from '../storage/recovery.ts'
 import { setAside } from '../storage/set-aside.ts'
 import { SnapshotCancelled } from '../storage/snapshot.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
-import { ioError, retryWhileFull, StorageError } from '../storage/storage-error.ts'
-import { truncate } from '../storage/truncate.ts'
+import { ioError, retryWhileDiskFull, StorageError } from '../storage/storage-error.ts'
+import { truncateHistory } from '../storage/truncate.ts'
 import type { Database } from '../tree/database.ts'
-import type { Effect, Envelope, Step } from '../zab/effects.ts'
-import type { DurableState, Entry, LinkId, LogSlice } from '../zab/inputs.ts'
+import type { AddressedPacket, DiskStep, Effect } from '../zab/effects.ts'
+import type { DurableState, LinkId, LogSlice, TxnEntry } from '../zab/inputs.ts'
 import { DiskDiffs } from './disk-diffs.ts'
-import { recoverWithRecent } from './member-disk.ts'
+import { recoverWithRecentEntries } from './member-disk.ts'
 
 /** Events for the member. They are never delivered synchronously from within a call. */
 export interface DiskTaskEvents {
@@ -35,7 +35,7 @@ export interface DiskTaskEvents {
    * for, in order.
    */
   durable(upTo: Zxid, acks: readonly Ack[], isDiskQuick: boolean): void
-  persisted(token: number, thenSend: readonly Envelope[]): void
+  persisted(token: number, thenSend: readonly AddressedPacket[]): void
   notTruncated(token: number): void
   /** Reports that another part of a long history has been written. */
   persisting(): void
@@ -108,7 +108,7 @@ const SMALL_TREE_BYTES: number = 8 << 20
  * After any of these steps, the history on disk is a leader's history. Either this member has
  * received it from a leader, or this member is the leader.
  */
-const SYNCHRONISED_STEPS: ReadonlySet<Step['step']> = new Set([
+const SYNCHRONISED_STEPS: ReadonlySet<DiskStep['step']> = new Set([
   'truncate',
   'install',
   'reset',
@@ -134,8 +134,8 @@ export class DiskTasks {
   #lastDurable: Zxid
   #acceptedEpoch: number
   #currentEpoch: number
-  readonly #acks: Ring<Ack> = new Ring()
-  readonly #tasks: Ring<Task> = new Ring()
+  readonly #acks: RingQueue<Ack> = new RingQueue()
+  readonly #tasks: RingQueue<Task> = new RingQueue()
   #isBusy = false
   #waitingBytes = 0
   #whenDurable: (() => void) | undefined = undefined
@@ -212,7 +212,7 @@ export class DiskTasks {
     else this.#log?.flush()
   }
 
-  persist(token: number, steps: readonly Step[], thenSend: readonly Envelope[]): void {
+  persist(token: number, steps: readonly DiskStep[], thenSend: readonly AddressedPacket[]): void {
     this.#enqueue(async () => {
       if (this.#isCutRefused) return
       await this.#allDurable()
@@ -349,7 +349,7 @@ export class DiskTasks {
     })
   }
 
-  #appendNow(entries: readonly Entry[], ackTo: LinkId | undefined, isRun: boolean): void {
+  #appendNow(entries: readonly TxnEntry[], ackTo: LinkId | undefined, isRun: boolean): void {
     if (this.#isCutRefused) return
     this.#log ??= this.#options.openLog(this.#lastAppended, upTo => this.#onDurable(upTo))
     const log = this.#log
@@ -424,7 +424,7 @@ export class DiskTasks {
    * Carries out one step. Returns false, without changing anything, if the log can't be truncated
    * as requested.
    */
-  async #take(step: Step): Promise<boolean> {
+  async #take(step: DiskStep): Promise<boolean> {
     const { recovery } = this.#options
     const dir = recovery.dirs.snapshots
     switch (step.step) {
@@ -471,11 +471,11 @@ export class DiskTasks {
    * transaction log.
    */
   #write(write: () => Promise<void>): Promise<void> {
-    return retryWhileFull(write, this.#options.reclaimSpace)
+    return retryWhileDiskFull(write, this.#options.reclaimSpace)
   }
 
   /** Appends a long history in slices, so that other work gets its turn in between. */
-  async #appendMany(entries: readonly Entry[]): Promise<void> {
+  async #appendMany(entries: readonly TxnEntry[]): Promise<void> {
     for (const slice of slicesOf(entries, this.#options.bufferBytes / 4)) {
       this.#appendNow(slice, undefined, false)
       if (this.#isBatchFull) await this.#allDurable()
@@ -491,10 +491,10 @@ export class DiskTasks {
     await this.#quiet()
     const isAhead = this.#database.lastZxid > tree
     if (isAhead) this.#dropTree()
-    const database = isAhead ? await databaseAt(recovery, tree) : this.#database
+    const database = isAhead ? await loadDatabaseAt(recovery, tree) : this.#database
     if (database === undefined) return false
     try {
-      await truncate(recovery, log, () => this.#records.cutTo(log))
+      await truncateHistory(recovery, log, () => this.#records.cutTo(log))
     } catch (error) {
       if (error instanceof StorageError && error.kind === 'truncate') return false
       throw error
@@ -518,14 +518,14 @@ export class DiskTasks {
     const { recovery } = this.#options
     await this.#records.cutTo(NO_ZXID)
     await discardAll(recovery)
-    const { database } = await recover({ ...recovery, autocreate: true })
+    const { database } = await recoverDatabase({ ...recovery, autocreate: true })
     this.#became(database, NO_ZXID)
   }
 
   async #reload(): Promise<Pick<DurableState, 'recent' | 'lineage'>> {
     await this.#quiet()
     this.#dropTree()
-    const { recovered, recent, lineage } = await recoverWithRecent(
+    const { recovered, recent, lineage } = await recoverWithRecentEntries(
       this.#options.recovery,
       this.#records,
       { count: this.#options.storage.commitLogCount, bytes: this.#options.bufferBytes },
@@ -551,7 +551,10 @@ export class DiskTasks {
   }
 }
 
-function* slicesOf(entries: readonly Entry[], mostBytes: number): Generator<readonly Entry[]> {
+function* slicesOf(
+  entries: readonly TxnEntry[],
+  mostBytes: number,
+): Generator<readonly TxnEntry[]> {
   let [start, sizeBytes] = [0, 0]
   for (let end = 1; end <= entries.length; end++) {
     sizeBytes += entries[end - 1]!.bytes.length

@@ -8,19 +8,19 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { encodeNotification } from '../../lib/wire/notification.ts'
 import { encodeClientNote } from '../../lib/wire/records/client-notes.ts'
-import { encodePingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { encodePingNotes, withPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { LOW_DISK_SPACE, PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { deliverEntry } from '../pipeline/commit.ts'
-import { onForwarded, onTouches, syncConfirmed } from '../pipeline/leader.ts'
-import { onAnswer } from '../pipeline/learner.ts'
+import { onForwardedPacket, onSessionTouches, syncConfirmed } from '../pipeline/leader.ts'
+import { onLeaderAnswer } from '../pipeline/learner.ts'
 import { TreeWriter } from '../storage/tree-stream.ts'
-import { packet } from '../zab/core.ts'
-import { reportFor } from '../zab/disks/terms.ts'
+import { quorumPacket } from '../zab/core.ts'
+import { diskReportForPeer } from '../zab/disks/terms.ts'
 import type { Effect } from '../zab/effects.ts'
 import type { AlarmName, LinkId } from '../zab/inputs.ts'
 import type { ZabOptions } from '../zab/options.ts'
-import { useConfig } from './config-in-force.ts'
-import { type EnsembleParts, memberName, memberOn } from './ensemble-parts.ts'
+import { applyEnsembleConfig } from './config-in-force.ts'
+import { type EnsembleParts, memberName, memberOnLink } from './ensemble-parts.ts'
 import { concernsLeases } from './leases.ts'
 import type { ConfigFiles, Network } from './ports.ts'
 
@@ -205,10 +205,10 @@ export class EffectRunner {
         void this.#askOracle(effect.token)
         return
       case 'forwarded':
-        onForwarded(pipeline, effect.link, effect.packet)
+        onForwardedPacket(pipeline, effect.link, effect.packet)
         return
       case 'touch':
-        onTouches(pipeline, effect.link, effect.touches)
+        onSessionTouches(pipeline, effect.link, effect.touches)
         return
       case 'synced':
         commits.afterwards(() => syncConfirmed(pipeline, effect.token))
@@ -217,7 +217,7 @@ export class EffectRunner {
         this.#answerPing(effect)
         return
       case 'answered':
-        commits.afterwards(() => onAnswer(pipeline, effect.packet))
+        commits.afterwards(() => onLeaderAnswer(pipeline, effect.packet))
         return
       case 'activate':
         network.reconfigure(effect.membership)
@@ -248,7 +248,9 @@ export class EffectRunner {
     notes.push(...this.#parts.pipeline.whereabouts.takeReport().map(encodeClientNote))
     if (this.#options.isLowOnSpace()) notes.push(...LOW_DISK_SPACE)
     const authinfo = notes.length === 0 ? null : notes
-    this.#options.network.send(link, [{ ...packet(PacketType.ping, zxid, touches), authinfo }])
+    this.#options.network.send(link, [
+      { ...quorumPacket(PacketType.ping, zxid, touches), authinfo },
+    ])
   }
 
   async #askOracle(token: number): Promise<void> {
@@ -266,13 +268,13 @@ export class EffectRunner {
       if (!concernsLeases(sent)) return sent
       const noted = this.#parts.leases.sending(link, sent)
       const isPing = sent.type === PacketType.ping
-      return isPing ? withNotes(noted, this.#parts.shared.notesForLearner(link)) : noted
+      return isPing ? withPingNotes(noted, this.#parts.shared.notesForLearner(link)) : noted
     })
   }
 
   #notify({ heard, notification, to }: Extract<Effect, { do: 'notify' }>): void {
     for (const peer of to) {
-      const disk = notification.disk && reportFor(notification.disk, heard.get(peer))
+      const disk = notification.disk && diskReportForPeer(notification.disk, heard.get(peer))
       this.#options.network.notify(peer, encodeNotification({ ...notification, disk }))
     }
   }
@@ -280,7 +282,7 @@ export class EffectRunner {
   #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {
     const { to: link, zxid, isCompressed } = effect
     const tree = new TreeWriter(this.#parts.pipeline.database)
-    const member = memberOn(this.#parts.peer, link)
+    const member = memberOnLink(this.#parts.peer, link)
     this.#options.log.info('sending a snapshot', { member, zxid: hex(zxid), isCompressed })
     this.#options.network.sendSnapshot(link, zxid, tree, isCompressed)
   }
@@ -324,7 +326,11 @@ export class EffectRunner {
 
   #useConfig(membership: Membership): void {
     this.#parts.onChange()
-    useConfig(this.#parts.pipeline, membership, this.#parts.peer.describe().role === 'observing')
+    applyEnsembleConfig(
+      this.#parts.pipeline,
+      membership,
+      this.#parts.peer.describe().role === 'observing',
+    )
     const { configFiles, log } = this.#options
     this.#configWritten = configFiles.activate(membership).catch((error: unknown) => {
       log.error('the configuration cannot be written', { error: String(error) })

@@ -3,9 +3,9 @@
  * inputs for consensus, and execute the effects that consensus returns.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Measurements } from '../delays/measurements.ts'
+import type { DelayMeasurements } from '../delays/measurements.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
-import type { Input, LinkId } from '../zab/inputs.ts'
+import type { LinkId, PeerInput } from '../zab/inputs.ts'
 import { Peer } from '../zab/peer.ts'
 import { ClientService } from './client-service.ts'
 import type { DiskTasks } from './disk-tasks.ts'
@@ -22,21 +22,21 @@ export interface EnsembleParts {
   readonly clients: ClientService
   readonly leases: Leases
   readonly join: JoinWatch
-  readonly measurements: Measurements
+  readonly measurements: DelayMeasurements
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
   /**
    * Passes an input to consensus. Normally consensus handles it at once. If the effects of an
    * earlier input are still being executed, the new input waits until they are done.
    */
-  readonly input: (input: Input) => void
+  readonly input: (input: PeerInput) => void
   /** Called when the role, the configuration or a connection to another member changes. */
   readonly onChange: () => void
   readonly isStopped: () => boolean
 }
 
 /** Returns the member at the other end of a link, for log messages. */
-export function memberOn(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | string {
+export function memberOnLink(peer: Pick<Peer, 'describe'>, link: LinkId): PeerId | string {
   const { learners, observerMaster, leader, role } = peer.describe()
   const learner = learners.find(each => each.link === link)
   return memberName(learner?.id ?? (role === 'leading' ? undefined : (observerMaster ?? leader)))

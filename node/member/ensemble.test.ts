@@ -9,7 +9,7 @@ import { encodeNotification, SenderState } from '../../lib/wire/notification.ts'
 import { type Keys, NO_LOG, TestClock, TestMember } from '../pipeline/testing/member.ts'
 import { promptTimers } from '../storage/testing/world.ts'
 import type { Effect } from '../zab/effects.ts'
-import type { Entry } from '../zab/inputs.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { emptyState } from '../zab/testing/state.ts'
 import type { DiskTasks } from './disk-tasks.ts'
@@ -157,7 +157,7 @@ test('a member with a full disk leaves its role, and its clients look for anothe
 })
 
 /** A member that has started with one entry of the log, and that entry. */
-function started(): { readonly shell: Ensemble; readonly entry: WeakRef<Entry> } {
+function started(): { readonly shell: Ensemble; readonly entry: WeakRef<TxnEntry> } {
   const entry = { zxid: makeZxid(1, 1), bytes: new Uint8Array(100) }
   const recent = { base: NO_ZXID, entries: [entry] }
   const state = { ...emptyState(1), lastLogged: entry.zxid, delivered: entry.zxid, recent }

@@ -9,19 +9,19 @@ import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { RecordWriter } from '../../lib/wire/writer.ts'
-import type { Round } from '../delays/evacuation.ts'
+import type { EvacuationRound } from '../delays/evacuation.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
-import type { EnsemblePort, Proposals } from '../pipeline/ports.ts'
+import type { EnsemblePort, ProposalPort } from '../pipeline/ports.ts'
 import type { WriteRequest } from '../pipeline/request.ts'
-import { abandon, useDatabase } from '../pipeline/role-change.ts'
+import { stopServing, useDatabase } from '../pipeline/role-change.ts'
 import type { EnsembleState } from '../pipeline/write-checks.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { StorageError } from '../storage/storage-error.ts'
 import type { Database } from '../tree/database.ts'
 import { ackPacket } from '../zab/core.ts'
-import type { Disks } from '../zab/disks/verdict.ts'
-import type { Envelope } from '../zab/effects.ts'
-import type { DurableState, Input, LinkId, LogSlice, TreeFacts } from '../zab/inputs.ts'
+import type { DiskReports } from '../zab/disks/verdict.ts'
+import type { AddressedPacket } from '../zab/effects.ts'
+import type { DurableState, LinkId, LogSlice, PeerInput, TreeFacts } from '../zab/inputs.ts'
 import { Peer, type PeerDescription } from '../zab/peer.ts'
 import { isQuorum, quorumRule } from '../zab/quorum.ts'
 import { AdminOperations } from './admin-operations.ts'
@@ -54,7 +54,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
   /** Disconnects some of the clients of this slow member, so that they choose other members. */
-  readonly moveClients: (round: Round) => void
+  readonly moveClients: (round: EvacuationRound) => void
   /** How long the running write to the transaction log has taken so far. */
   readonly writingForMs: () => number
   /**
@@ -64,7 +64,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly onSnapshotTurn: () => void
 }
 
-export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
+export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
   readonly shared: SharedResources
   readonly delayWatch: DelayWatch
   readonly join: JoinWatch
@@ -194,7 +194,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    * Returns this member's disk report, which describes the data that it holds, and the reports that
    * it has received from other members.
    */
-  disks(): Disks {
+  disks(): DiskReports {
     return this.#peer.disks()
   }
 
@@ -242,7 +242,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
-    this.#pipeline.turn(() => abandon(this.#pipeline, 'the disk of this member is full'))
+    this.#pipeline.turn(() => stopServing(this.#pipeline, 'the disk of this member is full'))
   }
 
   /** Hands over the leadership. Returns false if this member isn't the leader. */
@@ -357,7 +357,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
     })
   }
 
-  persisted(token: number, thenSend: readonly Envelope[]): void {
+  persisted(token: number, thenSend: readonly AddressedPacket[]): void {
     this.#pipeline.turn(() => {
       for (const { link, packet: sent } of thenSend) this.#send(link, sent)
       this.#input({ on: 'persisted', token })
@@ -411,7 +411,7 @@ export class Ensemble implements Proposals, EnsemblePort, DiskTaskEvents {
    * Queues an input. If the effects of a step are being carried out, the input waits until they are
    * done, so that the effects of different steps don't interleave.
    */
-  #input(input: Input): void {
+  #input(input: PeerInput): void {
     this.#inputs.push(input)
     this.#pipeline.turn(this.#takeInputs)
   }

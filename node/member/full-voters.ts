@@ -8,7 +8,12 @@ type Leadership = Pick<PeerDescription, 'id' | 'role' | 'learners' | 'committedC
  * Returns the followers that are short of disk space, if the leader needs them for a quorum.
  * Otherwise returns an empty list. The leader's own disk is checked separately.
  */
-export function fullVoters({ id, role, learners, committedConfig }: Leadership): readonly PeerId[] {
+export function neededVotersLowOnDisk({
+  id,
+  role,
+  learners,
+  committedConfig,
+}: Leadership): readonly PeerId[] {
   if (role !== 'leading') return []
   const followers = learners.filter(({ isSynced, isObserver }) => isSynced && !isObserver)
   const full = followers.filter(({ hasSpace }) => hasSpace === false).map(follower => follower.id)

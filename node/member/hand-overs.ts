@@ -5,10 +5,10 @@
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { writeMsUnder } from '../delays/estimate.ts'
+import { writeMsUnderLeader } from '../delays/estimate.ts'
 import { chooseHandOver, type LeaderDisk, type LeaderSituation } from '../delays/hand-over-rule.ts'
-import { Lasting } from '../delays/lasting.ts'
-import type { Measurements } from '../delays/measurements.ts'
+import { LastingConditions } from '../delays/lasting.ts'
+import type { DelayMeasurements } from '../delays/measurements.ts'
 import type { HandOverRequest } from '../zab/inputs.ts'
 import type { Peer, PeerDescription } from '../zab/peer.ts'
 
@@ -35,7 +35,7 @@ const REASON_TEXTS = {
 
 interface HandOversOptions {
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
-  readonly measurements: Pick<Measurements, 'isUnable' | 'reports'>
+  readonly measurements: Pick<DelayMeasurements, 'isUnable' | 'reports'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly log: Log
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
@@ -52,7 +52,7 @@ interface Attempt {
 
 export class HandOvers {
   readonly #options: HandOversOptions
-  readonly #reasons = new Lasting<true>()
+  readonly #reasons = new LastingConditions<true>()
   readonly #failedAtMs = new Map<PeerId, number>()
   #attempt: Attempt | undefined = undefined
   #yieldedAtMs = Number.NEGATIVE_INFINITY
@@ -94,7 +94,7 @@ export class HandOvers {
     }
     if (!choice.isUrgent && !this.#reasons.lasting.has(key)) return false
     const [writeMs = 0, expectedMs = 0] = [member.id, to].map(id =>
-      Math.round(writeMsUnder(id, situation.reports, situation.isQuorum)),
+      Math.round(writeMsUnderLeader(id, situation.reports, situation.isQuorum)),
     )
     const isForSlowness = choice.reason === 'slow'
     const roundTripsMs = Number.isFinite(writeMs) ? SUCCESSOR_ROUND_TRIPS * writeMs : 0

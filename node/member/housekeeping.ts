@@ -3,19 +3,19 @@ import type { Alarm, Log, Timers } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { Config } from '../config/config.ts'
 import type { LeaderDisk } from '../delays/hand-over-rule.ts'
-import { Phase } from '../pipeline/connection.ts'
-import { NO_DATA } from '../pipeline/observe/whereabouts.ts'
+import { ConnectionPhase } from '../pipeline/connection.ts'
+import { NO_DATA_CLOSE_REASON } from '../pipeline/observe/whereabouts.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
-import { abandon } from '../pipeline/role-change.ts'
+import { stopServing } from '../pipeline/role-change.ts'
 import type { Compression, Disk } from '../storage/disk.ts'
 import type { DataDirs } from '../storage/file-names.ts'
-import { onlyNeeded, purge, purgeBefore } from '../storage/purge.ts'
+import { newestIntactSnapshot, purgeBefore, purgeOldFiles } from '../storage/purge.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import { logBetweenSnapshots } from '../storage/space.ts'
 import { MemoryReport } from './memory-report.ts'
 import { SetAsideWatch } from './set-aside-watch.ts'
-import { SpaceWatch } from './space-watch.ts'
-import { StallWatch, type StallWatchOptions } from './stall-watch.ts'
+import { DiskSpaceWatch } from './space-watch.ts'
+import { DiskStallWatch, type DiskStallWatchOptions } from './stall-watch.ts'
 
 interface HousekeepingPorts {
   readonly disk: Disk
@@ -60,7 +60,7 @@ interface Lead {
   readonly fullVoters: () => readonly PeerId[]
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
-  readonly writer: StallWatchOptions['writer']
+  readonly writer: DiskStallWatchOptions['writer']
   /**
    * A write to the transaction log may seem slow only because the whole process was paused. Returns
    * the number of milliseconds that such pauses can explain.
@@ -69,8 +69,8 @@ interface Lead {
 }
 
 export class Housekeeping {
-  readonly space: SpaceWatch
-  readonly stall: StallWatch
+  readonly space: DiskSpaceWatch
+  readonly stall: DiskStallWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
   #leadsOthers = false
@@ -101,7 +101,7 @@ export class Housekeeping {
     this.#lead = lead
     const { storage } = this.#config
     const isPurging = storage.purge.intervalMs > 0
-    this.space = new SpaceWatch({
+    this.space = new DiskSpaceWatch({
       disk: ports.disk,
       dirs,
       log: ports.log,
@@ -111,10 +111,10 @@ export class Housekeeping {
       // decision may send an input to consensus, which isn't allowed at that point.
       onChange: () => ports.timers.soon(() => this.decideOnWrites()),
     })
-    this.stall = new StallWatch({
+    this.stall = new DiskStallWatch({
       log: ports.log,
       dir: dirs.logs,
-      // While a write is waiting for free space, don't let `StallWatch` see it. The problem is
+      // While a write is waiting for free space, don't let `DiskStallWatch` see it. The problem is
       // already reported as a full disk.
       writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
@@ -218,7 +218,7 @@ export class Housekeeping {
     // A member without a role can't become a leader or follower until the hanging disk write ends.
     // So disconnect its clients, which then move to other members.
     if (this.stall.writingForMs >= limitMs && this.#lead.isLooking()) {
-      pipeline.turn(() => abandon(pipeline, 'the disk of this member hangs'))
+      pipeline.turn(() => stopServing(pipeline, 'the disk of this member hangs'))
     }
   }
 
@@ -265,12 +265,12 @@ export class Housekeeping {
   #purge(): Promise<void> {
     const { disk } = this.#ports
     const { retainCount } = this.#config.storage.purge
-    return this.#remove(() => purge(disk, this.#dirs, retainCount))
+    return this.#remove(() => purgeOldFiles(disk, this.#dirs, retainCount))
   }
 
   async #purgeToNewest(): Promise<void> {
     const { disk, compression } = this.#ports
-    const kept = await onlyNeeded(disk, this.#dirs, compression)
+    const kept = await newestIntactSnapshot(disk, this.#dirs, compression)
     if (kept !== undefined) await this.#remove(() => purgeBefore(disk, this.#dirs, kept))
   }
 
@@ -314,7 +314,7 @@ function closeIdle(pipeline: Pipeline): void {
   const nowMs = clock.monotonicMs()
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
-      const isFresh = connection.phase === Phase.fresh
+      const isFresh = connection.phase === ConnectionPhase.fresh
       const limitMs = isFresh
         ? config.client.sessionlessTimeoutMs
         : (connection.session?.timeoutMs ?? Number.POSITIVE_INFINITY) + config.tickTimeMs
@@ -322,7 +322,7 @@ function closeIdle(pipeline: Pipeline): void {
       // keep such a connection from looking idle, `Connection.keepSession` updates `touchedAtMs`.
       if (nowMs - Math.max(connection.heardAtMs, connection.touchedAtMs) <= limitMs) continue
       if (isFresh) pipeline.metrics.sessionless_connections_expired.value++
-      connection.close(NO_DATA)
+      connection.close(NO_DATA_CLOSE_REASON)
     }
   })
 }

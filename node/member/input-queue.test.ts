@@ -2,15 +2,15 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
-import { packet } from '../zab/core.ts'
+import { quorumPacket } from '../zab/core.ts'
 import { membership } from '../zab/testing/configs.ts'
-import { InputQueue, packetsFrom } from './input-queue.ts'
+import { InputQueue, inputFromPackets } from './input-queue.ts'
 
 const entry = (id: bigint) => ({ zxid: zxid(id), bytes: new Uint8Array(0) })
 
 test('writes join the newest input only, and only while it waits', () => {
   const queue = new InputQueue()
-  const request = packet(PacketType.request)
+  const request = quorumPacket(PacketType.request)
   const sync = { on: 'sync', token: 1, link: undefined } as const
   queue.propose(entry(1n))
   queue.propose(entry(2n))
@@ -40,8 +40,8 @@ test('writes join the newest input only, and only while it waits', () => {
 test('only consecutive proposals and consecutive requests share an input', () => {
   const { proposal, request, commit } = PacketType
   const types = [proposal, proposal, commit, commit, request, request, request, proposal]
-  const packets = types.map(type => packet(type))
-  const counts = [0, 2, 3, 4, 7].map(start => packetsFrom(1, packets, start).packets.length)
+  const packets = types.map(type => quorumPacket(type))
+  const counts = [0, 2, 3, 4, 7].map(start => inputFromPackets(1, packets, start).packets.length)
   assert.deepEqual(counts, [2, 1, 1, 3, 1])
 })
 

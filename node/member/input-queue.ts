@@ -4,19 +4,19 @@
  * consecutive forwarded requests. Consensus handles one input with many writes faster than many
  * separate inputs.
  */
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import type { Entry, Input, LinkId } from '../zab/inputs.ts'
+import type { LinkId, PeerInput, TxnEntry } from '../zab/inputs.ts'
 
 export class InputQueue {
-  readonly #inputs = new Ring<Input>()
+  readonly #inputs = new RingQueue<PeerInput>()
   /**
    * These two fields let new items be merged into the newest queued input. `#proposed` is that
    * input's list of log entries, and `#forwarded` is its list of packets with forwarded requests.
    * At most one of the fields is set. Both are undefined if the input can't take more items.
    */
-  #proposed: Entry[] | undefined = undefined
+  #proposed: TxnEntry[] | undefined = undefined
   #forwarded: QuorumPacket[] | undefined = undefined
 
   get isEmpty(): boolean {
@@ -32,12 +32,12 @@ export class InputQueue {
     return undefined
   }
 
-  push(input: Input): void {
+  push(input: PeerInput): void {
     this.#inputs.push(input)
     this.#endLists()
   }
 
-  propose(entry: Entry): void {
+  propose(entry: TxnEntry): void {
     if (this.#proposed === undefined) {
       const entries = [entry]
       this.push({ on: 'propose', entries })
@@ -53,7 +53,7 @@ export class InputQueue {
     } else this.#forwarded.push(packet)
   }
 
-  shift(): Input | undefined {
+  shift(): PeerInput | undefined {
     if (this.#inputs.length === 1) this.#endLists()
     return this.#inputs.shift()
   }
@@ -68,11 +68,11 @@ export class InputQueue {
  * Builds one consensus input from `packets[start]`. If that packet is a PROPOSAL or a REQUEST, the
  * packets of the same type that directly follow it are included.
  */
-export function packetsFrom(
+export function inputFromPackets(
   link: LinkId,
   packets: readonly QuorumPacket[],
   start: number,
-): Extract<Input, { on: 'packets' }> {
+): Extract<PeerInput, { on: 'packets' }> {
   const { type } = packets[start]!
   let end = start + 1
   if (type === PacketType.proposal || type === PacketType.request) {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { NO_LOG } from '../pipeline/testing/member.ts'
-import type { Call, Role } from '../zab/effects.ts'
+import type { QuorumPortCall, Role } from '../zab/effects.ts'
 import type { PeerDescription } from '../zab/peer.ts'
 import { JoinWatch } from './join-watch.ts'
 
@@ -23,7 +23,7 @@ function member(peers = [2, 3]) {
     log: { ...NO_LOG, warn: (_, facts) => void state.warnings.push(facts?.['why']) },
   })
   const become = (role: Role) => watch.became((state.role = role))
-  const call = (port: Call['port'] = 'quorum') => {
+  const call = (port: QuorumPortCall['port'] = 'quorum') => {
     become('following')
     watch.onCall({ to: 3, attempt: 1, port, isProof: false })
   }

@@ -5,9 +5,9 @@
  */
 import type { Clock, Log } from '../../lib/base/ports.ts'
 import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
-import { memberOf, printHostPort } from '../../lib/wire/config-string.ts'
+import { findMember, printHostPort } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Call, Role } from '../zab/effects.ts'
+import type { QuorumPortCall, Role } from '../zab/effects.ts'
 import type { LinkId } from '../zab/inputs.ts'
 import type { PeerDescription } from '../zab/peer.ts'
 
@@ -27,7 +27,7 @@ export interface JoinWatchOptions {
 
 /** An attempt to join through the leader or an observer master. */
 interface Attempt {
-  readonly call: Call
+  readonly call: QuorumPortCall
   link: LinkId | undefined
   /** When the connection was opened or last delivered data. */
   heardAtMs: number
@@ -77,7 +77,7 @@ export class JoinWatch {
     this.#connected.delete(peer)
   }
 
-  onCall(call: Call): void {
+  onCall(call: QuorumPortCall): void {
     if (call.isProof) return
     const former = this.#attempt
     const isRetry = former?.call.to === call.to && former.link === undefined
@@ -182,9 +182,9 @@ export class JoinWatch {
     return `it has no connection to the election port of ${missing.join(' and of ')}. Check that the voters are running, that no firewall blocks this port in either direction, and whether the log reports failures of TLS or SASL`
   }
 
-  #address({ to, port }: Call): string {
+  #address({ to, port }: QuorumPortCall): string {
     const { observerMasterPort = 0, describe } = this.#options
-    const addresses = memberOf(describe().committedConfig, to)?.addresses ?? []
+    const addresses = findMember(describe().committedConfig, to)?.addresses ?? []
     const places = addresses.map(({ host, quorumPort }) =>
       printHostPort({ host, port: port === 'quorum' ? quorumPort : observerMasterPort }),
     )

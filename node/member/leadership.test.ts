@@ -8,7 +8,7 @@ import { AdminOperations } from './admin-operations.ts'
 import type { Ensemble } from './ensemble.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'
 import { FinalHandOver } from './final-hand-over.ts'
-import { fullVoters } from './full-voters.ts'
+import { neededVotersLowOnDisk } from './full-voters.ts'
 
 const QUORUM = testConfig({}, 1).quorum!
 
@@ -34,7 +34,7 @@ test('full disks stop writes only if the other synchronised voters are no quorum
     'ok full observer': [3],
   }
   for (const [words, full] of Object.entries(table))
-    deepEqual(fullVoters(leaderOf(words)), full, words)
+    deepEqual(neededVotersLowOnDisk(leaderOf(words)), full, words)
 })
 
 test('monitoring counts only synchronised voters as followers', () => {

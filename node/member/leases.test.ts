@@ -1,12 +1,12 @@
 import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
-import { Notice, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { PingNotice, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
 import { TestMember } from '../pipeline/testing/member.ts'
 import { FOR_EVER, NEVER } from '../sessions/lease-times.ts'
 import { SESSION } from '../storage/testing/world.ts'
-import { packet } from '../zab/core.ts'
+import { quorumPacket } from '../zab/core.ts'
 import type { Role } from '../zab/effects.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import type { Peer } from '../zab/peer.ts'
@@ -15,7 +15,7 @@ import { Leases } from './leases.ts'
 
 /** With a tick of a second and syncLimit=10. */
 const [LEASE_MS, SERVICE_MS] = [5500, 10_500]
-const PING = packet(PacketType.ping)
+const PING = quorumPacket(PacketType.ping)
 const OBSERVER = 6
 
 /** Member 1 of five voters. A link has the id of the member at its other end. */
@@ -51,11 +51,11 @@ function leader(introductions: Record<number, PingNotes> = {}, member = memberAs
   for (const { link } of learners) {
     leases.received(
       link,
-      packet(PacketType.followerInfo),
+      quorumPacket(PacketType.followerInfo),
       introductions[link] ?? { clock: 0, notices: 1 },
     )
     for (const type of [PacketType.newLeader, PacketType.upToDate])
-      leases.sending(link, packet(type))
+      leases.sending(link, quorumPacket(type))
   }
   const ping = (link: number, atMs: number) => {
     clock.nowMs = atMs
@@ -89,12 +89,16 @@ test('a leader that is cut off expires no session', () => {
 function follower(isOfApache = false) {
   const member = memberAs('following')
   const { leases } = member
-  leases.sending(2, packet(PacketType.followerInfo))
-  leases.received(2, packet(PacketType.newLeader), isOfApache ? {} : { 'lease-length': LEASE_MS })
+  leases.sending(2, quorumPacket(PacketType.followerInfo))
+  leases.received(
+    2,
+    quorumPacket(PacketType.newLeader),
+    isOfApache ? {} : { 'lease-length': LEASE_MS },
+  )
   equal(leases.endMs, NEVER)
   leases.received(
     2,
-    packet(PacketType.upToDate),
+    quorumPacket(PacketType.upToDate),
     isOfApache ? {} : { 'lease-end': 5000 + LEASE_MS },
   )
   return member
@@ -147,7 +151,7 @@ test('a follower of Apache needs no lease, and sends no notice', () => {
 })
 
 const notesOf = (leases: Leases, link: number, type: PacketType = PacketType.ping) =>
-  readPingNotes(leases.sending(link, packet(type)).authinfo)
+  readPingNotes(leases.sending(link, quorumPacket(type)).authinfo)
 
 /** What the member says to its next leader. */
 function introduction(leases: Leases): PingNotes {
@@ -157,7 +161,7 @@ function introduction(leases: Leases): PingNotes {
 }
 
 test('a former leader names the learners that may still serve under its leases', () => {
-  const returns = (leases: Leases) => leases.received(2, PING, { notice: Notice.leaseReturned })
+  const returns = (leases: Leases) => leases.received(2, PING, { notice: PingNotice.leaseReturned })
   const breaks = (leases: Leases) => leases.onLinkDown(2)
   const table: readonly [
     string,
@@ -183,7 +187,7 @@ test('a former leader names the learners that may still serve under its leases',
       'a new observer',
       {},
       0,
-      leases => leases.received(2, PING, { notice: Notice.observerJoined, joined: [7] }),
+      leases => leases.received(2, PING, { notice: PingNotice.observerJoined, joined: [7] }),
       [2, 7, 3, 4, 6],
     ],
     [
@@ -235,9 +239,9 @@ test('a follower passes on what its leader has said, and the lease of a removed 
 
 test('a follower remembers that a leader of version 0.2 grants long leases', () => {
   const { leases } = memberAs('following')
-  leases.sending(2, packet(PacketType.followerInfo))
-  leases.received(2, packet(PacketType.newLeader), {})
-  leases.received(2, packet(PacketType.upToDate), { 'lease-end': 9000 })
+  leases.sending(2, quorumPacket(PacketType.followerInfo))
+  leases.received(2, quorumPacket(PacketType.newLeader), {})
+  leases.received(2, quorumPacket(PacketType.upToDate), { 'lease-end': 9000 })
   deepEqual([leases.serviceEndMs, introduction(leases)['unlisted-lease']], [9000, SERVICE_MS])
 })
 
@@ -280,7 +284,7 @@ test('an observer master grants no more than it has, and reports an observer tha
   for (const isOfApache of [true, false]) {
     const { clock, leases, notices } = follower(isOfApache)
     clock.nowMs = 6000
-    leases.received(OBSERVER, packet(PacketType.observerInfo), { clock: 6000, notices: 1 })
+    leases.received(OBSERVER, quorumPacket(PacketType.observerInfo), { clock: 6000, notices: 1 })
     equal(
       notesOf(leases, OBSERVER, PacketType.newLeader)['lease-length'],
       isOfApache ? undefined : LEASE_MS,

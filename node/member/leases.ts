@@ -6,7 +6,7 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import { epochOf, type PeerId } from '../../lib/wire/ids.ts'
-import { Notice, type PingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { type PingNotes, PingNotice, withPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import { EarlierLeases } from '../sessions/earlier-leases.ts'
@@ -19,13 +19,13 @@ import {
   NEVER,
   provenSilenceMs,
   RENEWAL_TICKS,
-  serviceMs,
-  wholeMs,
+  serviceLeaseMs,
+  toWholeMs,
 } from '../sessions/lease-times.ts'
 import { LongLeases } from '../sessions/long-leases.ts'
 import { ObserverLeases } from '../sessions/observer-leases.ts'
 import type { Session } from '../sessions/tracker.ts'
-import { packet } from '../zab/core.ts'
+import { quorumPacket } from '../zab/core.ts'
 import type { Role } from '../zab/effects.ts'
 import type { LinkId } from '../zab/inputs.ts'
 import type { ZabOptions } from '../zab/options.ts'
@@ -77,7 +77,7 @@ export class Leases {
 
   constructor(options: LeasesOptions) {
     this.#options = options
-    this.#serviceMs = serviceMs(options.zab.syncLimitTicks, options.zab.tickTimeMs)
+    this.#serviceMs = serviceLeaseMs(options.zab.syncLimitTicks, options.zab.tickTimeMs)
     this.#leaseMs = this.#ownLeaseMs
     this.#listed = this.#readListed()
     this.#memory = new LeaseMemory(options.nowMs() + this.#leaseMs)
@@ -202,14 +202,21 @@ export class Leases {
         hasReconfigured: false,
         isLeaseReturned: false,
       }
-      return withNotes(sent, { clock: Math.floor(nowMs), notices: 1, ...this.#memory.notes(nowMs) })
+      return withPingNotes(sent, {
+        clock: Math.floor(nowMs),
+        notices: 1,
+        ...this.#memory.notes(nowMs),
+      })
     }
     if (learner === undefined) return sent
     if (sent.type === PacketType.newLeader) {
       learner.newLeaderSent(nowMs)
       if (!this.#exchangesNotices(learner)) return sent
       const longestMs = this.#announceLongest(undefined, nowMs)
-      return withNotes(sent, { 'lease-length': wholeMs(this.#leaseMs), 'longest-lease': longestMs })
+      return withPingNotes(sent, {
+        'lease-length': toWholeMs(this.#leaseMs),
+        'longest-lease': longestMs,
+      })
     }
     if (sent.type === PacketType.upToDate) this.#admit(link, learner, nowMs)
     else learner.pingSent(nowMs)
@@ -267,10 +274,10 @@ export class Leases {
     }
     grantor.isLeaseReturned = true
     this.#observers.loseAll()
-    const notes = { notice: Notice.leaseReturned, ...this.#observers.takeReport(nowMs()) }
+    const notes = { notice: PingNotice.leaseReturned, ...this.#observers.takeReport(nowMs()) }
     send(
       grantor.link,
-      withNotes({ ...packet(PacketType.ping), data: sentToLeader.takeTouches() }, notes),
+      withPingNotes({ ...quorumPacket(PacketType.ping), data: sentToLeader.takeTouches() }, notes),
     )
   }
 
@@ -389,8 +396,8 @@ export class Leases {
     const { introduction, member } = observer
     if (member === undefined || !this.#observers.add(observer, member)) return
     if (this.#grantor?.readsNotices !== true) return
-    const notes = { ...introduction, notice: Notice.observerJoined, joined: [member] }
-    this.#options.send(this.#grantor.link, withNotes(packet(PacketType.ping), notes))
+    const notes = { ...introduction, notice: PingNotice.observerJoined, joined: [member] }
+    this.#options.send(this.#grantor.link, withPingNotes(quorumPacket(PacketType.ping), notes))
   }
 
   #exchangesNotices({ sendsNotices }: LearnerLease): boolean {
@@ -404,12 +411,12 @@ export class Leases {
     const endMs = learner.grant(isLong ? this.serviceEndMs : this.#endMs)
     if (endMs === undefined || (this.#role !== 'leading' && !this.isGranted)) return sent
     const { member } = learner
-    if (member === undefined) return withNotes(sent, { 'lease-end': endMs })
+    if (member === undefined) return withPingNotes(sent, { 'lease-end': endMs })
     const holders = this.#leading === undefined ? [member] : this.#leading.holders(learner)
     if (holders?.every(id => this.#listed.has(id)) !== true)
       this.#memory.unlistedUntil(learner.endMs)
     if (this.#leading === undefined || !learner.sendsNotices) {
-      return withNotes(sent, { 'lease-end': endMs })
+      return withPingNotes(sent, { 'lease-end': endMs })
     }
     const longestMs = this.#announceLongest(member, nowMs)
     // The field `other-leases` tells the learner how long other members' leases may last. That
@@ -417,22 +424,22 @@ export class Leases {
     // that the lease has its full length. The learner's answer to this ping may allow the leader to
     // renew that lease.
     const unlistedMs = this.#memory.unlistedEndMs > nowMs ? longestMs : 0
-    return withNotes(sent, {
+    return withPingNotes(sent, {
       'lease-end': endMs,
       'longest-lease': longestMs,
-      'other-leases': wholeMs(Math.max(this.#leading.earlier.endMs - nowMs, unlistedMs)),
+      'other-leases': toWholeMs(Math.max(this.#leading.earlier.endMs - nowMs, unlistedMs)),
     })
   }
 
   #announceLongest(to: PeerId | undefined, nowMs: number): number {
-    return wholeMs(this.#long.announce(to, nowMs) ? this.#serviceMs : this.#leaseMs)
+    return toWholeMs(this.#long.announce(to, nowMs) ? this.#serviceMs : this.#leaseMs)
   }
 
   #onReport(link: LinkId, notes: PingNotes, nowMs: number): void {
     const learner = this.#learners.get(link)
     if (learner?.member === undefined) return
     this.#leading?.onObservers(link, learner, notes, nowMs)
-    if (notes.notice === Notice.leaseReturned) this.#forget(link, false)
+    if (notes.notice === PingNotice.leaseReturned) this.#forget(link, false)
     if (notes.notice !== undefined) return
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
     this.#long.answered(learner.member, learner.followedAtMs)

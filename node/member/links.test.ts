@@ -12,26 +12,26 @@ import { encodeNotification, readNotification, SenderState } from '../../lib/wir
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
-import { Notice, readPingNotes, withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { PingNotice, readPingNotes, withPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import {
   encodeAckEpoch,
   encodeDesignatedLeader,
   encodeLeaderInfo,
   encodeRevalidated,
-  encodeTouches,
-  Feature,
+  encodeSessionTouches,
   isLowOnSpace,
   PacketType,
-  readTouches,
+  ProtocolFeature,
+  readSessionTouches,
 } from '../../lib/wire/records/quorum.ts'
 import { readTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { Connection } from '../pipeline/connection.ts'
 import { NO_LOG, TestClock, TestMember } from '../pipeline/testing/member.ts'
 import { newDatabase, promptTimers, SESSION, settle } from '../storage/testing/world.ts'
-import { ackPacket, packet } from '../zab/core.ts'
-import type { Envelope } from '../zab/effects.ts'
+import { ackPacket, quorumPacket } from '../zab/core.ts'
+import type { AddressedPacket } from '../zab/effects.ts'
 import type { ZabOptions } from '../zab/options.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { membership, reconfigTxn } from '../zab/testing/configs.ts'
@@ -82,7 +82,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     releaseTreeFor: mock.fn<DiskTasks['releaseTreeFor']>(),
     isLarge: mock.fn<DiskTasks['isLarge']>(() => true),
     stop: mock.fn(),
-    persist: (token: number, _: unknown, thenSend: Envelope[]) =>
+    persist: (token: number, _: unknown, thenSend: AddressedPacket[]) =>
       done.push(() => shell.persisted(token, thenSend)),
   }
   const activate = mock.fn<ConfigFiles['activate']>(async () => {})
@@ -123,7 +123,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     for (let next = done.shift(); next !== undefined; next = done.shift()) next()
   }
   const receive = (link: number, each: QuorumPacket, notes: PingNotes = {}) => {
-    links.onPackets(link, [withNotes(each, notes)])
+    links.onPackets(link, [withPingNotes(each, notes)])
     write()
   }
   const last = (link: number) => sent.get(link)!.at(-1)!
@@ -150,14 +150,14 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
       for (const alarm of [...alarms].filter(each => each.ms === ms))
         if (alarms.delete(alarm)) alarm.ring()
     },
-    join: (id: number, features: number = Feature.handOver) => {
+    join: (id: number, features: number = ProtocolFeature.handOver) => {
       const type = id === 4 ? PacketType.observerInfo : PacketType.followerInfo
       links.onAccepted(id)
-      receive(id, packet(type, NO_ZXID, infoOf(id, { features })), {
+      receive(id, quorumPacket(type, NO_ZXID, infoOf(id, { features })), {
         clock: clock.nowMs,
         notices: 1,
       })
-      receive(id, packet(PacketType.ackEpoch, NO_ZXID, encodeAckEpoch(0)))
+      receive(id, quorumPacket(PacketType.ackEpoch, NO_ZXID, encodeAckEpoch(0)))
       receive(id, ackPacket(EPOCH))
     },
   }
@@ -177,15 +177,20 @@ async function promised(zab: Partial<ZabOptions> = {}) {
   member.hear(3, voteFor(2, 'following', EMPTY))
   member.links.onConnected(member.network.connect.mock.calls[0]!.arguments[0].attempt, 2)
   const introduction = member.notes(2)
-  member.receive(2, packet(PacketType.leaderInfo, EPOCH, encodeLeaderInfo(Feature.handOver)))
+  member.receive(
+    2,
+    quorumPacket(PacketType.leaderInfo, EPOCH, encodeLeaderInfo(ProtocolFeature.handOver)),
+  )
   return { ...member, introduction }
 }
 
 async function follower(zab: Partial<ZabOptions> = {}) {
   const member = await promised(zab)
-  member.receive(2, packet(PacketType.diff, NO_ZXID))
-  member.receive(2, packet(PacketType.newLeader, EPOCH), { 'lease-length': LEASE_MS })
-  member.receive(2, packet(PacketType.upToDate), { 'lease-end': member.clock.nowMs + LEASE_MS })
+  member.receive(2, quorumPacket(PacketType.diff, NO_ZXID))
+  member.receive(2, quorumPacket(PacketType.newLeader, EPOCH), { 'lease-length': LEASE_MS })
+  member.receive(2, quorumPacket(PacketType.upToDate), {
+    'lease-end': member.clock.nowMs + LEASE_MS,
+  })
   return member
 }
 
@@ -210,7 +215,7 @@ test('a leader tells its voters from observers and from learners that are still 
   const { join, links, receive, shell } = await leader()
   join(4, 0)
   links.onAccepted(9)
-  receive(9, packet(PacketType.followerInfo, NO_ZXID, infoOf(3, { features: 0 })))
+  receive(9, quorumPacket(PacketType.followerInfo, NO_ZXID, infoOf(3, { features: 0 })))
   deepEqual([shell.isQuorumWithoutThis, shell.hasApacheFollower], [false, false])
   deepEqual([[...shell.state().synced], shell.observers()?.map(({ id }) => id)], [[1, 2, 4], [4]])
   join(3, 0)
@@ -224,11 +229,11 @@ test('the answer to a ping has the sessions, the clock, the memory and the state
     hasObserverMasters: true,
   })
   join(4)
-  partialDeepStrictEqual(notes(2), { notice: Notice.observerJoined, joined: [4] })
-  receive(4, packet(PacketType.ping, NO_ZXID, encodeTouches(TOUCHES)))
-  receive(2, packet(PacketType.ping), { 'tree-limit': 1234, 'snapshot-turn': 0 })
+  partialDeepStrictEqual(notes(2), { notice: PingNotice.observerJoined, joined: [4] })
+  receive(4, quorumPacket(PacketType.ping, NO_ZXID, encodeSessionTouches(TOUCHES)))
+  receive(2, quorumPacket(PacketType.ping), { 'tree-limit': 1234, 'snapshot-turn': 0 })
   deepEqual(
-    [readTouches(last(2).data!), isLowOnSpace(last(2)), pipeline.memory.tree.bytes],
+    [readSessionTouches(last(2).data!), isLowOnSpace(last(2)), pipeline.memory.tree.bytes],
     [TOUCHES, false, 1234],
   )
   partialDeepStrictEqual(notes(2), {
@@ -237,7 +242,7 @@ test('the answer to a ping has the sessions, the clock, the memory and the state
     'tree-room': pipeline.memory.tree.ownBytes,
   })
   state.isLowOnSpace = true
-  receive(2, packet(PacketType.ping))
+  receive(2, quorumPacket(PacketType.ping))
   ok(isLowOnSpace(last(2)))
 })
 
@@ -245,7 +250,7 @@ test('a ping grants a lease and states the limit of the smallest voter', async (
   const { clock, notes, receive, ring } = await leader()
   ring(1000)
   const endMs = clock.nowMs + LEASE_MS
-  receive(2, packet(PacketType.ping), { clock: clock.nowMs, 'tree-room': 1234 })
+  receive(2, quorumPacket(PacketType.ping), { clock: clock.nowMs, 'tree-room': 1234 })
   ring(1000)
   partialDeepStrictEqual(notes(2), { 'lease-end': endMs, 'tree-limit': 1234 })
 })
@@ -253,11 +258,11 @@ test('a ping grants a lease and states the limit of the smallest voter', async (
 test('a notice reports sessions, but does not count as the answer to a ping', async () => {
   const { last, links, pipeline, receive, shell } = await leader()
   const session = pipeline.sessions.global.add(SESSION, 9000, 0)
-  const report = packet(PacketType.ping, NO_ZXID, encodeTouches(TOUCHES))
+  const report = quorumPacket(PacketType.ping, NO_ZXID, encodeSessionTouches(TOUCHES))
   shell.sync(1, 2)
-  for (const link of [9, 2]) receive(link, report, { notice: Notice.observerJoined })
+  for (const link of [9, 2]) receive(link, report, { notice: PingNotice.observerJoined })
   deepEqual([last(2).type, session.links], [PacketType.ping, [2]])
-  links.onPackets(2, [withNotes(report, { notice: Notice.observerJoined }), report])
+  links.onPackets(2, [withPingNotes(report, { notice: PingNotice.observerJoined }), report])
   equal(last(2).type, PacketType.sync)
   links.onLinkDown(2, 'closed')
   deepEqual([session.links, session.lostLeases.length], [[], 1])
@@ -270,8 +275,8 @@ test('a follower tells its leader of a member without a server line that has ask
 test('a stopping follower hands its lease back, records its commit and takes no more input', async () => {
   const { alarms, disk, network, notes, receive, shell } = await follower()
   await shell.stop()
-  receive(2, packet(PacketType.ping))
-  deepEqual([notes(2).notice, alarms.size], [Notice.leaseReturned, 0])
+  receive(2, quorumPacket(PacketType.ping))
+  deepEqual([notes(2).notice, alarms.size], [PingNotice.leaseReturned, 0])
   deepEqual(
     [disk.remember, disk.stop, network.stop].map(each => each.mock.callCount()),
     [1, 1, 1],
@@ -284,11 +289,17 @@ test('a stopping follower hands its lease back, records its commit and takes no 
 test('a follower that a reconfig sends to another leader stores it, and hands its lease back', async () => {
   const { activate, notes, receive } = await follower({ isReconfigEnabled: true })
   const version = makeZxid(1, 1)
-  receive(2, packet(PacketType.proposal, version, reconfigTxn({ ...membership(4, 0), version })))
-  receive(2, packet(PacketType.commitAndActivate, version, encodeDesignatedLeader(3, undefined)))
+  receive(
+    2,
+    quorumPacket(PacketType.proposal, version, reconfigTxn({ ...membership(4, 0), version })),
+  )
+  receive(
+    2,
+    quorumPacket(PacketType.commitAndActivate, version, encodeDesignatedLeader(3, undefined)),
+  )
   deepEqual(
     [activate.mock.calls[0]!.arguments[0].version, notes(2).notice],
-    [version, Notice.leaseReturned],
+    [version, PingNotice.leaseReturned],
   )
 })
 
@@ -302,14 +313,14 @@ test('only a leader hands over, and it blocks writes until its successor has eve
   const { receive, shell } = await leader()
   receive(
     2,
-    packet(
+    quorumPacket(
       PacketType.request,
       NO_ZXID,
       new Writer().long(SESSION).int(0).int(OpCode.createSession).int(4000).copy(),
     ),
   )
   deepEqual([shell.handOver(2), shell.isBlockingWrites], [true, false])
-  receive(2, packet(PacketType.ping))
+  receive(2, quorumPacket(PacketType.ping))
   deepEqual([shell.handOver(2), shell.isBlockingWrites], [false, true])
   const other = (await follower()).shell
   deepEqual([other.handOver(2), other.isBlockingWrites], [false, false])
@@ -326,9 +337,9 @@ test('writers are slowed down only if the link of a voter broke because of its b
 test('the turn to write a snapshot passes on when either side closes the link', async () => {
   for (const isOwn of [true, false]) {
     const { links, receive, shell } = await leader()
-    receive(2, packet(PacketType.ping), { 'snapshot-ticket': 1 })
+    receive(2, quorumPacket(PacketType.ping), { 'snapshot-ticket': 1 })
     equal(shell.shared.ask(), false)
-    if (isOwn) receive(2, packet(PacketType.commit))
+    if (isOwn) receive(2, quorumPacket(PacketType.commit))
     else links.onLinkDown(2, 'closed')
     equal(shell.shared.ask(), true)
   }
@@ -336,7 +347,7 @@ test('the turn to write a snapshot passes on when either side closes the link', 
 
 test('a snapshot is compressed only for a learner that can read that', async () => {
   const { join, network } = await leader({ isSnapshotForced: true })
-  join(3, Feature.compressedSnap)
+  join(3, ProtocolFeature.compressedSnap)
   deepEqual(
     network.sendSnapshot.mock.calls.map(({ arguments: [link, , , isCompressed] }) => [
       link,
@@ -433,7 +444,7 @@ test('a wrong tree ends the role of a follower', async () => {
 test('the limit of the tree no longer depends on a voter that a reconfig has removed', async () => {
   const { join, pipeline, receive, shell } = await leader({ isReconfigEnabled: true })
   join(3)
-  receive(3, packet(PacketType.ping), { 'tree-room': 1234 })
+  receive(3, quorumPacket(PacketType.ping), { 'tree-room': 1234 })
   const version = makeZxid(1, 1)
   const config = { ...membership(2, 0), version }
   const txn = readTxn(new Reader(reconfigTxn(config)))
@@ -450,7 +461,7 @@ test('a returned lease comes with the connected sessions, and with the observers
   const session = pipeline.sessions.global.add(SESSION, 4000, 0)
   pipeline.sessions.attached.set(SESSION, { session } as Connection)
   await shell.stop()
-  deepEqual(readTouches(last(2).data!), TOUCHES)
+  deepEqual(readSessionTouches(last(2).data!), TOUCHES)
   partialDeepStrictEqual(notes(2), { lost: [4], 'lost-lease': LEASE_MS })
 })
 
@@ -460,12 +471,12 @@ test('a learner uses its lease only once it serves, and then every renewal', asy
     t.mock.method(pipeline.gate, 'openUntil'),
     t.mock.method(pipeline.gate, 'close'),
   ]
-  receive(2, packet(PacketType.diff, NO_ZXID))
-  receive(2, packet(PacketType.newLeader, EPOCH), { 'lease-length': LEASE_MS })
-  receive(2, packet(PacketType.ping), { 'lease-end': 7000 })
+  receive(2, quorumPacket(PacketType.diff, NO_ZXID))
+  receive(2, quorumPacket(PacketType.newLeader, EPOCH), { 'lease-length': LEASE_MS })
+  receive(2, quorumPacket(PacketType.ping), { 'lease-end': 7000 })
   equal(close.mock.callCount(), 1)
-  receive(2, packet(PacketType.upToDate), { 'lease-end': 8000 })
-  receive(2, packet(PacketType.ping), { 'lease-end': 9000 })
+  receive(2, quorumPacket(PacketType.upToDate), { 'lease-end': 8000 })
+  receive(2, quorumPacket(PacketType.ping), { 'lease-end': 9000 })
   deepEqual(
     open.mock.calls.map(call => call.arguments),
     [
@@ -499,7 +510,7 @@ test('a leader asks an absent voter for its leader, and reports a second ensembl
   const notify = t.mock.method(network as unknown as Network, 'notify')
   for (let i = 0; i < 16; i++) {
     for (const id of [3, 9]) hear(id, voteFor(id, 'leading'))
-    receive(2, packet(PacketType.ping))
+    receive(2, quorumPacket(PacketType.ping))
     ring(1000)
   }
   const states = notify.mock.calls.flatMap(({ arguments: [to, vote] }) =>
@@ -519,7 +530,7 @@ test("the sync of a leader's own client is answered once a quorum has confirmed 
   receive(2, ackPacket(makeZxid(1, 1)))
   client.ask(OpCode.sync, writer => writer.string('/'))
   equal(client.replies.length, 0)
-  receive(2, packet(PacketType.ping))
+  receive(2, quorumPacket(PacketType.ping))
   equal(client.replies.length, 1)
 })
 
@@ -528,7 +539,7 @@ test('a follower asks its leader about a session, and passes the answer on', asy
   const client = member.open()
   client.reattach(SESSION)
   deepEqual([last(2).type, client.isOpen], [PacketType.revalidate, true])
-  receive(2, packet(PacketType.revalidate, NO_ZXID, encodeRevalidated(SESSION, false)))
+  receive(2, quorumPacket(PacketType.revalidate, NO_ZXID, encodeRevalidated(SESSION, false)))
   equal(client.isOpen, false)
 })
 

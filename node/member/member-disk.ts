@@ -1,18 +1,18 @@
 /** What consensus needs to know about the disk of an ensemble member. */
-import { copyOf } from '../../lib/wire/byte-pool.ts'
+import { pooledCopyOf } from '../../lib/wire/byte-pool.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { hex, type SessionId, zxid } from '../../lib/wire/ids.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { type Epochs, loadEpochs } from '../storage/epoch-files.ts'
 import { recoverMember } from '../storage/recover-member.ts'
-import type { Recovered, RecoveryOptions } from '../storage/recovery.ts'
+import type { RecoveredDatabase, RecoveryOptions } from '../storage/recovery.ts'
 import type { DurableState } from '../zab/inputs.ts'
-import { RecentEntries, type RecentLimits } from './recent-entries.ts'
+import { RecentEntries, type RecentEntryLimits } from './recent-entries.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 import { readRestoredSessions } from './restored-sessions.ts'
 
 export interface MemberDisk {
-  readonly recovered: Recovered
+  readonly recovered: RecoveredDatabase
   readonly recent: RecentEntries
   readonly lineage: Lineage
   readonly epochs: Epochs
@@ -23,11 +23,15 @@ export interface MemberDisk {
 /** Opens the member's disk when the process starts. Rejects with StorageError. */
 export async function openMemberDisk(
   recovery: RecoveryOptions,
-  recentMax: RecentLimits,
+  recentMax: RecentEntryLimits,
 ): Promise<MemberDisk> {
   const { disk, dirs, log } = recovery
   const records = await DiskRecords.load(disk, dirs.snapshots, log)
-  const { recovered, recent, lineage } = await recoverWithRecent(recovery, records, recentMax)
+  const { recovered, recent, lineage } = await recoverWithRecentEntries(
+    recovery,
+    records,
+    recentMax,
+  )
   if (recovered.isMarkedNew && records.isIncomplete) {
     log.warn('the file initialize accepts the loss of transactions: this member votes', {
       zxid: hex(recovered.lastZxid),
@@ -39,7 +43,13 @@ export async function openMemberDisk(
   return { recovered, recent, lineage, epochs, records, restoredSessions }
 }
 
-export function stateOf({ recovered, recent, lineage, epochs, records }: MemberDisk): DurableState {
+export function durableStateOf({
+  recovered,
+  recent,
+  lineage,
+  epochs,
+  records,
+}: MemberDisk): DurableState {
   return {
     lastLogged: recovered.lastZxid,
     delivered: recovered.database.lastZxid,
@@ -55,10 +65,10 @@ export function stateOf({ recovered, recent, lineage, epochs, records }: MemberD
 }
 
 /** Recovers the database from disk, and also returns the newest log entries that were replayed. */
-export async function recoverWithRecent(
+export async function recoverWithRecentEntries(
   recovery: RecoveryOptions,
   records: DiskRecords,
-  recentMax: RecentLimits,
+  recentMax: RecentEntryLimits,
 ): Promise<Pick<MemberDisk, 'recovered' | 'recent' | 'lineage'>> {
   let recent = new RecentEntries(recentMax)
   let terms = new ReplayedTerms()
@@ -66,7 +76,7 @@ export async function recoverWithRecent(
     terms = new ReplayedTerms()
     recent = new RecentEntries(recentMax)
     const onReplayed: RecoveryOptions['onReplayed'] = (txn, record) => {
-      recent.add(txn.zxid, copyOf(record.bytes, record.start, record.end))
+      recent.add(txn.zxid, pooledCopyOf(record.bytes, record.start, record.end))
       terms.add(record)
       recovery.onReplayed?.(txn, record)
     }

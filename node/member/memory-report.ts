@@ -1,5 +1,5 @@
 /** Tells administrators when memory is short, and which subtree or client is the cause. */
-import { shownBytes } from '../../lib/base/amounts.ts'
+import { formatBytes } from '../../lib/base/amounts.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { watchesText } from '../pipeline/memory/offenders.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
@@ -76,7 +76,7 @@ export class MemoryReport {
     const { database, memory, role } = this.#pipeline
     const { bytes, ofOthers, ownBytes } = memory.tree
     const other = ofOthers?.member === undefined ? 'a voter' : `member ${ofOthers.member}`
-    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${shownBytes(bytes)}`
+    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${formatBytes(bytes)}`
     const beside = bytes === ownBytes && memory.tree.isLowered ? ' beside its many clients' : ''
     const { path = '/', part = 1 } = this.#largest ?? {}
     const cause = path === '/' ? '' : ` (about ${Math.round(part * 100)} % for ${path})`
@@ -84,7 +84,7 @@ export class MemoryReport {
     const isHeard = role !== 'learner' || (ofOthers?.bytes ?? Infinity) <= bytes
     const refusal = `writes that add data ${footprintBytes < bytes ? 'will soon be' : 'are'} refused`
     const result = isHeard ? refusal : 'it may run out of memory'
-    return `the tree needs ${shownBytes(footprintBytes)}${cause}, and ${has}${beside}: ${result}`
+    return `the tree needs ${formatBytes(footprintBytes)}${cause}, and ${has}${beside}: ${result}`
   }
 
   #crowdText(): string | undefined {
@@ -94,7 +94,7 @@ export class MemoryReport {
     const [address, most = []] = byAddress.sort(([, a], [, b]) => b.length - a.length)[0] ?? []
     return (
       `${connections.size} connections (${most.length} from ${address}) with ` +
-      `${shownBytes(watches.heldBytes)} of watches have lowered the limit of the tree`
+      `${formatBytes(watches.heldBytes)} of watches have lowered the limit of the tree`
     )
   }
 

@@ -11,12 +11,12 @@ import { readNotification } from '../../lib/wire/notification.ts'
 import { readClientNotes } from '../../lib/wire/records/client-notes.ts'
 import { type PingNotes, readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import { onTouches } from '../pipeline/leader.ts'
+import { onSessionTouches } from '../pipeline/leader.ts'
 import { TreeComparison } from '../tree/continuation.ts'
 import type { Database } from '../tree/database.ts'
 import type { LinkId } from '../zab/inputs.ts'
-import { type EnsembleParts, memberOn } from './ensemble-parts.ts'
-import { packetsFrom } from './input-queue.ts'
+import { type EnsembleParts, memberOnLink } from './ensemble-parts.ts'
+import { inputFromPackets } from './input-queue.ts'
 import { concernsLeases } from './leases.ts'
 import { BACKLOG_FULL, type NetworkEvents } from './ports.ts'
 
@@ -97,7 +97,7 @@ export class NetworkInputs implements NetworkEvents {
           if (first.type === PacketType.ping) this.#onPing(link, first, notes)
           this.#parts.leases.received(link, first, notes)
         }
-        const input = packetsFrom(link, packets, at)
+        const input = inputFromPackets(link, packets, at)
         at += input.packets.length
         this.#parts.input(input)
       }
@@ -117,7 +117,7 @@ export class NetworkInputs implements NetworkEvents {
   #onNotice(link: LinkId, notice: QuorumPacket, notes: PingNotes): void {
     const { leases, pipeline } = this.#parts
     if (this.#parts.isStopped() || !leases.isAdmitted(link)) return
-    if (notice.data !== null) onTouches(pipeline, link, notice.data)
+    if (notice.data !== null) onSessionTouches(pipeline, link, notice.data)
     leases.received(link, notice, notes)
   }
 
@@ -179,7 +179,7 @@ export class NetworkInputs implements NetworkEvents {
 
   onLinkDown(link: LinkId, reason: string): void {
     const { limits, memory } = this.#parts.pipeline
-    const member = memberOn(this.#parts.peer, link)
+    const member = memberOnLink(this.#parts.peer, link)
     this.#log.info('quorum link down', { member, at: this.#parts.join.addressOf(link), reason })
     this.#parts.join.onLinkDown(link, reason)
     if (typeof member === 'number') this.#warnIfTooLarge(member, reason)

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
-import { Feature } from '../../lib/wire/records/quorum.ts'
+import { ProtocolFeature } from '../../lib/wire/records/quorum.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { parseZooCfg } from '../config/zoo-cfg.ts'
 import { systemHash } from '../io/hash.ts'
@@ -11,7 +11,7 @@ import { MemoryDisk } from '../storage/memory-disk.ts'
 import type { RecoveryOptions } from '../storage/recovery.ts'
 import { recoveryOptions as testOptions } from '../storage/testing/world.ts'
 import type { ZabOptions } from '../zab/options.ts'
-import { recoveryOptions, schemesOf, zabOptions } from './options.ts'
+import { buildAuthSchemes, recoveryOptions, zabOptions } from './options.ts'
 
 const SERVERS = 'server.1=a:1:2;3\nserver.2=b:1:2;3\nserver.3=c:1:2;3'
 
@@ -30,7 +30,7 @@ test('a member with compression off neither requests nor uses it', () => {
     ok(config.quorum !== undefined)
     return zabOptions(config, config.quorum, false, new TestRandom(1)).features
   }
-  const compressed = Feature.compressedSnap | Feature.compressedDiff
+  const compressed = ProtocolFeature.compressedSnap | ProtocolFeature.compressedDiff
   equal(featuresWith('auto') & compressed, compressed)
   equal(featuresWith('always'), featuresWith('auto'))
   equal(featuresWith('never'), featuresWith('auto') & ~compressed)
@@ -127,7 +127,7 @@ test('each key changes its own option of the tree', () => {
   }
 })
 
-const schemesWith = (keys: Keys) => schemesOf(testConfig(keys), { hash: systemHash })
+const schemesWith = (keys: Keys) => buildAuthSchemes(testConfig(keys), { hash: systemHash })
 const provider = (name: string): Keys => ({
   'authProvider.1': `org.apache.zookeeper.server.auth.${name}AuthenticationProvider`,
 })
@@ -191,7 +191,7 @@ test('passwords are refused only if fips-mode is set explicitly', () => {
 })
 
 test('the present users and subtrees replace those of the start', () => {
-  const { sasl } = schemesOf(testConfig(JAAS), {
+  const { sasl } = buildAuthSchemes(testConfig(JAAS), {
     hash: systemHash,
     passwordOf: user => (user === 'ann' ? 'new' : undefined),
     subtreesOf: user => [`/${user}`],

@@ -1,19 +1,19 @@
 /** Derives the options of a member's parts from its configuration. */
 
 import type { Crc32, Hash, Random } from '../../lib/base/ports.ts'
-import type { Acceptor } from '../../lib/kerberos/ports.ts'
+import type { GssAcceptor } from '../../lib/kerberos/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
-import { Feature } from '../../lib/wire/records/quorum.ts'
+import { ProtocolFeature } from '../../lib/wire/records/quorum.ts'
 import { ClientSasl, type PasswordOf } from '../auth/sasl.ts'
-import { Schemes, saslScheme } from '../auth/schemes.ts'
-import type { SubtreesOf } from '../auth/subtrees.ts'
+import { AuthSchemes, saslScheme } from '../auth/schemes.ts'
+import type { AllowedSubtreesLookup } from '../auth/subtrees.ts'
 import { x509Scheme } from '../auth/x509.ts'
 import type { Config, QuorumConfig } from '../config/config.ts'
 import type { DataDirs } from '../storage/file-names.ts'
 import type { RecoveryOptions } from '../storage/recovery.ts'
 import { Database } from '../tree/database.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from '../zab/options.ts'
-import { showConfig } from './config-in-force.ts'
+import { writeConfigZnode } from './config-in-force.ts'
 
 export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | undefined): Database {
   return new Database({
@@ -37,19 +37,19 @@ export interface LoginPorts {
    * Looks up the subtrees that a user is restricted to. Set it if those restrictions can change
    * while the member runs.
    */
-  readonly subtreesOf?: SubtreesOf | undefined
+  readonly subtreesOf?: AllowedSubtreesLookup | undefined
   /** The member's Kerberos keys, if the configuration names some for clients. */
-  readonly acceptor?: Acceptor | undefined
+  readonly acceptor?: GssAcceptor | undefined
 }
 
-export function schemesOf(
+export function buildAuthSchemes(
   config: Config,
   { hash, passwordOf, subtreesOf, acceptor }: LoginPorts,
-): Schemes {
+): AuthSchemes {
   const { digest, sasl, x509, ensembleNames, hasEnsembleScheme, skipAcl, fipsMode } = config.auth
   const { users } = sasl
   const { rules, removesHost, removesRealm } = config.auth.kerberos
-  const schemes = new Schemes({
+  const schemes = new AuthSchemes({
     hash,
     digestEnabled: digest.enabled,
     digestAlgorithm: digest.algorithm,
@@ -105,7 +105,7 @@ export function recoveryOptions(
     // Write the configuration into `/zookeeper/config` of a new database, so that it is in the
     // first snapshot. This is for an Apache server that may later start on this directory, because
     // Apache serves that znode as it finds it in the snapshot.
-    onNew: database => quorum && showConfig(database, quorum.membership, ports.clock),
+    onNew: database => quorum && writeConfigZnode(database, quorum.membership, ports.clock),
     createDirs: storage.createDataDir,
     // A standalone server always accepts an empty directory, because there is no other member that
     // could have its data.
@@ -117,7 +117,7 @@ export function recoveryOptions(
 }
 
 const LONGEST_TIMER_MS: number = 2 ** 31 - 1
-const COMPRESSED_TRANSFERS = Feature.compressedSnap | Feature.compressedDiff
+const COMPRESSED_TRANSFERS = ProtocolFeature.compressedSnap | ProtocolFeature.compressedDiff
 
 export function zabOptions(
   config: Config,
@@ -154,7 +154,7 @@ export function zabOptions(
     observerReconnectDelayMs: quorum.observer.reconnectDelayMs,
     hasObserverMasters: quorum.observerMasterPort > 0,
     hasOracle: quorum.oraclePath !== undefined,
-    freshId: freshId(random),
+    freshId: randomEnsembleId(random),
   }
 }
 
@@ -174,7 +174,7 @@ export function leaderTimeoutMs(tickTimeMs: number, configuredMs: number): numbe
  * as final, meaning that no later leader may choose another id. The second-lowest bit is set so
  * that the id is never 0, even when the lowest bit is cleared.
  */
-export function freshId(random: Random): bigint {
+export function randomEnsembleId(random: Random): bigint {
   const half = 2 ** 31
   return (BigInt(random.int(half)) << 31n) | BigInt(random.int(half)) | 3n
 }

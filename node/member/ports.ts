@@ -8,8 +8,8 @@ import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { DelayNetwork } from '../delays/measurements.ts'
 import type { TreeWriter } from '../storage/tree-stream.ts'
 import type { Database } from '../tree/database.ts'
-import type { Call } from '../zab/effects.ts'
-import type { Entry, LinkId } from '../zab/inputs.ts'
+import type { QuorumPortCall } from '../zab/effects.ts'
+import type { LinkId, TxnEntry } from '../zab/inputs.ts'
 
 /**
  * The events that the network reports to the member. An event is never delivered synchronously
@@ -95,7 +95,7 @@ export interface Network extends DelayNetwork {
   /** Sends a notification. If several wait for the same peer, only the newest is sent. */
   notify(to: PeerId, content: Uint8Array): void
   /** Opens a link to the member and port that `call` names. */
-  connect(call: Call): void
+  connect(call: QuorumPortCall): void
   /** Accepts learners only on `port`, or stops accepting them if `port` is undefined. */
   listen(port: LinkPort | undefined): void
   /** Adds the packets to the link's send queue. They are sent by the next `flush`. */
@@ -109,7 +109,7 @@ export interface Network extends DelayNetwork {
    * Sends a PROPOSAL and a COMMIT for each entry, compressed if the link is slow. Later packets are
    * queued behind them.
    */
-  sendHistory(link: LinkId, entries: readonly Entry[]): void
+  sendHistory(link: LinkId, entries: readonly TxnEntry[]): void
   /** Closes a link once its queued packets are sent. No further events are reported for it. */
   close(link: LinkId): void
   traffic(link: LinkId): LinkTraffic | undefined

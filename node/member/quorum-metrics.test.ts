@@ -6,7 +6,7 @@ import { sessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import type { Entry } from '../zab/inputs.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
 import { QuorumMetrics } from './quorum-metrics.ts'
 
 class TestClock implements Clock {
@@ -19,7 +19,7 @@ class TestClock implements Clock {
   }
 }
 
-function entryOf(timeMs: number): Entry {
+function entryOf(timeMs: number): TxnEntry {
   const writer = new Writer()
   const body = { type: OpCode.delete, path: '/a' } as const
   const ids = { clientId: sessionId(7n), cxid: 1, zxid: zxid(5n) }

@@ -4,7 +4,7 @@ import type { Clock } from '../../lib/base/ports.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { longAsNumberAt } from '../../lib/wire/reader.ts'
 import type { Effect, Role } from '../zab/effects.ts'
-import type { Entry } from '../zab/inputs.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
 
 /** Offset of the leader's wall clock time in the header of a transaction. */
 const TIME_AT = 20
@@ -59,7 +59,7 @@ export class QuorumMetrics {
    * Counts the proposals that a follower has just received and is about to log. `wallMs` is the
    * current wall-clock time.
    */
-  proposed(entries: readonly Entry[], wallMs: number): void {
+  proposed(entries: readonly TxnEntry[], wallMs: number): void {
     if (this.#role !== 'following') return
     this.#metrics.learner_proposal_received_count.value += entries.length
     observe(this.#metrics.proposal_latency, entries, wallMs)
@@ -69,12 +69,12 @@ export class QuorumMetrics {
    * Records the time from a proposal to its ack, including the network. Both times come from this
    * member's clock, so clock differences between members don't affect the result.
    */
-  acked(by: PeerId, { bytes }: Entry, wallMs: number): void {
+  acked(by: PeerId, { bytes }: TxnEntry, wallMs: number): void {
     const latencyMs = wallMs - longAsNumberAt(bytes, TIME_AT)
     this.#metrics.ack_latency.of(String(by)).observe(latencyMs)
   }
 
-  committed(entries: readonly Entry[], wallMs: number): void {
+  committed(entries: readonly TxnEntry[], wallMs: number): void {
     if (this.#role === 'leading') {
       observe(this.#metrics.quorum_ack_latency, entries, wallMs)
       return
@@ -102,6 +102,6 @@ export class QuorumMetrics {
  * Records the time since the leader created the entries. The result is only as accurate as the two
  * members' clocks.
  */
-function observe(latency: Summary, entries: readonly Entry[], wallMs: number): void {
+function observe(latency: Summary, entries: readonly TxnEntry[], wallMs: number): void {
   for (const { bytes } of entries) latency.observe(wallMs - longAsNumberAt(bytes, TIME_AT))
 }

@@ -1,9 +1,9 @@
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import type { Recovered } from '../storage/recovery.ts'
-import type { DurableState, Entry } from '../zab/inputs.ts'
+import type { RecoveredDatabase } from '../storage/recovery.ts'
+import type { DurableState, TxnEntry } from '../zab/inputs.ts'
 
 /** How many entries are kept, and how large they may be together. */
-export interface RecentLimits {
+export interface RecentEntryLimits {
   readonly count: number
   readonly bytes: number
 }
@@ -12,12 +12,12 @@ type RecentHistory = NonNullable<DurableState['recent']>
 
 /** Collects the newest transactions while the transaction log is replayed. */
 export class RecentEntries {
-  readonly #limits: RecentLimits
-  #entries: Entry[] = []
+  readonly #limits: RecentEntryLimits
+  #entries: TxnEntry[] = []
   #bytes = 0
   #before: Zxid = NO_ZXID
 
-  constructor(limits: RecentLimits) {
+  constructor(limits: RecentEntryLimits) {
     this.#limits = limits
   }
 
@@ -40,7 +40,7 @@ export class RecentEntries {
    * transaction. Subtracting 1 from the first entry's zxid wouldn't give such a zxid if that entry
    * begins an epoch.
    */
-  of({ lastZxid, snapshot }: Pick<Recovered, 'lastZxid' | 'snapshot'>): RecentHistory {
+  of({ lastZxid, snapshot }: Pick<RecoveredDatabase, 'lastZxid' | 'snapshot'>): RecentHistory {
     const [first] = this.#entries
     if (first === undefined) return { base: lastZxid, entries: [] }
     if (this.#before > 0n) return { base: this.#before, entries: this.#entries }

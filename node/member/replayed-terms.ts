@@ -1,8 +1,8 @@
 import type { Lineage } from '../../lib/wire/disk-report.ts'
 import { counterOf, NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
-import type { Recovered } from '../storage/recovery.ts'
+import type { RecoveredDatabase } from '../storage/recovery.ts'
 import type { LogRecord } from '../storage/txn-log.ts'
-import { endingAt, type Terms, withPast, withTerm } from '../zab/disks/terms.ts'
+import { type Terms, truncateTerms, withNewTerm, withOlderTerms } from '../zab/disks/terms.ts'
 
 /**
  * Collects terms while the transaction log is replayed. A term is the range of transactions of one
@@ -23,10 +23,10 @@ export class ReplayedTerms {
     this.#last = zxid
   }
 
-  lineage({ lastZxid, snapshot }: Recovered, filed: Lineage): Lineage {
+  lineage({ lastZxid, snapshot }: RecoveredDatabase, filed: Lineage): Lineage {
     const base = snapshot?.zxid ?? NO_ZXID
     let terms: Terms = []
-    for (const first of this.#firsts) terms = withTerm(terms, first.previous ?? base, first)
-    return { ...filed, terms: withPast(endingAt(terms, lastZxid), filed.terms) }
+    for (const first of this.#firsts) terms = withNewTerm(terms, first.previous ?? base, first)
+    return { ...filed, terms: withOlderTerms(truncateTerms(terms, lastZxid), filed.terms) }
   }
 }

@@ -18,7 +18,7 @@ import {
   recoveryOptions,
 } from '../storage/testing/world.ts'
 import type { Database } from '../tree/database.ts'
-import { readRestored, restore, withinMemory } from './restore.ts'
+import { chunksWithinMemoryLimit, installRestoredTree, readRestoredSnapshot } from './restore.ts'
 import { closeRestoredSessions, readRestoredSessions } from './restored-sessions.ts'
 
 test('a restored tree is served only once it is on disk', async () => {
@@ -30,7 +30,7 @@ test('a restored tree is served only once it is on disk', async () => {
     startOver: () => undefined,
   }
   const snapshots = { take: () => Promise.reject(new Error('ENOSPC')) }
-  const restored = restore(
+  const restored = installRestoredTree(
     newDatabase(),
     pipeline as unknown as Pipeline,
     snapshots as unknown as SnapshotKeeper,
@@ -58,7 +58,7 @@ for (const method of ['plain', 'gz', 'snappy'] as const) {
     }
     const restored = newDatabase()
     const log = new RecordingLog()
-    assert.equal(await readRestored(body(), restored, zlibCompression, log), makeZxid(1, 1))
+    assert.equal(await readRestoredSnapshot(body(), restored, zlibCompression, log), makeZxid(1, 1))
     assert.ok(restored.tree.find('/a') >= 0)
     assert.deepEqual(log.events, [])
   })
@@ -85,7 +85,9 @@ test('a restore stops when both trees together no longer fit into memory', async
   const shares = { dataBytes: 2 * database.tree.footprintBytes }
   const pipeline = { database, memory: { shares } } as unknown as TestMember['pipeline']
   const read = () =>
-    Readable.from(withinMemory(Readable.from([Uint8Array.of(1)]), incoming, pipeline)).toArray()
+    Readable.from(
+      chunksWithinMemoryLimit(Readable.from([Uint8Array.of(1)]), incoming, pipeline),
+    ).toArray()
   assert.equal((await read()).length, 1)
   shares.dataBytes--
   await assert.rejects(read(), /does not fit/)
@@ -115,7 +117,7 @@ test('a restore disconnects clients, and continues after every zxid that was use
   const client = member.connect()
   const [database, rollLog] = [newDatabase(), t.mock.fn()]
   const next = member.pipeline.lastProposed + 1n
-  await restore(
+  await installRestoredTree(
     database,
     member.pipeline,
     { take: async () => {} } as unknown as SnapshotKeeper,

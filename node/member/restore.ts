@@ -4,7 +4,7 @@ import { hex, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { adoptSessions } from '../pipeline/expiry.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { ByteSource, Compression } from '../storage/disk.ts'
-import { readSnapshot, unnamedSource } from '../storage/snapshot.ts'
+import { readSnapshot, unnamedSnapshotSource } from '../storage/snapshot.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
 import type { Database } from '../tree/database.ts'
 
@@ -16,13 +16,13 @@ import type { Database } from '../tree/database.ts'
  * Logs a warning if the tree was changing while the snapshot was written. Such a snapshot is
  * incomplete without the transaction log that follows it.
  */
-export async function readRestored(
+export async function readRestoredSnapshot(
   body: AsyncIterable<Uint8Array>,
   database: Database,
   compression: Compression,
   log: Log,
 ): Promise<Zxid> {
-  const source = await unnamedSource(sourceOf(body), compression)
+  const source = await unnamedSnapshotSource(sourceOf(body), compression)
   const { digest, lastZxid } = await readSnapshot(source, database)
   if (lastZxid === null) throw new Error('the snapshot does not contain its last zxid')
   database.lastZxid = lastZxid
@@ -40,7 +40,7 @@ export async function readRestored(
  * Passes the chunks of `body` through while they are loaded into `database`. Throws if `database`
  * and the member's current tree don't fit into memory together.
  */
-export async function* withinMemory(
+export async function* chunksWithinMemoryLimit(
   body: AsyncIterable<Uint8Array>,
   database: Database,
   pipeline: Pipeline,
@@ -67,7 +67,7 @@ export async function* withinMemory(
  * If this function rejects, the member must not serve clients again, because the restored tree may
  * not be on disk. New transactions that build on that tree couldn't be replayed after a restart.
  */
-export async function restore(
+export async function installRestoredTree(
   database: Database,
   pipeline: Pipeline,
   snapshots: SnapshotKeeper,

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { dataDirs } from '../storage/file-names.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 import { RecordingLog, settle } from '../storage/testing/world.ts'
-import { SpaceWatch, type SpaceWatchOptions } from './space-watch.ts'
+import { DiskSpaceWatch, type DiskSpaceWatchOptions } from './space-watch.ts'
 
 const MIB: number = 1 << 20
 /** Of this, 64 MiB are reserved for the log. */
@@ -12,14 +12,14 @@ const SIZE_BYTES: number = 1024 * MIB
 interface Scene {
   readonly disk: MemoryDisk
   readonly log: RecordingLog
-  readonly watch: SpaceWatch
+  readonly watch: DiskSpaceWatch
   readonly changes: boolean[]
   /** Other files take everything except this. */
   readonly leave: (freeBytes: number) => void
 }
 
 function scene(
-  reclaimSpace: SpaceWatchOptions['reclaimSpace'] = [],
+  reclaimSpace: DiskSpaceWatchOptions['reclaimSpace'] = [],
   hasOthers: boolean = false,
   dataLogDir: string = '/data',
 ): Scene {
@@ -28,7 +28,7 @@ function scene(
   const changes: boolean[] = []
   let freeBytes = SIZE_BYTES
   disk.space = async () => ({ sizeBytes: SIZE_BYTES, freeBytes })
-  const watch: SpaceWatch = new SpaceWatch({
+  const watch: DiskSpaceWatch = new DiskSpaceWatch({
     disk,
     dirs: dataDirs('/data', dataLogDir),
     log,

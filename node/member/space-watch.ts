@@ -18,7 +18,7 @@ const RECOVERED_FACTOR = 1.5
 /** The free space that the epoch files and configuration files need on the snapshot volume. */
 const SMALL_FILES_BYTES: number = 64 << 10
 
-export interface SpaceWatchOptions {
+export interface DiskSpaceWatchOptions {
   readonly disk: Disk
   readonly dirs: DataDirs
   readonly log: Log
@@ -37,8 +37,8 @@ export interface SpaceWatchOptions {
   readonly hasOthers: () => boolean
 }
 
-export class SpaceWatch {
-  readonly #options: SpaceWatchOptions
+export class DiskSpaceWatch {
+  readonly #options: DiskSpaceWatchOptions
   #isShort = false
   #isChecking = false
   #reserveBytes = 0
@@ -56,7 +56,7 @@ export class SpaceWatch {
    */
   scarcest: VolumeSpace | undefined = undefined
 
-  constructor(options: SpaceWatchOptions) {
+  constructor(options: DiskSpaceWatchOptions) {
     this.#options = options
   }
 

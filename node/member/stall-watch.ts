@@ -9,7 +9,7 @@ import type { LogWriter } from '../storage/log-writer.ts'
 
 const WARN_AGAIN_MS = 30_000
 
-export interface StallWatchOptions {
+export interface DiskStallWatchOptions {
   readonly log: Log
   /** The directory of the transaction log. */
   readonly dir: string
@@ -27,8 +27,8 @@ export interface StallWatchOptions {
   readonly excusedMs?: () => number
 }
 
-export class StallWatch {
-  readonly #options: StallWatchOptions
+export class DiskStallWatch {
+  readonly #options: DiskStallWatchOptions
   /** Where the log ended at the last check. */
   #durableZxid: Zxid | undefined = undefined
   /**
@@ -44,7 +44,7 @@ export class StallWatch {
    */
   overtakenMs = 0
 
-  constructor(options: StallWatchOptions) {
+  constructor(options: DiskStallWatchOptions) {
     this.#options = options
   }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf, epochOf, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
-import { checksumOf } from '../../lib/wire/records/txn-identity.ts'
+import { txnChecksumOf } from '../../lib/wire/records/txn-identity.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { EPOCH_FILES, readEpoch, writeEpoch } from '../storage/epoch-files.ts'
@@ -25,7 +25,7 @@ test("a standalone run on a member's data records how its epoch began", async ()
   const term = (await DiskRecords.load(disk, DIR, options.log)).lineage.terms.at(-1)!
   assert.deepEqual(
     [epochOf(term.last), term.timeMs, term.checksum],
-    [epochOf(txn.zxid), txn.timeMs, checksumOf(writer.copy())],
+    [epochOf(txn.zxid), txn.timeMs, txnChecksumOf(writer.copy())],
   )
 })
 

@@ -10,14 +10,14 @@ import { Writer } from '../../lib/wire/writer.ts'
 import { DiskRecords } from '../storage/disk-records.ts'
 import { EPOCH_FILES, readEpoch, writeEpoch } from '../storage/epoch-files.ts'
 import type { LastLogged } from '../storage/last-logged.ts'
-import type { Recovered, RecoveryOptions } from '../storage/recovery.ts'
-import { confirmedId } from '../zab/disks/ensemble-id.ts'
-import { withTerm } from '../zab/disks/terms.ts'
+import type { RecoveredDatabase, RecoveryOptions } from '../storage/recovery.ts'
+import { confirmedEnsembleId } from '../zab/disks/ensemble-id.ts'
+import { withNewTerm } from '../zab/disks/terms.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 import { recoverStandalone } from './standalone-recovery.ts'
 
 export interface StandaloneDisk {
-  readonly recovered: Recovered
+  readonly recovered: RecoveredDatabase
   /** The zxid that comes just before the first transaction that this server will propose. */
   readonly lastProposed: Zxid
   readonly lastLogged?: LastLogged | undefined
@@ -52,7 +52,7 @@ export async function openStandaloneDisk(
   const lineage = terms.lineage(recovered, records.lineage)
   const term = { last: lastProposed, timeMs: 0, checksum: 0 }
   await records.descendFrom({ ...lineage, terms: [...lineage.terms, term] })
-  await records.belongTo(confirmedId(freshId()))
+  await records.belongTo(confirmedEnsembleId(freshId()))
   await records.acceptLoss(lastZxid)
   // Update the epoch files, because both zkcluster and Apache refuse to start if the transaction
   // log has a later epoch than these files record.
@@ -67,7 +67,7 @@ export async function openStandaloneDisk(
     writeTxn(writer, txn)
     const first = { zxid: txn.zxid, bytes: writer.copy() }
     records
-      .descendFrom({ ...lineage, terms: withTerm(lineage.terms, lastZxid, first) })
+      .descendFrom({ ...lineage, terms: withNewTerm(lineage.terms, lastZxid, first) })
       .catch((error: unknown) =>
         log.warn('the lineage cannot be written', { error: String(error) }),
       )

@@ -7,18 +7,22 @@ import type { DiskRecords } from '../storage/disk-records.ts'
 import { LastLogged, readLastLogged } from '../storage/last-logged.ts'
 import { recordLogLocation } from '../storage/log-location.ts'
 import { dataDirOf, findLostLog, isLossAccepted, RECOVER_MARKER } from '../storage/lost-log.ts'
-import { type Recovered, type RecoveryOptions, recover } from '../storage/recovery.ts'
+import {
+  type RecoveredDatabase,
+  type RecoveryOptions,
+  recoverDatabase,
+} from '../storage/recovery.ts'
 import { LOST_LOG_PAGE, StorageError } from '../storage/storage-error.ts'
 
 interface StandaloneRecovery {
-  readonly recovered: Recovered
+  readonly recovered: RecoveredDatabase
   readonly lastLogged: LastLogged
 }
 
 /**
- * Loads the data with `recover`, after checking that the transaction log isn't lost. If the log is
- * lost and the administrator hasn't accepted that, this function rejects. It then leaves the disk
- * unchanged, so that the next start is refused too.
+ * Loads the data with `recoverDatabase`, after checking that the transaction log isn't lost. If the
+ * log is lost and the administrator hasn't accepted that, this function rejects. It then leaves the
+ * disk unchanged, so that the next start is refused too.
  */
 export async function recoverStandalone(
   { committed = NO_ZXID }: DiskRecords,
@@ -33,9 +37,9 @@ export async function recoverStandalone(
       throw new StorageError('lostLog', dirs.logs, undefined, loss)
     log.warn('the loss of the transaction log is accepted', { loss })
   }
-  const recovered = await recover(options)
-  // `recover` returns the zxid -1 if the directory is empty and db.autocreate is false. Treat that
-  // as `NO_ZXID`.
+  const recovered = await recoverDatabase(options)
+  // `recoverDatabase` returns the zxid -1 if the directory is empty and db.autocreate is false.
+  // Treat that as `NO_ZXID`.
   const last = recovered.lastZxid > NO_ZXID ? recovered.lastZxid : NO_ZXID
   if (loss === undefined && acknowledged > last) {
     log.warn('acknowledged writes are dropped, because the transaction log no longer has them', {

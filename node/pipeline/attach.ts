@@ -6,7 +6,7 @@ import type { SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { PASSWORD_BYTES, sessionPassword } from '../sessions/ids.ts'
 import type { Session } from '../sessions/tracker.ts'
-import { type Connection, Phase } from './connection.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
@@ -35,7 +35,7 @@ export function refuseSession(
  * the session's ephemeral znodes are gone. Otherwise it could open a new session, find its old
  * znodes still there, and lose them a moment later.
  */
-export function refuseWhenEnded(
+export function refuseEndedSession(
   pipeline: Pipeline,
   connection: Connection,
   wanted: Pick<Session, 'id' | 'timeoutMs'>,
@@ -55,7 +55,7 @@ export function refuseWhenEnded(
 }
 
 /** Tells the client that its session exists, and starts reading its next frames. */
-export function attach(
+export function completeHandshake(
   pipeline: Pipeline,
   connection: Connection,
   id: SessionId,
@@ -74,7 +74,7 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
   pipeline.sessions.attached.get(id)?.close('its session was attached by another connection')
   connection.session = session
   connection.wanted = undefined
-  connection.phase = Phase.attached
+  connection.phase = ConnectionPhase.attached
   pipeline.sessions.attached.set(id, connection)
   pipeline.whereabouts.onChange(id)
   sendConnectResponse(connection, id, session.timeoutMs, pipeline.role === 'readOnly')

@@ -4,7 +4,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
 import type { SingleTxn, Txn } from '../../lib/wire/records/txn.ts'
 import type { Connection } from './connection.ts'
-import { failureOf } from './ops/multi.ts'
+import { firstErrorOf } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
 import { REQUEST_HEADER_BYTES } from './replies.ts'
@@ -43,7 +43,7 @@ export function auditCommit(pipeline: Pipeline, asked: AuditedRequest, txn: Txn)
     ip: connection?.remote.address,
   }
   const wanted = wantedBy(asked)
-  if (failureOf(body) !== undefined) {
+  if (firstErrorOf(body) !== undefined) {
     if (wanted !== undefined) pipeline.audit.record({ ...who, ...wanted, result: 'failure' })
     return
   }

@@ -10,8 +10,8 @@ import { type AuthRequest, authRequest } from '../../lib/wire/records/proto.ts'
 import type { ClientSasl } from '../auth/sasl.ts'
 import type { AuthOutcome } from '../auth/schemes.ts'
 import type { Connection } from './connection.ts'
-import { endTrial } from './local-sessions.ts'
-import { Pause } from './pause.ts'
+import { makeGlobalAfterAuth } from './local-sessions.ts'
+import { PauseReason } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 import { countReply, sendHeader } from './replies.ts'
 
@@ -112,7 +112,7 @@ function authenticate(
 function addIds(pipeline: Pipeline, connection: Connection, ids: readonly Id[]): void {
   for (const id of ids) connection.addId(id)
   if (connection.session !== undefined) pipeline.whereabouts.onChange(connection.session.id)
-  if (missingAuth(pipeline, connection) === undefined) endTrial(pipeline, connection)
+  if (missingAuth(pipeline, connection) === undefined) makeGlobalAfterAuth(pipeline, connection)
 }
 
 /**
@@ -161,22 +161,22 @@ function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boole
   let hasRun = false
   pipeline.ports.slices.run(() => {
     hasRun = true
-    if (!connection.isPausedFor(Pause.login)) continues = answer()
+    if (!connection.isPausedFor(PauseReason.login)) continues = answer()
     else pipeline.turn(() => answerLate(pipeline, connection, answer))
     return false
   })
-  if (!hasRun) connection.pause(Pause.login)
+  if (!hasRun) connection.pause(PauseReason.login)
   return continues
 }
 
 function answerLate(pipeline: Pipeline, connection: Connection, answer: () => boolean): void {
-  if (connection.isPausedFor(Pause.noRole)) {
+  if (connection.isPausedFor(PauseReason.noRole)) {
     connection.close('the member has lost its role during a log-in')
   }
   if (connection.isOpen && answer() && pipeline.limits.mustHold(connection)) {
     pipeline.limits.hold(connection)
   }
-  connection.resume(Pause.login)
+  connection.resume(PauseReason.login)
 }
 
 function answerToken(

@@ -1,13 +1,13 @@
 /** From the JAAS file to the subtrees of a connection, at the log-in and after a change. */
 import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { CLIENT_SERVICE, DigestMd5Client } from '../../lib/wire/digest-md5.ts'
+import { CLIENT_SASL_SERVICE, DigestMd5Client } from '../../lib/wire/digest-md5.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { parseZooCfg } from '../config/zoo-cfg.ts'
 import { systemHash } from '../io/hash.ts'
-import { schemesOf } from '../member/options.ts'
+import { buildAuthSchemes } from '../member/options.ts'
 import { closeRemovedUsers } from './auth-requests.ts'
 import { updateConfinements } from './confinement.ts'
 import { TestMember } from './testing/member.ts'
@@ -25,12 +25,12 @@ function saslOf(options: string) {
         ? undefined
         : `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_ann="a" ${options}; };`,
   })
-  return schemesOf(config, { hash: systemHash }).sasl!
+  return buildAuthSchemes(config, { hash: systemHash }).sasl!
 }
 
 function logIn(member: TestMember, user: string, password: string) {
   const client = member.connect()
-  const side = new DigestMd5Client(systemHash, CLIENT_SERVICE, { user, password }, 'nonce')
+  const side = new DigestMd5Client(systemHash, CLIENT_SASL_SERVICE, { user, password }, 'nonce')
   client.ask(OpCode.sasl, writer => writer.buffer(new Uint8Array()))
   const answer = side.answer(new Reader(client.last.body).buffer()!)
   client.ask(OpCode.sasl, writer => writer.buffer('token' in answer ? answer.token : null))

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { ROUND_LENGTH } from '../../lib/base/slices.ts'
+import { TEXT_LENGTH_PER_ROUND } from '../../lib/base/slices.ts'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { sessionId } from '../../lib/wire/ids.ts'
@@ -14,7 +14,7 @@ import * as proto from '../../lib/wire/records/proto.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { OPERATIONS } from './ops/table.ts'
-import { ARGUMENT_MISSING, type WordAnswer } from './ports.ts'
+import { ARGUMENT_MISSING, type FourLetterAnswer } from './ports.ts'
 import type { TestClient } from './testing/client.ts'
 import { NO_LOG, TestMember } from './testing/member.ts'
 
@@ -365,7 +365,7 @@ test('a four-letter word with a reply above the maximum length of a string close
 test('a long reply to a four-letter word is sent in slices, as fast as the client reads', () => {
   let made = 0
   const fourLetterWord = function* (): Generator<string> {
-    while (made++ < 100) yield 'x'.repeat(ROUND_LENGTH / 4)
+    while (made++ < 100) yield 'x'.repeat(TEXT_LENGTH_PER_ROUND / 4)
   }
   const member = new TestMember({ ports: { fourLetterWord } })
   const monitor = member.open()
@@ -388,7 +388,7 @@ test('a long reply to a four-letter word is sent in slices, as fast as the clien
     monitor.drain()
     member.timers.ring()
   }
-  assert.equal(monitor.receivedBytes, 100 * (ROUND_LENGTH / 4))
+  assert.equal(monitor.receivedBytes, 100 * (TEXT_LENGTH_PER_ROUND / 4))
   member.checkQuiet()
 })
 
@@ -412,7 +412,7 @@ const STMK_MASK = 0x0123_4567_89ab_cdefn
 
 /** A member that answers `stmk` with the mask that it received. */
 function memberWithTraceMask(): TestMember {
-  const fourLetterWord = (word: string, argument: bigint | undefined): WordAnswer =>
+  const fourLetterWord = (word: string, argument: bigint | undefined): FourLetterAnswer =>
     word === 'stmk' && argument === undefined ? ARGUMENT_MISSING : [`${word} ${argument ?? 0n}`]
   return new TestMember({ ports: { fourLetterWord } })
 }

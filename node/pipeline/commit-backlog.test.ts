@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { BACKLOG_MAX_BYTES, CommitBacklog, PIECE_MS } from './commit-backlog.ts'
+import { BACKLOG_MAX_BYTES, COMMIT_PIECE_MS, CommitBacklog } from './commit-backlog.ts'
 import { TestLoop, TimedMember } from './testing/loop.ts'
 
 /** Each transaction takes a millisecond. */
@@ -25,38 +25,38 @@ function backlogOf(count: number, sizeBytes = 0) {
 const upTo = (count: number) => [...Array(count).keys()]
 
 test('a short run is applied at once, and schedules nothing', () => {
-  const { done, loop } = backlogOf(PIECE_MS)
-  assert.deepEqual([done, loop.isIdle], [upTo(PIECE_MS), true])
+  const { done, loop } = backlogOf(COMMIT_PIECE_MS)
+  assert.deepEqual([done, loop.isIdle], [upTo(COMMIT_PIECE_MS), true])
 })
 
 test('a long run takes one piece in each round, and later work keeps its place', () => {
-  const { backlog, done, loop } = backlogOf(3 * PIECE_MS)
+  const { backlog, done, loop } = backlogOf(3 * COMMIT_PIECE_MS)
   backlog.afterwards(() => done.push('sync'))
   backlog.onTurnEnd()
   backlog.add({ zxid: zxid(99n), bytes: new Uint8Array(0) })
   loop.endRound()
-  assert.deepEqual(done, upTo(2 * PIECE_MS))
+  assert.deepEqual(done, upTo(2 * COMMIT_PIECE_MS))
   loop.runUntilIdle()
-  assert.deepEqual(done, [...upTo(3 * PIECE_MS), 'sync', 99])
+  assert.deepEqual(done, [...upTo(3 * COMMIT_PIECE_MS), 'sync', 99])
 })
 
 test('after a long round, a piece is as long as that round, but not without limit', () => {
   const { done, loop } = backlogOf(1000)
-  loop.spentMs += 2 * PIECE_MS
+  loop.spentMs += 2 * COMMIT_PIECE_MS
   loop.endRound()
-  assert.equal(done.length, 3 * PIECE_MS)
+  assert.equal(done.length, 3 * COMMIT_PIECE_MS)
   loop.spentMs += 1000
   loop.endRound()
-  assert.ok(done.length < 10 * PIECE_MS)
+  assert.ok(done.length < 10 * COMMIT_PIECE_MS)
 })
 
 test('a large backlog is full until it is applied', () => {
   assert.equal(backlogOf(1000, 100).backlog.isFull, false)
-  const { backlog, done, loop } = backlogOf(PIECE_MS + 4, BACKLOG_MAX_BYTES / 4)
+  const { backlog, done, loop } = backlogOf(COMMIT_PIECE_MS + 4, BACKLOG_MAX_BYTES / 4)
   assert.equal(backlog.isFull, true)
   backlog.finish()
   loop.runUntilIdle()
-  assert.deepEqual([backlog.isFull, done], [false, upTo(PIECE_MS + 4)])
+  assert.deepEqual([backlog.isFull, done], [false, upTo(COMMIT_PIECE_MS + 4)])
 })
 
 test('a standalone server answers a reader in the middle of a long run of commits', () => {

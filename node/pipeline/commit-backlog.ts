@@ -4,11 +4,11 @@
  * applied is invisible to this member's clients, as if its commit were still on the way.
  */
 import type { EventLoop } from '../../lib/base/ports.ts'
-import { Ring } from '../../lib/base/ring.ts'
-import type { Entry } from '../zab/inputs.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
 
 /** The usual length of a piece. A transaction is never interrupted. */
-export const PIECE_MS = 5
+export const COMMIT_PIECE_MS = 5
 /**
  * A piece may last as long as the other work since the previous piece, up to this limit. So commits
  * get about half of the time even if each round of the event loop is long. That work is measured in
@@ -23,9 +23,9 @@ const ENTRY_BYTES = 256
 export class CommitBacklog {
   readonly #loop: EventLoop
   readonly #turn: (work: () => void) => void
-  readonly #apply: (entry: Entry) => void
+  readonly #apply: (entry: TxnEntry) => void
   /** The transactions, and the work that must follow them, in order. */
-  readonly #waiting = new Ring<Entry | (() => void)>()
+  readonly #waiting = new RingQueue<TxnEntry | (() => void)>()
   #bytes = 0
   /** Undefined until the first transaction of the current `Pipeline.turn`. */
   #pieceEndMs: number | undefined = undefined
@@ -33,7 +33,7 @@ export class CommitBacklog {
   #pausedAtMs: number | undefined = undefined
   #isApplying = false
 
-  constructor(loop: EventLoop, turn: (work: () => void) => void, apply: (entry: Entry) => void) {
+  constructor(loop: EventLoop, turn: (work: () => void) => void, apply: (entry: TxnEntry) => void) {
     this.#loop = loop
     this.#turn = turn
     this.#apply = apply
@@ -53,7 +53,7 @@ export class CommitBacklog {
   }
 
   /** Applies the transaction now if there is time, and otherwise in a later piece. */
-  add(entry: Entry): void {
+  add(entry: TxnEntry): void {
     if (this.#waiting.length === 0 && this.#hasTime()) return this.#apply(entry)
     this.#waiting.push(entry)
     this.#bytes += entry.bytes.length + ENTRY_BYTES
@@ -77,7 +77,7 @@ export class CommitBacklog {
 
   #hasTime(): boolean {
     const nowMs = this.#loop.monotonicMs()
-    return nowMs < (this.#pieceEndMs ??= nowMs + PIECE_MS)
+    return nowMs < (this.#pieceEndMs ??= nowMs + COMMIT_PIECE_MS)
   }
 
   #takeNext(): void {
@@ -97,7 +97,7 @@ export class CommitBacklog {
     const nowMs = this.#loop.monotonicMs()
     const pausedMs = this.#loop.cpuMs() - this.#pausedAtMs!
     this.#pausedAtMs = undefined
-    this.#pieceEndMs = nowMs + Math.max(PIECE_MS, Math.min(pausedMs, PIECE_MAX_MS))
+    this.#pieceEndMs = nowMs + Math.max(COMMIT_PIECE_MS, Math.min(pausedMs, PIECE_MAX_MS))
     this.#isApplying = true
     try {
       while (this.#waiting.length > 0) {

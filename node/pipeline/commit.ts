@@ -6,18 +6,18 @@ import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { ANY_FIELD, intAt, Reader } from '../../lib/wire/reader.ts'
+import { intAt, Reader, UNLIMITED_FIELD_BYTES } from '../../lib/wire/reader.ts'
 import { readTxn, type SingleTxn, type Txn, type TxnBody } from '../../lib/wire/records/txn.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import type { Applied } from '../tree/database.ts'
-import type { Entry } from '../zab/inputs.ts'
-import { attach, refuseSession } from './attach.ts'
+import type { OnOperationApplied } from '../tree/database.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
+import { completeHandshake, refuseSession } from './attach.ts'
 import { auditCommit } from './audit.ts'
 import type { Connection } from './connection.ts'
 import { isHugeMulti, txnWeight, UNWEIGHED_BYTES } from './limits/lanes.ts'
-import { isUnread, limitUnread } from './limits/unread-replies.ts'
+import { hasTooMuchUnreadOutput, limitUnreadReplies } from './limits/unread-replies.ts'
 import {
-  failureOf,
+  firstErrorOf,
   resultType,
   writeErrorResult,
   writeMultiEnd,
@@ -25,24 +25,24 @@ import {
 } from './ops/multi.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
-import { nextNeedsRoom, REQUESTS_PER_CHECK, serveDeferred } from './receive.ts'
+import { nextNeedsRoom, REQUESTS_PER_YIELD_CHECK, serveDeferred } from './receive.ts'
 import {
   beginReply,
-  closeIfEnding,
+  closeIfSessionEnding,
   countReply,
   endReply,
   observeLatency,
   sendHeader,
 } from './replies.ts'
-import { type ForwardedWrite, type Waiting, WriteRequest } from './request.ts'
+import { type ForwardedWrite, type WaitingRequest, WriteRequest } from './request.ts'
 
-const entryReader = new Reader(undefined, ANY_FIELD, true)
+const entryReader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
 
 /**
  * Applies the transactions of a standalone server up to `upTo`. Without other members, a
  * transaction is committed as soon as it is durable.
  */
-export function deliver(pipeline: Pipeline, upTo: Zxid): void {
+export function deliverUpTo(pipeline: Pipeline, upTo: Zxid): void {
   const { commits, proposed } = pipeline
   pipeline.turn(() => {
     for (;;) {
@@ -59,7 +59,11 @@ export function deliver(pipeline: Pipeline, upTo: Zxid): void {
  * sent the request. While the member is between two roles, this is also called for transactions
  * that aren't committed yet. `isCommitted` is then false.
  */
-export function deliverEntry(pipeline: Pipeline, entry: Entry, isCommitted: boolean = true): void {
+export function deliverEntry(
+  pipeline: Pipeline,
+  entry: TxnEntry,
+  isCommitted: boolean = true,
+): void {
   // A leader that was re-elected may still have to apply proposals that it made in its previous
   // epoch. No client is waiting for those proposals any more (`isAbandoned`), so treat them like
   // transactions from another member.
@@ -137,18 +141,22 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
  * write arrived after the sync, so its commit is such a proof. The syncs and the reads behind them
  * are answered now, before the write changes the tree.
  */
-function answerSyncsBefore(pipeline: Pipeline, connection: Connection, request: Waiting): void {
+function answerSyncsBefore(
+  pipeline: Pipeline,
+  connection: Connection,
+  request: WaitingRequest,
+): void {
   for (let next = connection.waiting.peek(); next !== request; next = connection.waiting.peek()) {
     if (next?.waits !== 'sync') return
     next.isAnswered = true
-    serveWaiting(pipeline, connection)
+    serveWaitingRequests(pipeline, connection)
   }
 }
 
 function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): void {
   const { database, scratch, traffic } = pipeline
   const { body, zxid } = txn
-  const isFailed = failureOf(body) !== undefined
+  const isFailed = firstErrorOf(body) !== undefined
   scratch.clear()
   // Serialize the result of each operation while the transaction is being applied. That way, each
   // Stat in a multi shows the znode as it was right after that operation.
@@ -169,7 +177,11 @@ function apply(pipeline: Pipeline, txn: Txn, answers: boolean, isOwn: boolean): 
   pipeline.metrics.propagation_latency.observe(pipeline.time.wallMs() - txn.timeMs)
 }
 
-function resultWriter(pipeline: Pipeline, { type }: TxnBody, isFailed: boolean): Applied {
+function resultWriter(
+  pipeline: Pipeline,
+  { type }: TxnBody,
+  isFailed: boolean,
+): OnOperationApplied {
   const isMulti = type === OpCode.multi
   return (body, node, err) => {
     if (isMulti && isFailed) writeErrorResult(pipeline.scratch, err)
@@ -222,12 +234,12 @@ function answer(
   const latencyMs = pipeline.time.nowMs - request.receivedAtMs
   observeLatency(pipeline, connection, pipeline.metrics.updatelatency, latencyMs, txn.zxid)
   if (txn.body.type === OpCode.createSession) {
-    attach(pipeline, connection, txn.clientId, txn.body.timeoutMs)
+    completeHandshake(pipeline, connection, txn.clientId, txn.body.timeoutMs)
     pipeline.wake(connection)
     return
   }
-  const err = failureOf(txn.body)?.err
-  if (err === ErrorCode.sessionExpired && closeIfEnding(pipeline, connection)) return
+  const err = firstErrorOf(txn.body)?.err
+  if (err === ErrorCode.sessionExpired && closeIfSessionEnding(pipeline, connection)) return
   if (err === ErrorCode.sessionMoved) {
     // The client never gets this error. Its session has moved to another member, so the old
     // connection is just closed (client.md "Error codes").
@@ -248,7 +260,7 @@ function answer(
     countReply(pipeline, connection, out.length - mark - 4)
   }
   if (request.type === OpCode.closeSession) connection.endAfterFlush('session closed by its client')
-  else serveWaiting(pipeline, connection)
+  else serveWaitingRequests(pipeline, connection)
 }
 
 /**
@@ -257,7 +269,11 @@ function answer(
  * must be served first. `isItsTurn` means that the `FairQueue` has just chosen this connection, so
  * its first request doesn't wait for other clients.
  */
-export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTurn = false): void {
+export function serveWaitingRequests(
+  pipeline: Pipeline,
+  connection: Connection,
+  isItsTurn = false,
+): void {
   const { limits } = pipeline
   let mayHold: boolean | undefined
   let count = 0
@@ -265,7 +281,7 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTu
     if (next.waits === 'commit' || next.waits === 'forwarded') return
     if (next.waits === 'sync' && !next.isAnswered) return
     const isCheckDue =
-      ++count % REQUESTS_PER_CHECK === 0 || (isLong(next) && (count > 1 || !isItsTurn))
+      ++count % REQUESTS_PER_YIELD_CHECK === 0 || (isLong(next) && (count > 1 || !isItsTurn))
     if (
       isCheckDue &&
       next.waits === 'turn' &&
@@ -284,18 +300,18 @@ export function serveWaiting(pipeline: Pipeline, connection: Connection, isItsTu
       sendHeader(pipeline, connection, next.xid, pipeline.database.lastZxid, next.err)
     } else {
       serveDeferred(pipeline, connection, next.bytes, next.receivedAtMs)
-      limitUnread(connection)
+      limitUnreadReplies(connection)
     }
     if (connection.isDropped) pipeline.memory.endDropped()
     if (!connection.isOpen) return
-    if (isUnread(connection) && (mayHold ??= isWithoutWrites(pipeline, connection))) {
+    if (hasTooMuchUnreadOutput(connection) && (mayHold ??= isWithoutWrites(pipeline, connection))) {
       limits.hold(connection)
       return
     }
   }
 }
 
-function isLong(request: Waiting): boolean {
+function isLong(request: WaitingRequest): boolean {
   return request.waits === 'turn' && operationOf(intAt(request.bytes, 4))?.mayTakeLong === true
 }
 

@@ -8,7 +8,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
-import { mayChange, mayRead, mayStat, type Subtrees } from '../auth/subtrees.ts'
+import { type AllowedSubtrees, mayChange, mayRead, mayStat } from '../auth/subtrees.ts'
 import { create, isSequentialMode } from './ops/create.ts'
 import { deleteZnode } from './ops/delete.ts'
 import { setData } from './ops/set-data.ts'
@@ -24,7 +24,11 @@ const PATH_AND_ACL_MAX_BYTES = 4096
  * Returns `ok` if the request stays within the subtrees, and otherwise the error with which to
  * refuse it. The reader's position doesn't change.
  */
-export function checkConfinement(subtrees: Subtrees, reader: Reader, type: number): ErrorCode {
+export function checkConfinement(
+  subtrees: AllowedSubtrees,
+  reader: Reader,
+  type: number,
+): ErrorCode {
   const { position } = reader
   try {
     return isAllowed(subtrees, reader, type) ? ErrorCode.ok : ErrorCode.noAuth
@@ -36,7 +40,7 @@ export function checkConfinement(subtrees: Subtrees, reader: Reader, type: numbe
   }
 }
 
-function isAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
+function isAllowed(subtrees: AllowedSubtrees, reader: Reader, type: number): boolean {
   switch (type) {
     // These requests concern only the session, so they are always allowed. setWatches itself skips
     // the paths that are outside the subtrees.
@@ -67,7 +71,7 @@ function isAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
   }
 }
 
-function areAllAllowed(subtrees: Subtrees, reader: Reader): boolean {
+function areAllAllowed(subtrees: AllowedSubtrees, reader: Reader): boolean {
   for (;;) {
     const type = reader.int()
     const isEnd = reader.boolean()
@@ -81,7 +85,7 @@ function areAllAllowed(subtrees: Subtrees, reader: Reader): boolean {
  * Checks whether one operation of the kind that can appear in a multi is allowed, and reads its
  * whole record. Returns false for all other kinds of operation.
  */
-function isPartAllowed(subtrees: Subtrees, reader: Reader, type: number): boolean {
+function isPartAllowed(subtrees: AllowedSubtrees, reader: Reader, type: number): boolean {
   switch (type) {
     case OpCode.create:
     case OpCode.create2:

@@ -1,4 +1,4 @@
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import type { SaslSide } from '../../lib/wire/digest-md5.ts'
 import type { ErrorCode } from '../../lib/wire/errors.ts'
 import { FrameCutter, type FrameHandler } from '../../lib/wire/frame.ts'
@@ -8,26 +8,26 @@ import { intAt } from '../../lib/wire/reader.ts'
 import { type Acl, type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { mayAccess } from '../auth/acl.ts'
-import type { Schemes } from '../auth/schemes.ts'
-import type { Subtrees } from '../auth/subtrees.ts'
+import type { AuthSchemes } from '../auth/schemes.ts'
+import type { AllowedSubtrees } from '../auth/subtrees.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { AnyPath } from '../tree/encoded-path.ts'
-import type { Cursor } from '../tree/event-feed.ts'
+import type { FeedCursor } from '../tree/event-feed.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { ConnectionStats } from './connection-stats.ts'
 import type { FairQueue } from './fair-queue.ts'
 import { ReadAhead } from './limits/read-ahead.ts'
-import type { Holder } from './memory/holdings.ts'
+import type { MemoryHolder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
-import type { Ranking } from './observe/ranking.ts'
-import { Output, type OutputOwner } from './output.ts'
-import { Pause } from './pause.ts'
-import type { Waiting } from './request.ts'
-import type { Traffic } from './traffic.ts'
+import type { LoadRanker } from './observe/ranking.ts'
+import { ConnectionOutput, type OutputOwner } from './output.ts'
+import { PauseReason } from './pause.ts'
+import type { WaitingRequest } from './request.ts'
+import type { NamespaceTraffic } from './traffic.ts'
 import type { TurnTime } from './turn.ts'
-import { Usage } from './usage.ts'
+import { TimeUsage } from './usage.ts'
 
 /** The socket behind a connection, as the pipeline sees it. */
 export interface Transport {
@@ -63,7 +63,7 @@ export interface Transport {
   readonly reportsClose?: boolean
 }
 
-export interface Remote {
+export interface RemoteEndpoint {
   /** The numeric address, as Java writes it. */
   readonly address: string
   readonly port: number
@@ -84,9 +84,9 @@ export type WantedWatch = 'data' | 'child' | 'both'
 /** What connections need from the pipeline. */
 export interface ConnectionOwner extends OutputOwner<Connection> {
   readonly watches: Watches
-  readonly schemes: Schemes
-  readonly ranking: Ranking
-  readonly traffic: Pick<Traffic, 'notified'>
+  readonly schemes: AuthSchemes
+  readonly ranking: LoadRanker
+  readonly traffic: Pick<NamespaceTraffic, 'notified'>
   readonly queue: FairQueue<Connection>
   readonly limits: {
     /**
@@ -152,7 +152,7 @@ const ID_BYTES = 64
 const SILENT_PART = 0.4
 
 /** The state of a connection. */
-export const Phase = {
+export const ConnectionPhase = {
   /** The connection hasn't sent a ConnectRequest yet, and may send a four-letter word instead. */
   fresh: 0,
   /** The connection's session is being created or checked. No requests are processed meanwhile. */
@@ -162,19 +162,19 @@ export const Phase = {
   ending: 3,
   closed: 4,
 } as const
-export type Phase = (typeof Phase)[keyof typeof Phase]
+export type ConnectionPhase = (typeof ConnectionPhase)[keyof typeof ConnectionPhase]
 
 /**
  * One client connection, with its session, its identities and its pending requests. It uses its
  * socket only through `Transport`, so that the simulator can create connections too.
  */
-export class Connection implements Watcher, FrameHandler, Holder {
-  readonly remote: Remote
+export class Connection implements Watcher, FrameHandler, MemoryHolder {
+  readonly remote: RemoteEndpoint
   readonly listener: Listener
   readonly transport: Transport
   readonly stats: ConnectionStats = new ConnectionStats()
   readonly establishedAtMs: number
-  phase: Phase = Phase.fresh
+  phase: ConnectionPhase = ConnectionPhase.fresh
   session: Session | undefined = undefined
   /**
    * The session that the client is trying to resume. It is set while this learner waits for the
@@ -194,9 +194,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
    * The subtrees that the client may access. Set only if its SASL user is confined to certain
    * subtrees (`confinement.ts`).
    */
-  subtrees: Subtrees | undefined = undefined
+  subtrees: AllowedSubtrees | undefined = undefined
   /** The writes in flight, and the later requests that have to wait for them, oldest first. */
-  readonly waiting: Ring<Waiting> = new Ring()
+  readonly waiting: RingQueue<WaitingRequest> = new RingQueue()
   /** Whether the ConnectRequest had the read-only byte, which the reply must then carry too. */
   hasReadOnlyByte = false
   /** When the client was last heard from, by the monotonic clock. */
@@ -213,7 +213,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
    * output until the leader confirms the session (`SendGate`).
    */
   doubt: { isAsked: boolean } | undefined = undefined
-  readonly output: Output<Connection>
+  readonly output: ConnectionOutput<Connection>
   /**
    * True once `SessionCloser` has made the client's closeSession wait. Later requests are ignored,
    * because their replies would overtake its reply, with which the connection ends.
@@ -227,13 +227,13 @@ export class Connection implements Watcher, FrameHandler, Holder {
    * arrived, and is closed after that turn.
    */
   brokenBy: string | undefined = undefined
-  readonly usage: Usage = new Usage()
+  readonly usage: TimeUsage = new TimeUsage()
   /**
    * The estimated memory of this connection's requests in flight, in bytes. Small requests aren't
-   * counted (`Limits.weigh`).
+   * counted (`PipelineLimits.weigh`).
    */
   weight = 0
-  /** A set of `Pause` bits. */
+  /** A set of `PauseReason` bits. */
   #pauses = 0
   #isSocketPaused = false
   /**
@@ -253,10 +253,15 @@ export class Connection implements Watcher, FrameHandler, Holder {
   readonly #cutter: FrameCutter
   readonly #owner: ConnectionOwner
 
-  constructor(owner: ConnectionOwner, transport: Transport, remote: Remote, listener: Listener) {
+  constructor(
+    owner: ConnectionOwner,
+    transport: Transport,
+    remote: RemoteEndpoint,
+    listener: Listener,
+  ) {
     this.#owner = owner
     this.transport = transport
-    this.output = new Output<Connection>(owner, this, transport)
+    this.output = new ConnectionOutput<Connection>(owner, this, transport)
     this.remote = remote
     this.listener = listener
     this.establishedAtMs = owner.time.wallMs()
@@ -276,12 +281,12 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /** The authentication schemes that are used to match `ids` against ACL entries. */
-  get schemes(): Schemes {
+  get schemes(): AuthSchemes {
     return this.#owner.schemes
   }
 
   get isOpen(): boolean {
-    return this.phase < Phase.ending
+    return this.phase < ConnectionPhase.ending
   }
 
   /** The number of received bytes that are waiting until the connection takes requests again. */
@@ -306,7 +311,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   receive(chunk: Uint8Array, cameAtMs: number, hasTime: boolean): void {
     if (!this.isOpen) return
     if (this.#chunks === undefined) this.cameAtMs = cameAtMs
-    const isBlocked = this.isPausedExceptFor(Pause.turn)
+    const isBlocked = this.isPausedExceptFor(PauseReason.turn)
     if (this.#readAhead !== undefined || (isBlocked && !this.#isSocketPaused)) {
       this.#readAhead ??= new ReadAhead()
       this.#readAhead.add(chunk, this.#takenBytes)
@@ -322,7 +327,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   #hasRequestWith(chunk?: Uint8Array): boolean {
-    return this.phase === Phase.attached && this.#cutter.hasFrameWith(chunk)
+    return this.phase === ConnectionPhase.attached && this.#cutter.hasFrameWith(chunk)
   }
 
   #keepChunk(chunk: Uint8Array): void {
@@ -351,7 +356,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   /** Executes the requests that have arrived, until the connection has to pause. */
   takeFrames(): void {
-    if (!this.isOpen || this.isPaused || this.phase === Phase.attaching) return
+    if (!this.isOpen || this.isPaused || this.phase === ConnectionPhase.attaching) return
     const cutter = this.#cutter
     cutter.resume()
     while (this.#chunks !== undefined && !cutter.isPaused) this.#takeChunk(this.#chunks)
@@ -397,7 +402,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /** Stops taking requests, for the given reason. Pausing twice for the same reason is harmless. */
-  pause(reason: Pause): void {
+  pause(reason: PauseReason): void {
     this.#pauses |= reason
     this.adjustReading()
     this.#cutter.pause()
@@ -407,7 +412,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
    * Removes one reason for pausing. If no other reason is left, the connection continues with the
    * requests that arrived during the pause.
    */
-  resume(reason: Pause): void {
+  resume(reason: PauseReason): void {
     if (!this.isPausedFor(reason)) return
     this.clearPause(reason)
     this.#owner.wake(this)
@@ -415,7 +420,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   /** Like `resume`, but the caller must then call `takeFrames` and `adjustReading` itself. */
-  clearPause(reason: Pause): void {
+  clearPause(reason: PauseReason): void {
     this.#pauses &= ~reason
   }
 
@@ -424,7 +429,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   get isQueued(): boolean {
-    return this.isPausedFor(Pause.turn)
+    return this.isPausedFor(PauseReason.turn)
   }
 
   /**
@@ -438,7 +443,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   awaitTurn(): void {
     this.#owner.queue.add(this, this.#chunkBytes)
-    this.pause(Pause.turn)
+    this.pause(PauseReason.turn)
   }
 
   /** Whether the member still has requests to execute or replies to send for this connection. */
@@ -455,7 +460,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
    */
   adjustReading(): void {
     const isFull = this.isQueued && this.unreadBytes >= QUEUED_MAX_BYTES
-    const mustPause = (isFull || this.isPausedExceptFor(Pause.turn)) && !this.#mayReadAhead
+    const mustPause = (isFull || this.isPausedExceptFor(PauseReason.turn)) && !this.#mayReadAhead
     if (mustPause === this.#isSocketPaused || !this.isOpen) return
     this.#isSocketPaused = mustPause
     if (mustPause) this.transport.pause()
@@ -469,9 +474,9 @@ export class Connection implements Watcher, FrameHandler, Holder {
    * for other reasons can't cause a deadlock, because they end even if the client reads nothing.
    */
   get #mayReadAhead(): boolean {
-    if (this.isPausedFor(Pause.noRole) || this.isPausedFor(Pause.drain)) return false
+    if (this.isPausedFor(PauseReason.noRole) || this.isPausedFor(PauseReason.drain)) return false
     if (this.#readAhead?.hasCredit === true) return true
-    if ((this.#pauses & ~Pause.turn) !== Pause.backPressure) return false
+    if ((this.#pauses & ~PauseReason.turn) !== PauseReason.backPressure) return false
     if (this.session === undefined) return false
     if (this.socketBytes() < SMALL_OUTPUT_BYTES || !this.#owner.memory.mayReadAhead) return false
     return this.#readAhead?.isFull(this.#takenBytes) !== true
@@ -493,11 +498,11 @@ export class Connection implements Watcher, FrameHandler, Holder {
     return this.#pauses !== 0
   }
 
-  isPausedFor(reason: Pause): boolean {
+  isPausedFor(reason: PauseReason): boolean {
     return (this.#pauses & reason) !== 0
   }
 
-  isPausedExceptFor(reason: Pause): boolean {
+  isPausedExceptFor(reason: PauseReason): boolean {
     return (this.#pauses & ~reason) !== 0
   }
 
@@ -519,14 +524,14 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   onSignOfLife(): void {
-    if (!this.isPausedFor(Pause.backPressure)) return
+    if (!this.isPausedFor(PauseReason.backPressure)) return
     this.heardAtMs = this.#owner.time.nowMs
     this.keepSession()
   }
 
   endangeredTimeoutMs(nowMs: number): number | undefined {
     const { session } = this
-    if (session === undefined || !this.isPausedFor(Pause.backPressure)) return undefined
+    if (session === undefined || !this.isPausedFor(PauseReason.backPressure)) return undefined
     const { timeoutMs } = session
     return nowMs - this.heardAtMs >= timeoutMs * SILENT_PART ? timeoutMs : undefined
   }
@@ -538,7 +543,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   keepSession(): void {
     const { session } = this
     if (session === undefined || session.isGone || !this.isOpen) return
-    if (this.isPausedFor(Pause.noRole)) return
+    if (this.isPausedFor(PauseReason.noRole)) return
     this.#owner.touch(this, session)
   }
 
@@ -550,7 +555,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
     this.#flushIfManyEvents()
   }
 
-  follow(cursor: Cursor): boolean {
+  follow(cursor: FeedCursor): boolean {
     if ((this.output.events?.feedCount ?? 0) >= FEEDS_MAX) {
       this.takeEvents()
       this.#flushIfManyEvents()
@@ -627,7 +632,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   /**
    * Returns the memory that the connection's waiting requests use. Writes in flight aren't
    * included, because closing the connection wouldn't free their memory. They have their own limit
-   * (`Lanes`).
+   * (`WriteLanes`).
    */
   requestBytes(): number {
     const { transport, waiting } = this
@@ -640,7 +645,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   }
 
   queuedBytes(): number {
-    if (this.isDropped || this.phase === Phase.closed) return 0
+    if (this.isDropped || this.phase === ConnectionPhase.closed) return 0
     return this.transport.queuedBytes() + this.output.heldBytes
   }
 
@@ -669,7 +674,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
   endAfterFlush(reason: string): void {
     if (!this.isOpen) return
     this.output.end(this.#owner.config.limits.maxBufferBytes)
-    this.phase = Phase.ending
+    this.phase = ConnectionPhase.ending
     this.#closeInput()
     this.transport.end()
     this.#owner.closed(this, reason, false)
@@ -700,7 +705,7 @@ export class Connection implements Watcher, FrameHandler, Holder {
 
   #destroy(reason: string, isRefused: boolean): void {
     if (!this.isOpen) return
-    this.phase = Phase.closed
+    this.phase = ConnectionPhase.closed
     this.output.close()
     this.#closeInput()
     if (this.#owner.memory.areSocketsLarge) this.transport.reset?.()

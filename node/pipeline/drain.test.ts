@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import {
+  ConnectionDrain,
   DRAIN_BURST,
   DRAIN_IDLE_MS,
   DRAIN_MAX_MS,
@@ -11,9 +12,8 @@ import {
   DRAIN_PAUSE_WAIT_MS,
   DRAIN_READING_MS,
   DRAIN_SPREAD_MS,
-  Drain,
 } from './drain.ts'
-import { Pause } from './pause.ts'
+import { PauseReason } from './pause.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -21,7 +21,7 @@ import { TestMember } from './testing/member.ts'
 function drain(member: TestMember): { readonly poll: (afterMs: number) => boolean } {
   const { clock } = member
   const startedMs = clock.nowMs
-  const drained = new Drain(member.pipeline, 'the member stops', startedMs)
+  const drained = new ConnectionDrain(member.pipeline, 'the member stops', startedMs)
   return {
     poll: afterMs => {
       clock.nowMs = startedMs + afterMs
@@ -203,7 +203,7 @@ const UNFINISHED: Record<string, (client: TestClient) => void> = {
     client.read(OpCode.getData, '/big')
   },
   'a request in its socket': client => Object.assign(client, { unreadBytes: () => 20 }),
-  'a pause for its rate': client => client.connection.pause(Pause.requestRate),
+  'a pause for its rate': client => client.connection.pause(PauseReason.requestRate),
 }
 
 for (const [name, begin] of Object.entries(UNFINISHED)) {
@@ -212,7 +212,7 @@ for (const [name, begin] of Object.entries(UNFINISHED)) {
     const [busy, idle] = [member.connect(), member.connect()]
     begin(busy)
     member.advance(500)
-    new Drain(member.pipeline, 'stops', member.clock.nowMs).poll(member.clock.nowMs)
+    new ConnectionDrain(member.pipeline, 'stops', member.clock.nowMs).poll(member.clock.nowMs)
     assert.deepEqual([busy.isOpen, idle.isOpen], [true, false])
   })
 }

@@ -3,8 +3,8 @@
  * client to use another member, so the timing matters. The member closes a connection when no reply
  * is outstanding and the client is least likely to be sending a request.
  */
-import { type Connection, Phase } from './connection.ts'
-import { Pause } from './pause.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
+import { PauseReason } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /** A client that was silent for this long is unlikely to send a request right now. */
@@ -32,7 +32,7 @@ export const DRAIN_READING_MS = 2000
 export const DRAIN_MAX_MS = 4000
 
 /** Closes all client connections when the member shuts down. */
-export class Drain {
+export class ConnectionDrain {
   readonly #pipeline: Pipeline
   readonly #closer: IdleCloser
   readonly #startedMs: number
@@ -137,7 +137,7 @@ export class IdleCloser {
   stopReading(): void {
     if (!this.#isReading) return
     this.#isReading = false
-    for (const connection of this.#connections) connection.pause(Pause.drain)
+    for (const connection of this.#connections) connection.pause(PauseReason.drain)
   }
 
   /** Stops closing connections, and leaves the remaining ones open. */
@@ -156,9 +156,10 @@ export class IdleCloser {
   }
 
   #hasNothingPending(connection: Connection): boolean {
-    if (connection.phase === Phase.attaching || connection.waiting.length > 0) return false
+    if (connection.phase === ConnectionPhase.attaching || connection.waiting.length > 0)
+      return false
     if (connection.hasLongReply || connection.withholdsReply) return false
-    return !connection.isPausedExceptFor(Pause.drain)
+    return !connection.isPausedExceptFor(PauseReason.drain)
   }
 
   /**

@@ -11,14 +11,14 @@ import { JuteError } from '../../lib/wire/reader.ts'
 import { fixUpAcl, INVALID_ACL, mayAccess } from '../auth/acl.ts'
 import { NOT_FOUND } from '../tree/data-tree.ts'
 import type { Connection } from './connection.ts'
-import type { NeededRight, WriteOperation } from './ops/operation.ts'
+import type { RequiredPermission, WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /**
  * Checks a write's permission on this member, before the write goes to the leader. Returns the
  * error with which to refuse the write, or `ok`. The reader's position doesn't change.
  */
-export function checkEagerly(
+export function checkAclEagerly(
   pipeline: Pipeline,
   connection: Connection,
   operation: WriteOperation,
@@ -42,7 +42,7 @@ export function checkEagerly(
 function check(
   { config, database, schemes }: Pipeline,
   { ids }: Connection,
-  { acl, path, perm }: NeededRight,
+  { acl, path, perm }: RequiredPermission,
 ): ErrorCode {
   if (
     acl !== undefined &&

@@ -8,7 +8,7 @@ import { parentOf } from '../../lib/wire/paths.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import { requestOf } from '../../lib/wire/records/operations.ts'
 import type { AnyPath } from '../tree/encoded-path.ts'
-import { SHARED_LEAST, WatchMode } from '../tree/watch-table.ts'
+import { SHARED_WATCHERS_MIN, WatchMode } from '../tree/watch-table.ts'
 import type { TestClient } from './testing/client.ts'
 import { TimedMember } from './testing/loop.ts'
 import { addWatch, watchersOf } from './testing/watchers.ts'
@@ -68,7 +68,7 @@ function playAtRandom(seed: number): void {
   const member = new TimedMember()
   const { pipeline } = member
   const writer = member.connect()
-  const clients = watchersOf(member, 4 * SHARED_LEAST, '/')
+  const clients = watchersOf(member, 4 * SHARED_WATCHERS_MIN, '/')
   for (const client of clients) {
     for (const path of ['/a', '/a/b']) {
       for (const mode of [persistent, persistentRecursive]) {
@@ -182,7 +182,7 @@ test('a watcher of hundreds of shared paths gets their events in order', () => {
   const member = new TimedMember()
   const writer = member.connect()
   const paths = Array.from({ length: 600 }, (_, i) => `/${i}`)
-  const watchers = watchersOf(member, SHARED_LEAST, '/')
+  const watchers = watchersOf(member, SHARED_WATCHERS_MIN, '/')
   for (const client of watchers) for (const path of paths) addWatch(client, path, persistent)
   const expected = expectEvents(member, watchers)
   for (const path of paths) writer.create(path)

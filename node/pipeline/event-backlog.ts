@@ -4,15 +4,15 @@
  */
 import type { Acl } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import type { Cursor, EventRun, Subscriber } from '../tree/event-feed.ts'
+import type { EventRun, FeedCursor, FeedSubscriber } from '../tree/event-feed.ts'
 import type { Stream } from '../tree/streams.ts'
 
-interface Reader extends Subscriber {
+interface Reader extends FeedSubscriber {
   mayRead(acl: readonly Acl[]): boolean
 }
 
 /** The runs of a feed from `run` up to and including `last`. */
-interface Span extends Cursor {
+interface Span extends FeedCursor {
   readonly last: EventRun
   /** A copy of `run.firstNumber`, which spares the merge a memory access for each comparison. */
   number: number
@@ -20,7 +20,7 @@ interface Span extends Cursor {
 
 export class EventBacklog {
   /** In the order of their first events. */
-  #cursors: Cursor[] = []
+  #cursors: FeedCursor[] = []
   /** The number of the newest event that has been taken, or sent without a feed. */
   #doneNumber = 0
   /** The streams that are still being sent. Undefined until there is one. */
@@ -31,7 +31,7 @@ export class EventBacklog {
     return this.#cursors.length
   }
 
-  add(cursor: Cursor): void {
+  add(cursor: FeedCursor): void {
     this.#cursors.push(cursor)
   }
 
@@ -61,7 +61,7 @@ export class EventBacklog {
   }
 
   /** The places in feeds from which this connection still needs the events. */
-  get cursors(): readonly Cursor[] {
+  get cursors(): readonly FeedCursor[] {
     if (this.#streams === undefined || this.#streams.size === 0) return this.#cursors
     return [...this.#streams].flatMap(({ cursors }) => cursors).concat(this.#cursors)
   }
@@ -96,7 +96,7 @@ export class EventStream implements Stream {
     this.#merge = new Merge(spans, doneNumber)
   }
 
-  get cursors(): readonly Cursor[] {
+  get cursors(): readonly FeedCursor[] {
     return this.#merge.cursors
   }
 
@@ -130,7 +130,7 @@ export class EventStream implements Stream {
   }
 }
 
-function spanOf({ feed, run }: Cursor, last: EventRun): Span {
+function spanOf({ feed, run }: FeedCursor, last: EventRun): Span {
   return { feed, run, last, number: run.firstNumber }
 }
 
@@ -150,7 +150,7 @@ class Merge {
     this.#doneNumber = doneNumber
   }
 
-  get cursors(): readonly Cursor[] {
+  get cursors(): readonly FeedCursor[] {
     return this.#spans
   }
 

@@ -4,14 +4,14 @@ import type { Timers } from '../../lib/base/ports.ts'
 import { type SessionId, sessionId, zxid } from '../../lib/wire/ids.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'
-import { encodeTouches } from '../../lib/wire/records/quorum.ts'
+import { encodeSessionTouches } from '../../lib/wire/records/quorum.ts'
 import { firstSessionId } from '../sessions/ids.ts'
 import { newDatabase, txnOf } from '../storage/testing/world.ts'
 import { Database } from '../tree/database.ts'
 import { TREE_OPTIONS } from '../tree/testing/model.ts'
-import { adoptSessions, expireSessions, RoleTasks } from './expiry.ts'
-import { onTouches } from './leader.ts'
-import { assume, loseRole } from './role-change.ts'
+import { adoptSessions, expireSessions, PeriodicRoleTasks } from './expiry.ts'
+import { onSessionTouches } from './leader.ts'
+import { assumeRole, loseRole } from './role-change.ts'
 import { TestMember } from './testing/member.ts'
 
 test('ephemerals without a session are deleted by the first transaction (3471, 5010, 2355)', () => {
@@ -126,7 +126,7 @@ function pausedMember() {
   const member = new TestMember()
   const [spoke, silent] = [member.connect(4000), member.connect(4000)]
   const timers = new HandTimers()
-  const tasks = new RoleTasks(member.pipeline, timers)
+  const tasks = new PeriodicRoleTasks(member.pipeline, timers)
   tasks.begin('standalone')
   member.clock.nowMs += 60_000
   timers.alarm?.()
@@ -148,17 +148,17 @@ test('a leader that has paused reads from its learners before it expires session
   const [spoke, silent] = [member.connect(4000), member.connect(4000)]
   const { pipeline } = member
   loseRole(pipeline, 'leads')
-  assume(pipeline, 'leader')
+  assumeRole(pipeline, 'leader')
   adoptSessions(pipeline)
   const timers = new HandTimers()
-  new RoleTasks(pipeline, timers).begin('leader')
+  new PeriodicRoleTasks(pipeline, timers).begin('leader')
   member.clock.nowMs += 60_000
   timers.alarm?.()
   timers.readSockets()
   assert.equal(member.undelivered, 0)
   member.clock.nowMs += 1000
-  const touches = encodeTouches([{ session: spoke.session!, timeoutMs: 4000 }])
-  pipeline.turn(() => onTouches(pipeline, 1, touches))
+  const touches = encodeSessionTouches([{ session: spoke.session!, timeoutMs: 4000 }])
+  pipeline.turn(() => onSessionTouches(pipeline, 1, touches))
   member.clock.nowMs += 1000
   timers.alarm?.()
   timers.readSockets()
@@ -185,7 +185,7 @@ test('only a member that decides on writes reaps and closes, and only while its 
       reapers++
       return { cancel: () => reapers-- }
     })
-    const tasks = new RoleTasks(pipeline, timers)
+    const tasks = new PeriodicRoleTasks(pipeline, timers)
     tasks.begin('leader')
     tasks.begin(role)
     const decides = role === 'standalone' || role === 'leader'

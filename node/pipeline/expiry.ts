@@ -7,10 +7,10 @@ import type { SessionId } from '../../lib/wire/ids.ts'
 import { expiryMarginMs } from '../sessions/lease-times.ts'
 import { ENDING_TIMEOUT_MS, type Session } from '../sessions/tracker.ts'
 import { isTtlMarker } from '../tree/owner.ts'
-import { NO_REQUEST } from './observe/whereabouts.ts'
+import { NO_REQUEST_CLOSE_REASON } from './observe/whereabouts.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { proposeCloseSession } from './prepare.ts'
-import { Reaper } from './reaper.ts'
+import { ZnodeReaper } from './reaper.ts'
 import { SessionCloser } from './session-closer.ts'
 
 /**
@@ -28,7 +28,7 @@ const EXPIRED_AT_ONCE = 100
  * Runs the periodic tasks of the member's current role, which expire sessions and delete empty
  * container znodes.
  */
-export class RoleTasks {
+export class PeriodicRoleTasks {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
   #expiry: Alarm | undefined = undefined
@@ -37,7 +37,7 @@ export class RoleTasks {
    * that it was scheduled for an earlier role, and then does nothing.
    */
   #generation = 0
-  #reaper: Reaper | undefined = undefined
+  #reaper: ZnodeReaper | undefined = undefined
   #closer: SessionCloser | undefined = undefined
 
   constructor(pipeline: Pipeline, timers: Timers) {
@@ -79,7 +79,7 @@ export class RoleTasks {
     if (role === 'leader' || role === 'standalone') {
       this.#closer = new SessionCloser(this.#pipeline, this.#timers)
       this.#pipeline.closer = this.#closer
-      this.#reaper = new Reaper(this.#pipeline, this.#timers)
+      this.#reaper = new ZnodeReaper(this.#pipeline, this.#timers)
     }
     expire()
   }
@@ -177,7 +177,7 @@ function disconnectSilent(
 ): void {
   if (nowMs < heardAtMs + timeoutMs) return
   if (role !== 'learner' && nowMs < expiresAtMs - marginMs) return
-  sessions.attached.get(id)?.reset(NO_REQUEST)
+  sessions.attached.get(id)?.reset(NO_REQUEST_CLOSE_REASON)
 }
 
 function expire(pipeline: Pipeline, { id, timeoutMs, isLocal }: Session): void {

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BREAK_MAX_MS, FairQueue, SLICE_MS } from './fair-queue.ts'
+import { BREAK_MAX_MS, FairQueue, TIME_SLICE_MS } from './fair-queue.ts'
 import { TestLoop } from './testing/loop.ts'
-import { Usage } from './usage.ts'
+import { TimeUsage } from './usage.ts'
 
 interface Client {
   readonly name: string
   readonly costMs: number
-  readonly usage: Usage
+  readonly usage: TimeUsage
   handledBytes: number
   /** It sends its next request as soon as it has a reply. */
   readonly isLooping: boolean
@@ -28,7 +28,7 @@ class Loop extends TestLoop {
       costMs,
       isLooping,
       handledBytes: 0,
-      usage: Object.assign(new Usage(), { crowdTurns: 0 }),
+      usage: Object.assign(new TimeUsage(), { crowdTurns: 0 }),
     }
   }
 
@@ -77,10 +77,10 @@ class Loop extends TestLoop {
 
 test('a member with time to spare queues nothing, and needs no further round', () => {
   const loop = new Loop()
-  loop.addReaders(SLICE_MS - 1)
+  loop.addReaders(TIME_SLICE_MS - 1)
   for (let i = 1; i <= 5; i++) {
     loop.round()
-    assert.deepEqual([loop.served.length, loop.isIdle], [i * (SLICE_MS - 1), true])
+    assert.deepEqual([loop.served.length, loop.isIdle], [i * (TIME_SLICE_MS - 1), true])
   }
 })
 
@@ -96,7 +96,7 @@ for (const [count, costMs] of [
     const light = loop.client('light', 0.015)
     for (let i = 0; i < 5; i++) {
       loop.run(300)
-      assert.ok(loop.waitOf(light) <= SLICE_MS + costMs)
+      assert.ok(loop.waitOf(light) <= TIME_SLICE_MS + costMs)
     }
   })
 }
@@ -111,7 +111,7 @@ test('clients that begin to flood do not overtake one that has asked for little 
   }
   loop.addReaders(2000, 0.015)
   loop.run(40)
-  assert.ok(loop.waitOf(light) <= SLICE_MS + 0.1)
+  assert.ok(loop.waitOf(light) <= TIME_SLICE_MS + 0.1)
 })
 
 test('a pause of the process does not cost the client that was running its rank', () => {
@@ -121,14 +121,16 @@ test('a pause of the process does not cost the client that was running its rank'
   loop.waitOf(light)
   loop.addReaders(100)
   loop.run(500)
-  assert.ok(loop.waitOf(light) <= SLICE_MS + 1)
+  assert.ok(loop.waitOf(light) <= TIME_SLICE_MS + 1)
 })
 
 test('a new client overtakes heavy ones, but a client that sends much does not', () => {
   const loop = new Loop()
   loop.addReaders(100)
   loop.run(2000)
-  assert.ok(loop.waitOf({ ...loop.client('new', 0.015), usage: new Usage() }) <= SLICE_MS + 1)
+  assert.ok(
+    loop.waitOf({ ...loop.client('new', 0.015), usage: new TimeUsage() }) <= TIME_SLICE_MS + 1,
+  )
   assert.ok(loop.waitOf(loop.client('cache', 0.015), 1 << 20) > 50)
 })
 
@@ -149,7 +151,7 @@ for (const [crowd, crowdTurns, everyMs] of [
       other.usage.crowdTurns = crowdTurns
       loop.ask(other)
     }
-    assert.ok(loop.waitOf(steady) <= SLICE_MS + 0.1)
+    assert.ok(loop.waitOf(steady) <= TIME_SLICE_MS + 0.1)
   })
 }
 
@@ -162,7 +164,7 @@ test('a client with single requests overtakes pipelining ones that have used as 
     loop.spentMs += 20
   }
   for (let i = 0; i < 2000; i++) loop.ask(loop.client('other', 0.3), 2000 * (1 + (i % 20)))
-  assert.ok(loop.waitOf(steady) <= SLICE_MS + 0.3)
+  assert.ok(loop.waitOf(steady) <= TIME_SLICE_MS + 0.3)
 })
 
 test('clients that overtake get only a fifth of the time, however many they are', () => {
@@ -174,7 +176,7 @@ test('clients that overtake get only a fifth of the time, however many they are'
     for (let i = 0; i < 10; i++) loop.ask(loop.client('new'))
     loop.round()
   }
-  assert.ok(loop.served.length <= 1.25 * 20 + 2 * SLICE_MS, `${loop.served.length} turns`)
+  assert.ok(loop.served.length <= 1.25 * 20 + 2 * TIME_SLICE_MS, `${loop.served.length} turns`)
 })
 
 test('a long round of reading is not followed by a long slice', () => {
@@ -184,7 +186,7 @@ test('a long round of reading is not followed by a long slice', () => {
   loop.served.length = 0
   loop.spentMs += 150
   loop.round()
-  assert.equal(loop.served.length, SLICE_MS)
+  assert.equal(loop.served.length, TIME_SLICE_MS)
 })
 
 test('beside new connections, busy clients keep a quarter to a third of the time, and take turns', () => {
@@ -199,14 +201,14 @@ test('beside new connections, busy clients keep a quarter to a third of the time
   assert.equal(new Set(loop.served).size, 200)
   const before = loop.served.length
   loop.round()
-  assert.ok(loop.served.length >= before + SLICE_MS, 'the break ends with the backlog')
+  assert.ok(loop.served.length >= before + TIME_SLICE_MS, 'the break ends with the backlog')
 })
 
 test('a client is served during a break, but many of them do not hold up connections', () => {
   const loop = new Loop()
   loop.backlog = 1000
   loop.queue.hasTime()
-  loop.spentMs += SLICE_MS
+  loop.spentMs += TIME_SLICE_MS
   loop.round()
   for (let i = 0; i < 100; i++) loop.ask(loop.client('light'))
   for (let i = 0; i < 5; i++) {
@@ -232,7 +234,7 @@ test('a break ends in time if its rounds wait for the disk and use little CPU ti
   loop.backlog = 1000
   loop.monotonicMs = () => loop.spentMs + (1000 - loop.backlog) * BREAK_MAX_MS
   for (let i = 0; i < 3; i++) loop.round()
-  assert.ok(loop.served.length >= 2 * SLICE_MS)
+  assert.ok(loop.served.length >= 2 * TIME_SLICE_MS)
 })
 
 test('rounds with many TLS handshakes starve neither connected clients nor new ones', () => {
@@ -241,7 +243,7 @@ test('rounds with many TLS handshakes starve neither connected clients nor new o
   loop.backlog = 1000
   for (let servedBefore = 0; loop.backlog > 0; loop.round()) {
     // The handshakes that arrive during a slice are all handled in the next round.
-    if (loop.served.length >= servedBefore + SLICE_MS) loop.spentMs += 200
+    if (loop.served.length >= servedBefore + TIME_SLICE_MS) loop.spentMs += 200
     servedBefore = loop.served.length
   }
   const facts = `${loop.served.length} requests in ${loop.spentMs} ms`

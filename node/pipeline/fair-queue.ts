@@ -10,14 +10,14 @@
  * accepts new connections.
  */
 import type { EventLoop } from '../../lib/base/ports.ts'
-import { Ring } from '../../lib/base/ring.ts'
-import { GROUP_COSTS, type Usage } from './usage.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
+import { GROUP_COSTS, type TimeUsage } from './usage.ts'
 
 /**
  * The usual length of a slice. Each round of the event loop has a fixed cost, including one write
  * to the transaction log. A slice is long enough to make that cost negligible.
  */
-export const SLICE_MS = 5
+export const TIME_SLICE_MS = 5
 /**
  * How long connections may overtake at a time. A client with few requests needs very little of it.
  * More time would only go to clients that loop over small requests, and delay all others.
@@ -38,7 +38,7 @@ const BREAK_PER_SLICE = 3
 export const BREAK_MAX_MS = 250
 
 interface Client {
-  readonly usage: Usage
+  readonly usage: TimeUsage
   /** The total size of the client's executed requests and of its output. */
   readonly handledBytes: number
 }
@@ -47,7 +47,7 @@ interface Client {
  * An event loop whose clock never advances. Work seems to take no time, so no client ever has to
  * wait for its turn.
  */
-export const TIMELESS_LOOP: EventLoop = {
+export const FROZEN_CLOCK_LOOP: EventLoop = {
   monotonicMs: () => 0,
   cpuMs: () => 0,
   acceptedCount: () => 0,
@@ -59,7 +59,7 @@ export class FairQueue<T extends Client> {
   readonly #loop: EventLoop
   readonly #serve: (client: T) => void
   /** The waiting clients, grouped by their usage. Each group is in order of arrival. */
-  readonly #groups = GROUP_COSTS.map(() => new Ring<T>())
+  readonly #groups = GROUP_COSTS.map(() => new RingQueue<T>())
   #length = 0
   #nextPlace = 0
   /** The client that is being served now, and the time and bytes up to which it was charged. */
@@ -94,7 +94,7 @@ export class FairQueue<T extends Client> {
    */
   hasTime(nowMs: number = this.#loop.monotonicMs()): boolean {
     if (this.#state === 'idle') {
-      this.#beginSlice(nowMs, SLICE_MS)
+      this.#beginSlice(nowMs, TIME_SLICE_MS)
       this.#loop.soon(this.#endRound)
     }
     return nowMs < this.#turnEndMs || (this.#length === 0 && nowMs < this.#sliceEndMs)
@@ -142,8 +142,8 @@ export class FairQueue<T extends Client> {
   }
 
   /**
-   * Lets clients overtake after every `SLICE_MS` of a long break. Call this after each read from a
-   * socket, because one round of the event loop can read thousands of sockets.
+   * Lets clients overtake after every `TIME_SLICE_MS` of a long break. Call this after each read
+   * from a socket, because one round of the event loop can read thousands of sockets.
    */
   overtakeIfDue(): void {
     if (this.#length === 0) return
@@ -168,19 +168,19 @@ export class FairQueue<T extends Client> {
       if (client === undefined) break
       // Short turns keep the wait in a long queue short, but spend more time on system calls. The
       // square root is a compromise between the two.
-      this.#turnEndMs = nowMs + SLICE_MS / 2 / Math.sqrt(this.#length--)
+      this.#turnEndMs = nowMs + TIME_SLICE_MS / 2 / Math.sqrt(this.#length--)
       this.#run(client, nowMs)
       this.#serve(client)
       nowMs = this.#loop.monotonicMs()
     } while (nowMs < endMs)
     this.#turnEndMs = 0
-    this.#overtakeAtMs = nowMs + SLICE_MS
+    this.#overtakeAtMs = nowMs + TIME_SLICE_MS
   }
 
   #beginSlice(nowMs: number, lengthMs: number): void {
     this.#state = 'slice'
     this.#sliceEndMs = nowMs + lengthMs
-    this.#overtakeAtMs = this.#sliceEndMs + SLICE_MS
+    this.#overtakeAtMs = this.#sliceEndMs + TIME_SLICE_MS
     this.#breakEnd = undefined
   }
 
@@ -213,22 +213,22 @@ export class FairQueue<T extends Client> {
 
   #endBreakIfDue(hasAccepted: boolean): void {
     const nowMs = this.#loop.monotonicMs()
-    if (!hasAccepted && this.#breakEnd === undefined) return this.#beginSlice(nowMs, SLICE_MS)
+    if (!hasAccepted && this.#breakEnd === undefined) return this.#beginSlice(nowMs, TIME_SLICE_MS)
     const cpuMs = this.#loop.cpuMs()
     const earnedMs = (cpuMs - this.#breakBeganCpuMs) / BREAK_PER_SLICE
     if (this.#breakEnd === undefined) this.#overtakeAtMs = nowMs
     // The limits start only after the break's first round, and grow with it. That round handles all
     // input that arrived during the slice, so it could use up the whole break by itself.
     this.#breakEnd ??= {
-      cpuMs: cpuMs + Math.max(BREAK_PER_SLICE * SLICE_MS, earnedMs),
+      cpuMs: cpuMs + Math.max(BREAK_PER_SLICE * TIME_SLICE_MS, earnedMs),
       atMs: nowMs + BREAK_MAX_MS,
     }
     if (hasAccepted && cpuMs < this.#breakEnd.cpuMs && nowMs < this.#breakEnd.atMs) return
-    this.#beginSlice(nowMs, Math.max(SLICE_MS, Math.min(earnedMs, BREAK_MAX_MS)))
+    this.#beginSlice(nowMs, Math.max(TIME_SLICE_MS, Math.min(earnedMs, BREAK_MAX_MS)))
   }
 }
 
-type Score = (group: Ring<Client>, index: number) => number
+type Score = (group: RingQueue<Client>, index: number) => number
 
 /**
  * Estimates the time that a whole group needs. So a client overtakes both a few heavy clients and
@@ -239,11 +239,11 @@ const arrivalOf: Score = group => group.peek()!.usage.place
 
 /** Returns the group with the lowest score below `limit`, among those that aren't empty. */
 function lowest<T extends Client>(
-  groups: readonly Ring<T>[],
+  groups: readonly RingQueue<T>[],
   scoreOf: Score,
   limit: number,
-): Ring<T> | undefined {
-  let best: Ring<T> | undefined
+): RingQueue<T> | undefined {
+  let best: RingQueue<T> | undefined
   for (let i = 0, bestScore = limit; i < groups.length; i++) {
     const score = groups[i]!.length === 0 ? limit : scoreOf(groups[i]!, i)
     if (score >= bestScore) continue

@@ -3,11 +3,11 @@
  * watches and sessions.
  */
 import { InvariantError } from '../../lib/base/invariant.ts'
-import type { Pieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/slices.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
-import { type Connection, Phase } from './connection.ts'
-import { isUnread } from './limits/unread-replies.ts'
-import { requestIn } from './oversized-request.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
+import { hasTooMuchUnreadOutput } from './limits/unread-replies.ts'
+import { describeOversizedRequest } from './oversized-request.ts'
 import type { Pipeline } from './pipeline.ts'
 import { ARGUMENT_MISSING } from './ports.ts'
 
@@ -31,14 +31,14 @@ const TELNET_BREAK = 0xfff4fffd | 0
  * Handles an invalid frame length. At the start of a connection, those four bytes may be a
  * four-letter word instead of a length (client.md "Frames").
  */
-export function onBadLength(
+export function onBadFrameLength(
   pipeline: Pipeline,
   connection: Connection,
   length: number,
   bytes: Uint8Array,
 ): boolean {
-  if (connection.phase !== Phase.fresh || length === TELNET_BREAK) {
-    const request = length > 0 ? requestIn(bytes) : undefined
+  if (connection.phase !== ConnectionPhase.fresh || length === TELNET_BREAK) {
+    const request = length > 0 ? describeOversizedRequest(bytes) : undefined
     const reason = refusalReason(pipeline, length, bytes)
     connection.refuse(request === undefined ? reason : `${reason}: ${request}`)
     return false
@@ -80,14 +80,14 @@ function answerWord(
   pipeline: Pipeline,
   connection: Connection,
   word: string,
-  answer: Pieces,
+  answer: TextPieces,
 ): void {
   const { slices, timers } = pipeline.ports
   const pieces = answer[Symbol.iterator]()
   connection.stopFrames()
   const step = (): boolean => {
     if (!connection.isOpen) return false
-    if (isUnread(connection)) {
+    if (hasTooMuchUnreadOutput(connection)) {
       timers.after(SLOW_READER_MS, () => slices.run(step))
       return false
     }

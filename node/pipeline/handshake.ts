@@ -4,10 +4,10 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type ConnectRequest, connectRequest } from '../../lib/wire/records/proto.ts'
 import { isPasswordOf } from '../sessions/ids.ts'
 import { LOCAL_OWNER } from '../sessions/tracker.ts'
-import { attach, refuseSession, refuseWhenEnded } from './attach.ts'
-import { type Connection, Phase } from './connection.ts'
+import { completeHandshake, refuseEndedSession, refuseSession } from './attach.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
 import type { WantedSession } from './limits/connection-throttle.ts'
-import { openLocalSession, reattachLocal } from './local-sessions.ts'
+import { openLocalSession, reattachLocalSession } from './local-sessions.ts'
 import type { Pipeline } from './pipeline.ts'
 
 /** Handles the first frame of a connection. No further frame is taken until the session exists. */
@@ -76,7 +76,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
     return false
   }
   connection.hasReadOnlyByte = request.readOnly !== undefined
-  connection.phase = Phase.attaching
+  connection.phase = ConnectionPhase.attaching
   connection.touchedAtMs = pipeline.time.nowMs
   const timeoutMs = negotiate(pipeline, request.timeOut)
   if (request.sessionId === 0n) {
@@ -95,7 +95,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
     return false
   }
   pipeline.metrics.connection_revalidate_count.value++
-  if (!reattachLocal(pipeline, connection, id, timeoutMs)) {
+  if (!reattachLocalSession(pipeline, connection, id, timeoutMs)) {
     pipeline.roleStages.reattach(pipeline, connection, id, timeoutMs)
   }
   return isAttached(connection)
@@ -113,7 +113,7 @@ export function beginSession(pipeline: Pipeline, connection: Connection, timeout
 }
 
 function isAttached(connection: Connection): boolean {
-  return connection.phase === Phase.attached
+  return connection.phase === ConnectionPhase.attached
 }
 
 /** Returns the reason to close the connection without a reply, or undefined if it may continue. */
@@ -173,9 +173,9 @@ export function reattachHere(
   const known = pipeline.sessions.global.get(id)
   if (known === undefined || known.isClosing) {
     pipeline.closer?.hurry(id)
-    refuseWhenEnded(pipeline, connection, { id, timeoutMs }, 'unknown or expired')
+    refuseEndedSession(pipeline, connection, { id, timeoutMs }, 'unknown or expired')
     return
   }
   known.owner = LOCAL_OWNER
-  attach(pipeline, connection, id, timeoutMs)
+  completeHandshake(pipeline, connection, id, timeoutMs)
 }

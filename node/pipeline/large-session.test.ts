@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { adoptSessions } from './expiry.ts'
-import { CLOSED_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
+import { DELETIONS_IN_FLIGHT_MAX, SessionCloser } from './session-closer.ts'
 import { TestMember } from './testing/member.ts'
 
 test('a large session ends in steps, and cannot continue once it has lost a znode', () => {
@@ -45,7 +45,7 @@ test('sessions that close together take turns, close once, and let a small one p
   const large = Array.from({ length: 4 }, () => member.connect())
   const small = member.connect()
   t.mock.method(database.tree.ephemerals, 'countOf', (id: bigint) =>
-    id === small.session ? 1 : CLOSED_AT_ONCE_MAX - 1,
+    id === small.session ? 1 : DELETIONS_IN_FLIGHT_MAX - 1,
   )
   for (const client of [...large, large[1]!, small]) client.ask(OpCode.closeSession)
   const step = () => {

@@ -9,21 +9,21 @@ import { requestOf } from '../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../lib/wire/records/proto.ts'
 import {
   encodeRevalidate,
-  encodeTouches,
+  encodeSessionTouches,
   PacketType,
   type QuorumPacket,
   readRevalidated,
-  readTouches,
+  readSessionTouches,
 } from '../../lib/wire/records/quorum.ts'
 import { sessionPassword } from '../sessions/ids.ts'
 import { LOCAL_OWNER } from '../sessions/tracker.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import { expireSessions } from './expiry.ts'
 import { holdConnects, releaseConnects } from './handshake.ts'
-import { onForwarded, onTouches } from './leader.ts'
+import { onForwardedPacket, onSessionTouches } from './leader.ts'
 import { Pipeline, type RoleName } from './pipeline.ts'
 import { type EnsemblePort } from './ports.ts'
-import { assume } from './role-change.ts'
+import { assumeRole } from './role-change.ts'
 import { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TestMember } from './testing/member.ts'
@@ -43,11 +43,11 @@ function memberAs(role: RoleName, more: Partial<EnsemblePort> = {}) {
   }
   const member = new TestMember({ serverId: 1, ports: { ensemble } })
   const { pipeline } = member
-  assume(pipeline, role)
+  assumeRole(pipeline, role)
   const revalidated = (session: SessionId, isMove: boolean, agoMs = 0) => {
     const data = encodeRevalidate({ session, timeoutMs: 8000, isMove, agoMs })
     pipeline.turn(() =>
-      onForwarded(pipeline, 7, {
+      onForwardedPacket(pipeline, 7, {
         type: PacketType.revalidate,
         zxid: NO_ZXID,
         data,
@@ -103,7 +103,11 @@ test('the leader remembers each link that may serve a session, and its successor
   const id = clientAt(ensemble, 1).session!
   const { pipeline } = ensemble.leader
   const session = pipeline.sessions.global.get(id)!
-  onTouches(pipeline, 7, encodeTouches([ID, id].map(each => ({ session: each, timeoutMs: 9000 }))))
+  onSessionTouches(
+    pipeline,
+    7,
+    encodeSessionTouches([ID, id].map(each => ({ session: each, timeoutMs: 9000 }))),
+  )
   assert.deepEqual(
     [session.links, session.timeoutMs, session.isInherited],
     [[session.owner, 7], 9000, false],
@@ -120,15 +124,16 @@ test('a follower passes the sessions of its observers on, once', () => {
     { session: ID, timeoutMs: 4000 },
     { session: sessionId(5n), timeoutMs: 9000 },
   ]
-  onTouches(pipeline, 7, encodeTouches(touches))
-  assert.deepEqual(readTouches(pipeline.sentToLeader.takeTouches()), touches)
-  assert.deepEqual(readTouches(pipeline.sentToLeader.takeTouches()), [])
+  onSessionTouches(pipeline, 7, encodeSessionTouches(touches))
+  assert.deepEqual(readSessionTouches(pipeline.sentToLeader.takeTouches()), touches)
+  assert.deepEqual(readSessionTouches(pipeline.sentToLeader.takeTouches()), [])
 })
 
 test('a learner reports a session after each request, and to a new leader', () => {
   const ensemble = new TestEnsemble(1)
   const client = clientAt(ensemble, 1)
-  const reported = () => readTouches(client.member.pipeline.sentToLeader.takeTouches()).length
+  const reported = () =>
+    readSessionTouches(client.member.pipeline.sentToLeader.takeTouches()).length
   for (const cause of [() => client.ping(), () => ensemble.killLeader(0), () => client.ping()]) {
     cause()
     assert.deepEqual([reported(), reported()], [1, 0])

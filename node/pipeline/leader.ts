@@ -10,13 +10,13 @@ import {
   type QuorumPacket,
   readForwardedRequest,
   readRevalidate,
-  readTouches,
+  readSessionTouches,
 } from '../../lib/wire/records/quorum.ts'
 import type { Connection } from './connection.ts'
 import { answerSync, beginSync } from './learner.ts'
 import { operationOf } from './ops/table.ts'
 import type { Pipeline } from './pipeline.ts'
-import { prepareForwarded, proposeForwardedSession } from './prepare.ts'
+import { prepareForwardedWrite, proposeForwardedSession } from './prepare.ts'
 
 /**
  * Answers a client's `sync` request, after a quorum has confirmed that this member is still the
@@ -46,7 +46,7 @@ export function syncOnLeader(
  * Handles a REQUEST or REVALIDATE from the learner on `link`. An unreadable packet is logged and
  * dropped.
  */
-export function onForwarded(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
+export function onForwardedPacket(pipeline: Pipeline, link: number, packet: QuorumPacket): void {
   try {
     if (packet.type === PacketType.revalidate) onRevalidate(pipeline, link, packet)
     else onRequest(pipeline, link, packet)
@@ -73,7 +73,7 @@ function onRequest(pipeline: Pipeline, link: number, packet: QuorumPacket): void
   } else {
     const operation = operationOf(opcode)
     if (operation?.route === 'write') {
-      prepareForwarded(pipeline, requester, operation, cxid, opcode, reader)
+      prepareForwardedWrite(pipeline, requester, operation, cxid, opcode, reader)
     } else {
       pipeline.ports.log.warn('a learner forwarded an operation that is no write', { link, opcode })
     }
@@ -108,10 +108,10 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
  * Handles a learner's report of the sessions whose clients it has heard from. An observer master
  * passes the report on to the leader.
  */
-export function onTouches(pipeline: Pipeline, link: number, touches: Uint8Array): void {
+export function onSessionTouches(pipeline: Pipeline, link: number, touches: Uint8Array): void {
   try {
     const isLeader = pipeline.role === 'leader'
-    for (const { session: id, timeoutMs } of readTouches(touches)) {
+    for (const { session: id, timeoutMs } of readSessionTouches(touches)) {
       const session = isLeader ? pipeline.sessions.global.get(id) : undefined
       if (session !== undefined) {
         // The client may have negotiated another time-out since the session was created.

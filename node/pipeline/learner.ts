@@ -16,19 +16,19 @@ import {
 } from '../../lib/wire/records/quorum.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { Session } from '../sessions/tracker.ts'
-import { attach, refuseWhenEnded } from './attach.ts'
-import { serveWaiting } from './commit.ts'
-import { type Connection, Phase } from './connection.ts'
+import { completeHandshake, refuseEndedSession } from './attach.ts'
+import { serveWaitingRequests } from './commit.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
 import { UNWEIGHED_BYTES } from './limits/lanes.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
-import { queue, REQUEST_HEADER_BYTES } from './replies.ts'
+import { enqueueRequest, REQUEST_HEADER_BYTES } from './replies.ts'
 import { ForwardedWrite, type OpenSync } from './request.ts'
 
 const ROOT_PATH: Uint8Array = new Writer().string('/').copy()
 
 /** Handles the leader's answer to a SYNC or REVALIDATE. */
-export function onAnswer(pipeline: Pipeline, packet: QuorumPacket): void {
+export function onLeaderAnswer(pipeline: Pipeline, packet: QuorumPacket): void {
   if (packet.type === PacketType.sync) {
     const open = pipeline.sentToLeader.takeSync()
     if (open !== undefined) answerSync(pipeline, open.connection, open.sync)
@@ -51,14 +51,14 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
   // connection. Nothing needs to be done then, because the connection is closed when the end of the
   // session is committed.
   if (answer.isValid) pipeline.gate.confirmed(open.connection, open.doubt)
-  if (open.connection.phase !== Phase.attaching) return
+  if (open.connection.phase !== ConnectionPhase.attaching) return
   if (!answer.isValid) {
     const { connection, id, timeoutMs } = open
-    refuseWhenEnded(pipeline, connection, { id, timeoutMs }, 'the leader does not know it')
+    refuseEndedSession(pipeline, connection, { id, timeoutMs }, 'the leader does not know it')
     return
   }
   pipeline.sentToLeader.revalidated(open.connection, packet.zxid)
-  attach(pipeline, open.connection, open.id, open.timeoutMs)
+  completeHandshake(pipeline, open.connection, open.id, open.timeoutMs)
   pipeline.wake(open.connection)
 }
 
@@ -73,14 +73,14 @@ export function beginSync(
 ): OpenSync {
   const receivedAtMs = pipeline.time.nowMs
   const sync: OpenSync = { waits: 'sync', bytes: request, receivedAtMs, isAnswered: false }
-  queue(pipeline, connection, sync)
+  enqueueRequest(pipeline, connection, sync)
   return sync
 }
 
 /** Answers a sync, then the requests that waited behind it. */
 export function answerSync(pipeline: Pipeline, connection: Connection, sync: OpenSync): void {
   sync.isAnswered = true
-  if (connection.isOpen) serveWaiting(pipeline, connection)
+  if (connection.isOpen) serveWaitingRequests(pipeline, connection)
 }
 
 /** Sends a REQUEST to the leader. Returns its data. */
@@ -108,7 +108,7 @@ function sendWrite(
   body: Reader,
 ): void {
   const data = send(pipeline, session, xid, type, body, connection.ids)
-  queue(pipeline, connection, new ForwardedWrite(xid, type, data, pipeline.time.nowMs))
+  enqueueRequest(pipeline, connection, new ForwardedWrite(xid, type, data, pipeline.time.nowMs))
 }
 
 export function forwardWrite(
@@ -144,7 +144,7 @@ export function forwardUpgrade(pipeline: Pipeline, session: Session): void {
 }
 
 /** Asks the leader about a session, because only the leader knows whether it is still alive. */
-export function revalidate(
+export function revalidateSession(
   pipeline: Pipeline,
   connection: Connection,
   id: SessionId,

@@ -6,7 +6,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { requestOf } from '../../lib/wire/records/operations.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
-import { abandon, assume } from './role-change.ts'
+import { assumeRole, stopServing } from './role-change.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import type { TestMember } from './testing/member.ts'
@@ -171,8 +171,8 @@ function readOnly(localSessions: boolean, localSessionsUpgrading: boolean = fals
   client.create('/a')
   ensemble.settle()
   const member = ensemble.members[1]!
-  abandon(member.pipeline, 'no quorum')
-  assume(member.pipeline, 'readOnly')
+  stopServing(member.pipeline, 'no quorum')
+  assumeRole(member.pipeline, 'readOnly')
   member.pipeline.isServing = true
   return member
 }
@@ -233,8 +233,8 @@ test('a read-only member reports an earlier local session as expired, but no glo
   const [local, global] = [attached(member), attached(member)]
   global.create('/e', null, 1)
   ensemble.settle()
-  abandon(member.pipeline, 'no quorum')
-  assume(member.pipeline, 'readOnly')
+  stopServing(member.pipeline, 'no quorum')
+  assumeRole(member.pipeline, 'readOnly')
   member.pipeline.isServing = true
   const unknown = attached(ensemble.leader)
   unknown.create('/f', null, 1)

@@ -12,7 +12,7 @@ import type { Connection } from './connection.ts'
 import { create, isEphemeralMode } from './ops/create.ts'
 import { hasEphemeral, multi } from './ops/multi.ts'
 import type { Pipeline } from './pipeline.ts'
-import { answerInTurn, sendHeader } from './replies.ts'
+import { sendErrorInOrder, sendHeader } from './replies.ts'
 
 /** Opens a session that no other member knows. */
 export function openLocalSession(
@@ -31,7 +31,7 @@ export function openLocalSession(
  * Attaches the connection to the session if that is a local session of this member. Returns false
  * if there is no such session.
  */
-export function reattachLocal(
+export function reattachLocalSession(
   pipeline: Pipeline,
   connection: Connection,
   id: SessionId,
@@ -80,7 +80,7 @@ export function admitLocalWrite(
   // refuses it here. A leader or standalone server refuses it in ops/create.ts instead, so that the
   // possible errors of a create are checked in the right order.
   if (pipeline.role !== 'learner' || type === OpCode.multi) return true
-  answerInTurn(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
+  sendErrorInOrder(pipeline, connection, xid, ErrorCode.ephemeralOnLocalSession)
   return false
 }
 
@@ -89,7 +89,7 @@ export function admitLocalWrite(
  * gives a plaintext client only a local session until then. Does nothing if local sessions are
  * enabled anyway.
  */
-export function endTrial(pipeline: Pipeline, { session }: Connection): void {
+export function makeGlobalAfterAuth(pipeline: Pipeline, { session }: Connection): void {
   if (session?.isLocal === true && !pipeline.config.sessions.localEnabled)
     upgrade(pipeline, session)
 }

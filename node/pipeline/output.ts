@@ -9,38 +9,38 @@
  * or until other output must follow them.
  */
 import { invariant } from '../../lib/base/invariant.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import type { Cursor } from '../tree/event-feed.ts'
+import type { FeedCursor } from '../tree/event-feed.ts'
 import { type SharedBytes, SharedStream } from '../tree/shared-bytes.ts'
 import { ByteStream, type Stream } from '../tree/streams.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import { EventBacklog, EventStream } from './event-backlog.ts'
 import type { MemoryBudget } from './memory/budget.ts'
-import type { Holder } from './memory/holdings.ts'
+import type { MemoryHolder } from './memory/holdings.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
-import { type Outputs, takenBytes } from './turn.ts'
+import { type OutputBuffers, outputMemoryBytes } from './turn.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
-export const PIECE_BYTES: number = 63 << 10
+export const OUTPUT_PIECE_BYTES: number = 63 << 10
 /**
  * The maximum size of one write to the socket on a connection without TLS. It can be larger than
- * `PIECE_BYTES`. A limit is still needed, because we see a slow reader's progress only when a write
- * has finished.
+ * `OUTPUT_PIECE_BYTES`. A limit is still needed, because we see a slow reader's progress only when
+ * a write has finished.
  */
 const PLAIN_PIECE_BYTES: number = 256 << 10
 /**
  * The memory overhead of one queued `Stream`, which produces its bytes only when they can be sent.
  * A value that is no larger than this overhead is copied into the reply instead of streamed.
  */
-export const STREAM_BYTES = 1024
+export const STREAM_OVERHEAD_BYTES = 1024
 
 interface Sink {
   send(bytes: Uint8Array, length: number): boolean
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
 }
 
-interface Receiver extends Holder, Watcher {
+interface Receiver extends MemoryHolder, Watcher {
   /** Called with the number and the size of the notifications that were taken from feeds. */
   countEvents(count: number, bytes: number): void
   /**
@@ -52,7 +52,7 @@ interface Receiver extends Holder, Watcher {
 }
 
 export interface OutputOwner<Client> {
-  readonly outputs: Outputs<Client>
+  readonly outputs: OutputBuffers<Client>
   readonly memory: MemoryBudget
   /** See `SendGate`. */
   readonly gate: {
@@ -67,7 +67,7 @@ interface Insert {
   readonly stream: Stream
 }
 
-export class Output<Client extends Receiver> {
+export class ConnectionOutput<Client extends Receiver> {
   readonly #owner: OutputOwner<Client>
   readonly #client: Client
   readonly #sink: Sink
@@ -81,7 +81,7 @@ export class Output<Client extends Receiver> {
   /** True while `#events` has events that weren't taken yet. */
   #isBehind = false
   #inserts: Insert[] | undefined = undefined
-  #queue: Ring<Stream> | undefined = undefined
+  #queue: RingQueue<Stream> | undefined = undefined
   /**
    * The number of bytes at the start of the queue that the `SendGate` has allowed to be sent. The
    * bytes after them are still withheld (`#withheldBytes`).
@@ -170,7 +170,7 @@ export class Output<Client extends Receiver> {
     if (this.#abandonedBytes > 0 && this.#client.socketBytes() > 0) bytes += this.#abandonedBytes
     for (let i = 0; i < (this.#queue?.length ?? 0); i++) {
       const stream = this.#queue!.at(i)!
-      bytes += stream.heldBytes + (stream instanceof ByteStream ? 0 : STREAM_BYTES)
+      bytes += stream.heldBytes + (stream instanceof ByteStream ? 0 : STREAM_OVERHEAD_BYTES)
     }
     return bytes
   }
@@ -204,7 +204,7 @@ export class Output<Client extends Receiver> {
   }
 
   /** Notes that a feed has events for this connection. Returns false if the output is closed. */
-  follow(cursor: Cursor): boolean {
+  follow(cursor: FeedCursor): boolean {
     if (this.#isClosed) return false
     this.#events ??= new EventBacklog()
     this.#events.add(cursor)
@@ -311,7 +311,7 @@ export class Output<Client extends Receiver> {
     if (buffer === undefined) return
     const { gate, memory, outputs } = this.#owner
     const hasReply = buffer.length > this.#eventBytes
-    const chargedBytes = takenBytes(buffer)
+    const chargedBytes = outputMemoryBytes(buffer)
     outputs.flushed()
     this.#buffer = undefined
     this.#eventBytes = 0
@@ -356,7 +356,7 @@ export class Output<Client extends Receiver> {
     this.flush()
     this.#passGate()
     const lastByte = this.#sentBytes + this.#copiedBytes + streamedMaxBytes
-    while (this.#passedBytes > 0 && this.#sentBytes < lastByte) this.#sendPiece(PIECE_BYTES)
+    while (this.#passedBytes > 0 && this.#sentBytes < lastByte) this.#sendPiece(OUTPUT_PIECE_BYTES)
     this.close()
   }
 
@@ -380,7 +380,7 @@ export class Output<Client extends Receiver> {
   }
 
   #pieceMaxBytes(): number {
-    const maxBytes = this.#sink.sendParts === undefined ? PIECE_BYTES : PLAIN_PIECE_BYTES
+    const maxBytes = this.#sink.sendParts === undefined ? OUTPUT_PIECE_BYTES : PLAIN_PIECE_BYTES
     return Math.min(maxBytes, this.#owner.memory.allowanceBytes)
   }
 
@@ -411,13 +411,13 @@ export class Output<Client extends Receiver> {
     // in a stream. If the first part is large and nothing holds it back, hand it to the socket
     // directly instead of copying it into the queue.
     const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
-    let from = headBytes > PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
+    let from = headBytes > OUTPUT_PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
     const isFree = from === 0 || this.#send(buffer, from)
     let streamsBytes = 0
     for (const { at, stream } of this.#inserts ?? []) {
       this.#copy(buffer, from, at)
       this.#push(stream)
-      streamsBytes += STREAM_BYTES + stream.heldBytes
+      streamsBytes += STREAM_OVERHEAD_BYTES + stream.heldBytes
       from = at
     }
     this.#inserts = undefined
@@ -445,7 +445,7 @@ export class Output<Client extends Receiver> {
   }
 
   #push(stream: Stream): void {
-    this.#queue ??= new Ring()
+    this.#queue ??= new RingQueue()
     this.#queue.push(stream)
     this.#withheldBytes += stream.leftBytes
   }
@@ -499,9 +499,9 @@ export class Output<Client extends Receiver> {
     if (!(stream instanceof SharedStream) || !this.#canLend()) return false
     const maxBytes = Math.min(this.#pieceMaxBytes(), this.#passedBytes)
     const headBytes = stream === first ? 0 : first.leftBytes
-    if (headBytes >= Math.min(PIECE_BYTES, maxBytes)) return false
+    if (headBytes >= Math.min(OUTPUT_PIECE_BYTES, maxBytes)) return false
     const bodyBytes = Math.min(stream.leftBytes, maxBytes - headBytes)
-    const tailBytes = Math.min(STREAM_BYTES, maxBytes - headBytes - bodyBytes)
+    const tailBytes = Math.min(STREAM_OVERHEAD_BYTES, maxBytes - headBytes - bodyBytes)
     const piece = outputs.takePiece(headBytes + tailBytes)
     this.#fill(piece, headBytes)
     const body = this.#lend(stream, bodyBytes)

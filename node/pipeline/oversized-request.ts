@@ -26,7 +26,7 @@ const PATH_MAX_BYTES = 200
  * Names the operation and the path of a request, as in `setData /a`. `head` is the beginning of its
  * frame. Returns undefined if the request has no path, or if its path hasn't arrived yet.
  */
-export function requestIn(head: Uint8Array): string | undefined {
+export function describeOversizedRequest(head: Uint8Array): string | undefined {
   if (head.length < TYPE_AT + 4) return undefined
   if (intAt(head, TYPE_AT) !== OpCode.multi) return operationAt(head, TYPE_AT, TYPE_AT + 4)
   const first = operationAt(head, TYPE_AT + 4, TYPE_AT + 4 + MULTI_HEADER_BYTES)

@@ -3,8 +3,8 @@
  * is responsible for calling `Connection.pause` and `Connection.resume`. The connection resumes
  * when no reason is left.
  */
-export const Pause = {
-  /** The member applies back-pressure to the connection. `Limits.mustHold` decides when. */
+export const PauseReason = {
+  /** The member applies back-pressure to the connection. `PipelineLimits.mustHold` decides when. */
   backPressure: 1,
   /** The connection is waiting for its turn in the `FairQueue`. */
   turn: 2,
@@ -24,4 +24,4 @@ export const Pause = {
   /** The client's writes cause events faster than their watchers take them (`EventLag`). */
   watchers: 128,
 } as const
-export type Pause = (typeof Pause)[keyof typeof Pause]
+export type PauseReason = (typeof PauseReason)[keyof typeof PauseReason]

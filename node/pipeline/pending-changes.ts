@@ -1,8 +1,8 @@
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import {
-  fromWords,
   highWord,
+  int64FromWords,
   lowWord,
   NO_ZXID,
   type SessionId,
@@ -18,7 +18,7 @@ import { type DataTree, NOT_FOUND } from '../tree/data-tree.ts'
 import { DigestSum, digestWithWords, pendingDigest } from '../tree/digest.ts'
 import { OwnerKind, ownerKind } from '../tree/owner.ts'
 import { blockBytes } from '../tree/slabs.ts'
-import { type OnMoved, znodeBytes } from '../tree/znodes.ts'
+import { type OnZnodeMoved, znodeBytes } from '../tree/znodes.ts'
 import {
   CTIME,
   CZXID,
@@ -28,7 +28,7 @@ import {
   PendingNode,
   PendingTable,
   PZXID,
-  WORDS,
+  STAT_WORDS,
 } from './pending-nodes.ts'
 
 const INT_MAX = 2 ** 31 - 1
@@ -39,7 +39,7 @@ const SLASH = 0x2f
  */
 const STATS_PER_ARRAY = 256
 
-const NO_STAT = new Int32Array(WORDS)
+const NO_STAT = new Int32Array(STAT_WORDS)
 
 /**
  * A view of the tree that includes all changes that have been proposed but not yet applied. A new
@@ -49,7 +49,7 @@ const NO_STAT = new Int32Array(WORDS)
 export class PendingChanges {
   readonly #tree: DataTree
   readonly #nodes = new PendingTable()
-  readonly #inOrder = new Ring<PendingNode>()
+  readonly #inOrder = new RingQueue<PendingNode>()
   /**
    * The ephemeral znodes with pending changes, by session. The index avoids a scan of all pending
    * changes for each closing session, as thousands of sessions may end together.
@@ -69,7 +69,7 @@ export class PendingChanges {
    */
   readonly #digest = new DigestSum()
   readonly #digestBefore = new DigestSum()
-  #words = new Int32Array(STATS_PER_ARRAY * WORDS)
+  #words = new Int32Array(STATS_PER_ARRAY * STAT_WORDS)
   /** The index in `#words` at which the next Stat will be stored. */
   #nextBase = 0
   #zxid: Zxid = 0n as Zxid
@@ -177,7 +177,7 @@ export class PendingChanges {
    * Updates the pending nodes when compaction gives a znode a new id. Pass this callback to
    * `Database.compact`.
    */
-  readonly onMoved: OnMoved = (id, newId, hash) => this.#nodes.moved(id, newId, hash)
+  readonly onMoved: OnZnodeMoved = (id, newId, hash) => this.#nodes.moved(id, newId, hash)
 
   /**
    * Returns the znode at `path` as it will be after all pending changes, or undefined if it won't
@@ -324,14 +324,14 @@ export class PendingChanges {
   }
 
   #enter(node: PendingNode): void {
-    const owner = fromWords(node.ownerHigh, node.ownerLow)
+    const owner = int64FromWords(node.ownerHigh, node.ownerLow)
     const nodes = this.#ephemerals.get(owner)
     if (nodes === undefined) this.#ephemerals.set(owner, new Set([node]))
     else nodes.add(node)
   }
 
   #leave(node: PendingNode): void {
-    const owner = fromWords(node.ownerHigh, node.ownerLow)
+    const owner = int64FromWords(node.ownerHigh, node.ownerLow)
     const nodes = this.#ephemerals.get(owner)
     nodes?.delete(node)
     if (nodes?.size === 0) this.#ephemerals.delete(owner)
@@ -377,13 +377,13 @@ export class PendingChanges {
     fromBase: number,
   ): PendingNode {
     if (this.#nextBase === this.#words.length) {
-      this.#words = new Int32Array(STATS_PER_ARRAY * WORDS)
+      this.#words = new Int32Array(STATS_PER_ARRAY * STAT_WORDS)
       this.#nextBase = 0
     }
     const words = this.#words
     const base = this.#nextBase
-    this.#nextBase += WORDS
-    for (let i = 0; i < WORDS; i++) words[base + i] = from[fromBase + i]!
+    this.#nextBase += STAT_WORDS
+    for (let i = 0; i < STAT_WORDS; i++) words[base + i] = from[fromBase + i]!
     return new PendingNode(hash, view, start, length, zxid, words, base)
   }
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import fc from 'fast-check'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { viewOf } from '../../lib/wire/views.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
 import { PendingNode, PendingTable } from './pending-nodes.ts'
 
 const PATHS = 40
@@ -12,7 +12,7 @@ const PATHS = 40
 function makeNode(path: number, spread: number): PendingNode {
   const hash = Math.imul(path % spread, 0x9e3779b1)
   const bytes = utf8Bytes(`/${path}`)
-  return new PendingNode(hash, viewOf(bytes), 0, bytes.length, 1n as Zxid, new Int32Array(0), 0)
+  return new PendingNode(hash, dataViewOf(bytes), 0, bytes.length, 1n as Zxid, new Int32Array(0), 0)
 }
 
 function find(table: PendingTable, node: PendingNode): PendingNode | undefined {

@@ -2,7 +2,7 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import type { PathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { bytesIn, isSameRange, NO_VIEW } from '../../lib/wire/views.ts'
+import { bytesInRange, EMPTY_DATA_VIEW, isSameRange } from '../../lib/wire/views.ts'
 import { Field } from '../tree/columns.ts'
 import { NOT_FOUND } from '../tree/znodes.ts'
 
@@ -19,7 +19,7 @@ export const VERSION: number = Field.version - Field.czxid
 const CVERSION: number = Field.cversion - Field.czxid
 const AVERSION: number = Field.aversion - Field.czxid
 export const OWNER: number = Field.owner - Field.czxid
-export const WORDS: number = OWNER + 2
+export const STAT_WORDS: number = OWNER + 2
 
 const NO_ACL: readonly Acl[] = []
 
@@ -53,7 +53,7 @@ export class PendingNode {
    * + dataLength). A `dataLength` of -1 means that the value is null.
    */
   valueOf: number = NOT_FOUND
-  data: DataView = NO_VIEW
+  data: DataView = EMPTY_DATA_VIEW
   dataStart = 0
   dataLength = -1
   /** How many bytes the transaction `zxid` adds to the tree's memory for this znode. */
@@ -85,7 +85,7 @@ export class PendingNode {
   }
 
   get path(): string {
-    return decodeUtf8(bytesIn(this.view, this.start, this.length), 0, this.length)
+    return decodeUtf8(bytesInRange(this.view, this.start, this.length), 0, this.length)
   }
 
   isAt(view: DataView, start: number, length: number): boolean {

@@ -1,7 +1,7 @@
-import { type Audit, NO_AUDIT } from '../../lib/base/audit.ts'
+import { type AuditRecorder, NO_AUDIT } from '../../lib/base/audit.ts'
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Metrics } from '../../lib/base/metrics.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import { ServerStats } from '../../lib/base/server-stats.ts'
 import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { Reader } from '../../lib/wire/reader.ts'
@@ -9,40 +9,40 @@ import { NOTE_TEXT_MAX } from '../../lib/wire/records/client-notes.ts'
 import type { ConnectRequest } from '../../lib/wire/records/proto.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import type { Schemes } from '../auth/schemes.ts'
+import type { AuthSchemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
 import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
 import type { Watches } from '../tree/watches.ts'
-import type { Entry } from '../zab/inputs.ts'
+import type { TxnEntry } from '../zab/inputs.ts'
 import { CommitBacklog } from './commit-backlog.ts'
 import {
   Connection,
   type ConnectionOwner,
+  ConnectionPhase,
   type Listener,
-  Phase,
-  type Remote,
+  type RemoteEndpoint,
   type Transport,
 } from './connection.ts'
-import { FairQueue, TIMELESS_LOOP } from './fair-queue.ts'
+import { FairQueue, FROZEN_CLOCK_LOOP } from './fair-queue.ts'
 import { EventLag } from './limits/event-lag.ts'
-import { Limits } from './limits/limits.ts'
-import { isUnread, limitUnread } from './limits/unread-replies.ts'
+import { PipelineLimits } from './limits/limits.ts'
+import { hasTooMuchUnreadOutput, limitUnreadReplies } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
 import { RecentExpiries } from './observe/expiries.ts'
-import { Ranking } from './observe/ranking.ts'
+import { LoadRanker } from './observe/ranking.ts'
 import { SlowRequests } from './observe/slow-requests.ts'
-import { type OwnConnection, Whereabouts } from './observe/whereabouts.ts'
+import { LastConnections, type OwnConnection } from './observe/whereabouts.ts'
 import type { WriteOperation } from './ops/operation.ts'
-import { Pause } from './pause.ts'
-import type { PipelinePorts, Proposals } from './ports.ts'
+import { PauseReason } from './pause.ts'
+import type { PipelinePorts, ProposalPort } from './ports.ts'
 import type { OpenSyncOf, WriteRequest } from './request.ts'
 import { SendGate } from './send-gate.ts'
 import { SentToLeader } from './sent-to-leader.ts'
 import { Sessions } from './sessions.ts'
-import { Traffic } from './traffic.ts'
-import { Outputs, SENT_AT_ONCE, TurnTime } from './turn.ts'
+import { NamespaceTraffic } from './traffic.ts'
+import { OutputBuffers, SENT_AT_ONCE, TurnTime } from './turn.ts'
 import { type EnsembleState, WriteChecks } from './write-checks.ts'
 
 /** The roles that the pipeline distinguishes. A `learner` is a follower or an observer. */
@@ -84,7 +84,7 @@ export interface RoleStages {
  * pipeline gets them as a table instead of importing them. That way they can use the pipeline and
  * each other without an import cycle.
  */
-export interface Stages {
+export interface PipelineStages {
   readonly roles: Readonly<Record<RoleName, RoleStages>>
   /**
    * Handles a whole frame from a client. Returns false if no further frame should be taken for now.
@@ -109,7 +109,7 @@ export interface Stages {
   /** Asks the leader whether a session is alive, without moving the session to this member. */
   readonly confirm: (pipeline: Pipeline, connection: Connection, session: Session) => void
   /** Applies a committed transaction. */
-  readonly commit: (pipeline: Pipeline, entry: Entry) => void
+  readonly commit: (pipeline: Pipeline, entry: TxnEntry) => void
   /** Does the pending work of a connection. */
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
@@ -120,7 +120,7 @@ export interface Stages {
 }
 
 /** Decides when a session ends (`session-closer.ts`). */
-export interface Closer {
+export interface SessionCloserPort {
   /**
    * Ends a session by calling the callback `close`, which proposes the closeSession. If the session
    * has many ephemeral znodes, most of them are first deleted in batches. Returns false if the
@@ -162,16 +162,16 @@ interface LastRole {
 export class Pipeline implements ConnectionOwner {
   readonly config: Config
   readonly ports: PipelinePorts
-  readonly proposals: Proposals
-  readonly schemes: Schemes
+  readonly proposals: ProposalPort
+  readonly schemes: AuthSchemes
   readonly metrics: Metrics
   readonly stats: ServerStats = new ServerStats()
-  readonly traffic: Traffic
-  readonly ranking: Ranking
+  readonly traffic: NamespaceTraffic
+  readonly ranking: LoadRanker
   readonly slowRequests: SlowRequests
-  readonly whereabouts: Whereabouts
+  readonly whereabouts: LastConnections
   readonly expiries: RecentExpiries = new RecentExpiries()
-  readonly audit: Audit
+  readonly audit: AuditRecorder
   readonly digests: DigestLog = new DigestLog()
   readonly sessions: Sessions
   readonly connections: Set<Connection> = new Set()
@@ -184,12 +184,12 @@ export class Pipeline implements ConnectionOwner {
   /** Connections that have work, and wait for their turn to be served. */
   readonly queue: FairQueue<Connection>
   /** The limits that provide back-pressure. */
-  readonly limits: Limits
+  readonly limits: PipelineLimits
   readonly eventLag: EventLag
   readonly memory: MemoryBudget
   /** Decides when sessions end. It exists only while this member leads or runs standalone. */
-  closer: Closer | undefined = undefined
-  readonly #stages: Stages
+  closer: SessionCloserPort | undefined = undefined
+  readonly #stages: PipelineStages
   #isCompacting = false
 
   /**
@@ -201,7 +201,7 @@ export class Pipeline implements ConnectionOwner {
   /** zxid of the newest transaction, applied or in flight. */
   lastProposed!: Zxid
   /** The writes that this member has proposed and not yet applied, in zxid order. */
-  readonly proposed: Ring<WriteRequest> = new Ring()
+  readonly proposed: RingQueue<WriteRequest> = new RingQueue()
   /** The transactions that are committed, and wait to be applied. */
   readonly commits: CommitBacklog
   /** On a learner, compares its tree with the leader's. */
@@ -235,17 +235,17 @@ export class Pipeline implements ConnectionOwner {
   /** All requests share this reader and the `scratch` writer, so that a read allocates nothing. */
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
-  readonly outputs: Outputs<Connection>
+  readonly outputs: OutputBuffers<Connection>
   /** Called after a connection's output has been flushed at the end of a `Pipeline.turn`. */
   onFlushed: ((connection: Connection) => void) | undefined = undefined
 
   constructor(
-    stages: Stages,
+    stages: PipelineStages,
     database: Database,
     config: Config,
-    schemes: Schemes,
+    schemes: AuthSchemes,
     metrics: Metrics,
-    proposals: Proposals,
+    proposals: ProposalPort,
     ports: PipelinePorts,
   ) {
     this.#stages = stages
@@ -254,22 +254,22 @@ export class Pipeline implements ConnectionOwner {
     this.metrics = metrics
     this.proposals = proposals
     this.ports = ports
-    this.traffic = new Traffic(metrics, this.stats, ports)
+    this.traffic = new NamespaceTraffic(metrics, this.stats, ports)
     this.audit = ports.audit ?? NO_AUDIT
     this.time = new TurnTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
-    const loop = ports.loop ?? TIMELESS_LOOP
+    const loop = ports.loop ?? FROZEN_CLOCK_LOOP
     this.queue = new FairQueue(loop, this.#takeTurn)
-    const commit = (entry: Entry): void => stages.commit(this, entry)
+    const commit = (entry: TxnEntry): void => stages.commit(this, entry)
     this.commits = new CommitBacklog(loop, this.#runPiece, commit)
     this.gate = new SendGate(this)
     this.eventLag = new EventLag(this)
     this.memory = new MemoryBudget(this, ports)
-    this.outputs = new Outputs(this.memory.shares.bufferBytes)
+    this.outputs = new OutputBuffers(this.memory.shares.bufferBytes)
     const onFreed = (): void => this.turn(() => {})
-    this.limits = new Limits(config, ports, this.memory, this.queue, metrics, onFreed)
-    this.ranking = new Ranking(ports, client => this.userOf(client as Connection))
-    this.whereabouts = new Whereabouts({
+    this.limits = new PipelineLimits(config, ports, this.memory, this.queue, metrics, onFreed)
+    this.ranking = new LoadRanker(ports, client => this.userOf(client as Connection))
+    this.whereabouts = new LastConnections({
       me: config.quorum?.serverId ?? 0,
       clock: ports.clock,
       attached: id => {
@@ -375,7 +375,11 @@ export class Pipeline implements ConnectionOwner {
   drained(connection: Connection): void {
     const { output } = connection
     output.releaseSent()
-    if (!output.isStreaming && !output.isBehind && !connection.isPausedFor(Pause.backPressure))
+    if (
+      !output.isStreaming &&
+      !output.isBehind &&
+      !connection.isPausedFor(PauseReason.backPressure)
+    )
       return
     this.turn(() => {
       connection.onSignOfLife()
@@ -411,7 +415,7 @@ export class Pipeline implements ConnectionOwner {
 
   readonly #takeTurn = (connection: Connection): void => {
     this.turn(() => {
-      connection.clearPause(Pause.turn)
+      connection.clearPause(PauseReason.turn)
       this.#stages.serve(this, connection)
       this.queue.end(true)
       if (connection.brokenBy !== undefined) connection.close(connection.brokenBy)
@@ -477,7 +481,7 @@ export class Pipeline implements ConnectionOwner {
       }
       connection.output.takeEventsIfSendable()
       connection.output.flush()
-      limitUnread(connection)
+      limitUnreadReplies(connection)
       this.onFlushed?.(connection)
     }
     this.memory.endDropped()
@@ -487,7 +491,7 @@ export class Pipeline implements ConnectionOwner {
   // -------------------------------------------------------------------------------- connections
 
   /** Accepts a client that has connected and passed all limits. */
-  accept(transport: Transport, remote: Remote, listener: Listener): Connection {
+  accept(transport: Transport, remote: RemoteEndpoint, listener: Listener): Connection {
     const connection = new Connection(this, transport, remote, listener)
     this.connections.add(connection)
     this.limits.connections.entered(connection)
@@ -521,7 +525,8 @@ export class Pipeline implements ConnectionOwner {
     if (queue.length + limits.heldBack.size === 0) return
     this.turn(() => {
       for (const each of this.connections) {
-        const isHeldByMember = each.isPausedFor(Pause.backPressure) && !isUnread(each)
+        const isHeldByMember =
+          each.isPausedFor(PauseReason.backPressure) && !hasTooMuchUnreadOutput(each)
         if (isHeldByMember || (each.isQueued && each.hasWork)) each.keepSession()
       }
     })
@@ -546,7 +551,7 @@ export class Pipeline implements ConnectionOwner {
     // A socket that is being closed still holds its unsent output. So keep counting the
     // connection's memory until the socket reports that it has closed.
     const hasSocket =
-      connection.phase === Phase.ending && connection.transport.reportsClose === true
+      connection.phase === ConnectionPhase.ending && connection.transport.reportsClose === true
     if (!hasSocket && connection.queuedBytes() === 0) this.memory.forget(connection)
     const { slices } = this.ports
     const removal = this.watches.removeWatcher(connection)

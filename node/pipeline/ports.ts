@@ -1,7 +1,7 @@
 /** The interfaces through which the pipeline uses the rest of the member. */
-import type { Audit } from '../../lib/base/audit.ts'
+import type { AuditRecorder } from '../../lib/base/audit.ts'
 import type { Clock, EventLoop, Log, Random, Timers } from '../../lib/base/ports.ts'
-import type { Pieces, Slices } from '../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../lib/base/slices.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Session } from '../sessions/tracker.ts'
@@ -10,10 +10,10 @@ import type { WriteRequest } from './request.ts'
 import type { EnsembleState } from './write-checks.ts'
 
 /**
- * Logs and commits transactions. Each committed transaction is reported through `deliver` or
+ * Logs and commits transactions. Each committed transaction is reported through `deliverUpTo` or
  * `deliverEntry` (`commit.ts`).
  */
-export interface Proposals {
+export interface ProposalPort {
   /**
    * Proposes a transaction, and returns the size of its log entry in bytes. Transactions must be
    * passed in zxid order.
@@ -62,7 +62,7 @@ export interface EnsemblePort {
 /** The result for a four-letter word whose argument has not arrived yet. */
 export const ARGUMENT_MISSING = 'argument missing'
 
-export type WordAnswer = Pieces | typeof ARGUMENT_MISSING
+export type FourLetterAnswer = TextPieces | typeof ARGUMENT_MISSING
 
 export interface PipelinePorts {
   readonly ensemble?: EnsemblePort
@@ -75,16 +75,19 @@ export interface PipelinePorts {
   readonly loop?: EventLoop
   readonly random: Random
   readonly log: Log
-  readonly audit?: Audit
+  readonly audit?: AuditRecorder
   readonly memory: SystemMemory
   /**
    * Returns the answer to a four-letter word, or undefined if there is no such word. `argument` is
    * the number that follows the word. It is undefined if that number hasn't arrived yet.
    */
-  readonly fourLetterWord: (word: string, argument: bigint | undefined) => WordAnswer | undefined
+  readonly fourLetterWord: (
+    word: string,
+    argument: bigint | undefined,
+  ) => FourLetterAnswer | undefined
   /**
    * Produces long answers, such as those for monitoring tools and administrators, a slice at a time
    * between other work.
    */
-  readonly slices: Slices
+  readonly slices: TimeSlicer
 }

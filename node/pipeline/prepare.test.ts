@@ -12,7 +12,7 @@ import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { LOCAL_OWNER } from '../sessions/tracker.ts'
 import { Field } from '../tree/columns.ts'
 import { ROOT } from '../tree/data-tree.ts'
-import { failureOf } from './ops/multi.ts'
+import { firstErrorOf } from './ops/multi.ts'
 import { proposeAcl } from './prepare.ts'
 import { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
@@ -114,7 +114,7 @@ test('the growth that a write announces is that of the tree', () => {
 test('the failure of a multi from Apache is its first part with a real error', () => {
   const codes = [ErrorCode.ok, ErrorCode.sessionMoved, ErrorCode.runtimeInconsistency]
   const txns = codes.map(err => ({ type: OpCode.error, err }))
-  assert.equal(failureOf({ type: OpCode.multi, txns })?.err, ErrorCode.sessionMoved)
+  assert.equal(firstErrorOf({ type: OpCode.multi, txns })?.err, ErrorCode.sessionMoved)
 })
 
 test('an unknown session may write only if it can be a local one of another member', () => {

@@ -17,18 +17,18 @@ import type { Connection } from './connection.ts'
 import { isHugeMulti, txnWeight } from './limits/lanes.ts'
 import { closeSession, deleteEphemerals } from './ops/close-session.ts'
 import { deleteContainer } from './ops/delete.ts'
-import { failureOf, NoTransaction, refusedGrowth } from './ops/multi.ts'
-import type { Preparation, WriteOperation } from './ops/operation.ts'
+import { firstErrorOf, NoTransaction, refusedGrowthTxn } from './ops/multi.ts'
+import type { WriteOperation, WritePreparation } from './ops/operation.ts'
 import { setAcl } from './ops/set-acl.ts'
 import type { Pipeline } from './pipeline.ts'
-import { answerInTurn, frameOf } from './replies.ts'
+import { copyRequestFrame, sendErrorInOrder } from './replies.ts'
 import { WriteRequest } from './request.ts'
 import type { Requester } from './write-checks.ts'
 
 /** Turns a request that couldn't be parsed into an error transaction. */
-const REFUSAL: Preparation<ErrorCode> = { prepare: (_checks, _requester, err) => err }
+const REFUSAL: WritePreparation<ErrorCode> = { prepare: (_checks, _requester, err) => err }
 
-const createSession: Preparation<number, CreateSessionTxn> = {
+const createSession: WritePreparation<number, CreateSessionTxn> = {
   prepare: (_checks, _requester, timeoutMs) => ({ type: OpCode.createSession, timeoutMs }),
 }
 
@@ -47,11 +47,11 @@ export function prepareWrite(
 ): void {
   const { view, position, remaining } = pipeline.reader
   if (isHugeMulti(type, remaining)) pipeline.memory.review()
-  const frame = pipeline.audit.isEnabled ? frameOf(pipeline.reader) : undefined
+  const frame = pipeline.audit.isEnabled ? copyRequestFrame(pipeline.reader) : undefined
   const kept = records.begin(remaining).rawRange(view, position, remaining)
   const keptReader = pipeline.checks.reader
   keptReader.reset(kept.bytes, records.start, kept.length)
-  let preparation: Preparation = operation
+  let preparation: WritePreparation = operation
   let record: unknown
   try {
     record = operation.read(keptReader, type)
@@ -62,7 +62,7 @@ export function prepareWrite(
     // is a multi that can't be parsed. Apache gives that a new zxid, so we create a transaction for
     // it.
     if (type !== OpCode.multi || error instanceof NoTransaction) {
-      answerInTurn(pipeline, connection, xid, ErrorCode.marshallingError)
+      sendErrorInOrder(pipeline, connection, xid, ErrorCode.marshallingError)
       return
     }
     preparation = REFUSAL
@@ -88,7 +88,7 @@ export function prepareWrite(
  * Prepares a write that a learner has forwarded for one of its clients. The learner replies to the
  * client when it receives the commit.
  */
-export function prepareForwarded(
+export function prepareForwardedWrite(
   pipeline: Pipeline,
   requester: Requester,
   operation: WriteOperation,
@@ -101,7 +101,7 @@ export function prepareForwarded(
     return
   }
   if (isHugeMulti(type, reader.remaining)) pipeline.memory.review()
-  let preparation: Preparation = operation
+  let preparation: WritePreparation = operation
   let record: unknown
   try {
     record = operation.read(reader, type)
@@ -147,7 +147,7 @@ function proposeClose(
  * with the special timeout `ENDING_TIMEOUT_MS`. Later transactions delete the session's ephemeral
  * znodes in batches.
  */
-export function proposeEnding(pipeline: Pipeline, sessionId: SessionId): void {
+export function proposeSessionEnding(pipeline: Pipeline, sessionId: SessionId): void {
   proposeInternal(pipeline, sessionId, OpCode.createSession, createSession, ENDING_TIMEOUT_MS)
 }
 
@@ -172,7 +172,7 @@ export function proposeAcl(pipeline: Pipeline, path: string, acl: readonly RawAc
  * Proposes turning a local session of this member into a global one. Call this just before
  * proposing a write that needs a global session.
  */
-export function proposeUpgrade(pipeline: Pipeline, { id, timeoutMs }: Session): void {
+export function proposeSessionUpgrade(pipeline: Pipeline, { id, timeoutMs }: Session): void {
   proposeInternal(pipeline, id, OpCode.createSession, createSession, timeoutMs)
 }
 
@@ -180,7 +180,7 @@ function proposeInternal<Request>(
   pipeline: Pipeline,
   sessionId: SessionId,
   type: number,
-  operation: Preparation<Request>,
+  operation: WritePreparation<Request>,
   record: Request,
 ): void {
   propose(pipeline, undefined, internal(sessionId), 0, type, operation, record)
@@ -231,7 +231,7 @@ function propose<Request>(
   requester: Requester,
   xid: number,
   type: number,
-  operation: Preparation<Request>,
+  operation: WritePreparation<Request>,
   record: Request,
 ): WriteRequest {
   const { checks, config } = pipeline
@@ -242,7 +242,7 @@ function propose<Request>(
   changes.begin(zxid, timeMs)
   const outcome = operation.prepare(checks, requester, record)
   let body: TxnBody = typeof outcome === 'number' ? { type: OpCode.error, err: outcome } : outcome
-  if (failureOf(body) !== undefined) changes.undo()
+  if (firstErrorOf(body) !== undefined) changes.undo()
   // A reconfig is accepted even if the tree has reached its memory limit. The limit may be low
   // because one voter has too little memory, and only a reconfig can remove that voter.
   else if (checks.growth.admits(requester.sessionId, type === OpCode.reconfig)) changes.keep()
@@ -250,7 +250,7 @@ function propose<Request>(
     changes.undo()
     // The tree has no memory left for this write. Refuse it with the same error code as for a full
     // disk, because every client library knows that code.
-    body = refusedGrowth(body, ErrorCode.notReadOnly)
+    body = refusedGrowthTxn(body, ErrorCode.notReadOnly)
   }
   const digest =
     checks.tree.options.digestEnabled && mayHaveDigest(body, config.sessions.closeSessionTxn)

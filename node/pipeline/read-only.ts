@@ -10,7 +10,7 @@ import { refuseSession } from './attach.ts'
 import type { Connection } from './connection.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
-import { answerInTurn } from './replies.ts'
+import { sendErrorInOrder } from './replies.ts'
 
 export function refuseWrite(
   pipeline: Pipeline,
@@ -23,12 +23,12 @@ export function refuseWrite(
     connection.close('a global session cannot be closed without a quorum')
     return
   }
-  answerInTurn(pipeline, connection, xid, ErrorCode.notReadOnly)
+  sendErrorInOrder(pipeline, connection, xid, ErrorCode.notReadOnly)
 }
 
 export function refuseSync(pipeline: Pipeline, connection: Connection, request: Uint8Array): void {
   const xid = intAt(request, 0)
-  answerInTurn(pipeline, connection, xid, ErrorCode.notReadOnly)
+  sendErrorInOrder(pipeline, connection, xid, ErrorCode.notReadOnly)
 }
 
 /**

@@ -12,7 +12,7 @@ import { NOT_FOUND } from '../tree/data-tree.ts'
 import { Database } from '../tree/database.ts'
 import { TREE_OPTIONS } from '../tree/testing/model.ts'
 import { proposeReap } from './prepare.ts'
-import { Reaper, reapable } from './reaper.ts'
+import { reapableZnodes, ZnodeReaper } from './reaper.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 
@@ -52,11 +52,11 @@ function world(maxPerMinute: number): {
   readonly member: TestMember
   readonly client: TestClient
   readonly timers: HandTimers
-  readonly reaper: Reaper
+  readonly reaper: ZnodeReaper
 } {
   const member = new TestMember({ config: { 'znode.container.maxPerMinute': maxPerMinute } })
   const timers = new HandTimers()
-  const reaper = new Reaper(member.pipeline, timers)
+  const reaper = new ZnodeReaper(member.pipeline, timers)
   return { member, client: member.connect(), timers, reaper }
 }
 
@@ -198,7 +198,7 @@ test('containers and TTL znodes are due at the specified time', () => {
   const apply = (timeMs: number, body: Parameters<Database['apply']>[0]['body']) =>
     database.apply({ clientId: SESSION, cxid: 1, zxid: zxid(next++), timeMs, body, digest: null })
   const due = (nowMs: number, neverUsedMs: number = 0): string[] =>
-    reapable(database.tree, { nowMs, neverUsedMs })
+    reapableZnodes(database.tree, { nowMs, neverUsedMs })
       .map(id => database.tree.path(id))
       .sort()
   apply(1000, createTxn('/used', OpCode.createContainer, 0, 1))

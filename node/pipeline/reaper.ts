@@ -18,7 +18,7 @@ const WAKE_UP_MS = 100
 const IN_FLIGHT_CHARACTERS_MAX = 500_000
 
 /** Deletes containers that became empty and TTL znodes that have expired. */
-export class Reaper {
+export class ZnodeReaper {
   readonly #pipeline: Pipeline
   readonly #timers: Timers
   readonly #options: Config['limits']['containers']
@@ -46,7 +46,7 @@ export class Reaper {
 
   #scan(): void {
     if (this.#due.length > 0) return
-    this.#due = reapable(this.#pipeline.database.tree, this.#rules()).reverse()
+    this.#due = reapableZnodes(this.#pipeline.database.tree, this.#rules()).reverse()
     if (this.#due.length > 0) this.#reapSome()
   }
 
@@ -94,7 +94,7 @@ interface ReapRules {
  * Returns the ids of the containers and TTL znodes that are due for deletion. The caller proposes a
  * deleteContainer for each of them. Each znode is checked again when its deletion is prepared.
  */
-export function reapable(tree: DataTree, rules: ReapRules): number[] {
+export function reapableZnodes(tree: DataTree, rules: ReapRules): number[] {
   const due: number[] = []
   for (const nodes of [tree.containers, tree.ttlNodes]) {
     for (const node of nodes) if (isReapable(tree, node, rules)) due.push(node)

@@ -6,11 +6,11 @@
 import { failInvariant } from '../../lib/base/invariant.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import type { Subtrees } from '../auth/subtrees.ts'
+import type { AllowedSubtrees } from '../auth/subtrees.ts'
 import { handleAuth, handleSasl, missingAuth } from './auth-requests.ts'
 import { checkConfinement } from './confinement.ts'
-import { type Connection, Phase } from './connection.ts'
-import { checkEagerly } from './eager-acl.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
+import { checkAclEagerly } from './eager-acl.ts'
 import { handleConnect } from './handshake.ts'
 import { writeWeight } from './limits/lanes.ts'
 import { admitLocalWrite, closeLocalSession } from './local-sessions.ts'
@@ -18,9 +18,15 @@ import { isLargeRead } from './memory/large-reads.ts'
 import { WAITS_FOR } from './observe/slow-requests.ts'
 import type { Operation, WriteOperation } from './ops/operation.ts'
 import { operationOf } from './ops/table.ts'
-import { Pause } from './pause.ts'
+import { PauseReason } from './pause.ts'
 import type { Pipeline } from './pipeline.ts'
-import { answerInTurn, frameOf, queue, REQUEST_HEADER_BYTES, sendHeader } from './replies.ts'
+import {
+  copyRequestFrame,
+  enqueueRequest,
+  REQUEST_HEADER_BYTES,
+  sendErrorInOrder,
+  sendHeader,
+} from './replies.ts'
 import { serveRead } from './serve-read.ts'
 
 /**
@@ -37,7 +43,7 @@ export function onFrame(
   connection.stats.received++
   const { reader } = pipeline
   reader.reset(bytes, start, end)
-  if (connection.phase === Phase.fresh) return handleConnect(pipeline, connection, reader)
+  if (connection.phase === ConnectionPhase.fresh) return handleConnect(pipeline, connection, reader)
   if (end - start < REQUEST_HEADER_BYTES) {
     connection.close('a frame shorter than a request header')
     return false
@@ -108,7 +114,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
     // The request arrived with that read or an earlier one. Nothing more is read from this
     // connection while the request waits.
     limits.throttle(connection, {
-      bytes: frameOf(reader),
+      bytes: copyRequestFrame(reader),
       weight,
       receivedAtMs: connection.heardAtMs,
     })
@@ -123,7 +129,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
  * The check reads the clock, which would be too costly after every cheap request. This is the
  * number of cheap requests between two checks. It must be a power of two.
  */
-export const REQUESTS_PER_CHECK = 16
+export const REQUESTS_PER_YIELD_CHECK = 16
 /**
  * If a connection has more unsent output than this, the member checks after every request whether
  * it should serve other clients first.
@@ -134,7 +140,7 @@ const MUCH_OUTPUT_BYTES: number = 64 << 10
 function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: boolean): boolean {
   if (!limits.mayRead(connection)) return false
   const isCheckDue =
-    (connection.stats.received & (REQUESTS_PER_CHECK - 1)) === 0 ||
+    (connection.stats.received & (REQUESTS_PER_YIELD_CHECK - 1)) === 0 ||
     mayTakeLong ||
     connection.output.length > MUCH_OUTPUT_BYTES
   return !isCheckDue || !connection.yieldIfBusy()
@@ -147,7 +153,7 @@ function mayGoOn({ limits }: Pipeline, connection: Connection, mayTakeLong: bool
  * could overtake it.
  */
 function needsRoom({ database, reader }: Pipeline, connection: Connection, type: number): boolean {
-  return !connection.isPausedFor(Pause.noRole) && isLargeRead(database.tree, type, reader)
+  return !connection.isPausedFor(PauseReason.noRole) && isLargeRead(database.tree, type, reader)
 }
 
 /** Whether the next request of the connection has to wait until there is room for its reply. */
@@ -179,7 +185,7 @@ function isRefusedForRate(
   if (err === ErrorCode.ok) return false
   const { bytes, position, end } = pipeline.reader
   pipeline.ranking.counts?.request(connection, type, route === 'write', bytes, position, end, 0)
-  answerInTurn(pipeline, connection, xid, err)
+  sendErrorInOrder(pipeline, connection, xid, err)
   return true
 }
 
@@ -190,12 +196,12 @@ function isRefusedForRate(
 function isRefusedForPath(
   pipeline: Pipeline,
   connection: Connection,
-  subtrees: Subtrees,
+  subtrees: AllowedSubtrees,
   xid: number,
   type: number,
 ): boolean {
   const err = checkConfinement(subtrees, pipeline.reader, type)
-  if (err !== ErrorCode.ok) answerInTurn(pipeline, connection, xid, err)
+  if (err !== ErrorCode.ok) sendErrorInOrder(pipeline, connection, xid, err)
   return err !== ErrorCode.ok
 }
 
@@ -256,16 +262,16 @@ function dispatch(
     pipeline.ranking.counts?.request(connection, type, true, bytes, position, end, 0)
     limits.pace.charge(connection, sizeBytes, pipeline.time.nowMs)
     const err = refusalOf(pipeline, connection, operation, type)
-    if (err !== ErrorCode.ok) answerInTurn(pipeline, connection, xid, err)
+    if (err !== ErrorCode.ok) sendErrorInOrder(pipeline, connection, xid, err)
     else if (connection.session?.isLocal === true)
       dispatchLocalWrite(pipeline, connection, operation, xid, type)
     else role.write(pipeline, connection, operation, xid, type)
   } else if (connection.session?.isClosing === true) {
     // The session is closing, so refuse the request. The error is sent after the replies to earlier
     // requests.
-    answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
+    sendErrorInOrder(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (operation.route === 'sync' && role.sync !== undefined) {
-    role.sync(pipeline, connection, frameOf(reader))
+    role.sync(pipeline, connection, copyRequestFrame(reader))
   } else if (operation.route === 'read' || operation.route === 'sync') {
     defer(pipeline, connection)
   } else {
@@ -295,7 +301,7 @@ function refusalOf(
   const isReadOnly = connection.listener.isReadOnly === true && type !== OpCode.closeSession
   if (isReadOnly || !limits.takesWrite(type, pipeline.time.nowMs)) return ErrorCode.notReadOnly
   if (!config.auth.eagerAclCheck) return ErrorCode.ok
-  return checkEagerly(pipeline, connection, operation, type)
+  return checkAclEagerly(pipeline, connection, operation, type)
 }
 
 /** Routes a write from a local session, which is a session that only this member knows about. */
@@ -319,7 +325,7 @@ function dispatchLocalWrite(
     // Refuse the write, because the client has already asked to close this local session. The write
     // might upgrade the session to a global one. The pending close would then end only the local
     // session, and the global session would stay open.
-    answerInTurn(pipeline, connection, xid, ErrorCode.sessionExpired)
+    sendErrorInOrder(pipeline, connection, xid, ErrorCode.sessionExpired)
   } else if (admitLocalWrite(pipeline, connection, session, xid, type)) {
     pipeline.roleStages.write(pipeline, connection, operation, xid, type)
   }
@@ -330,8 +336,8 @@ function dispatchLocalWrite(
  * has finished, or until there is memory for its reply.
  */
 function defer(pipeline: Pipeline, connection: Connection): void {
-  const bytes = frameOf(pipeline.reader)
-  queue(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })
+  const bytes = copyRequestFrame(pipeline.reader)
+  enqueueRequest(pipeline, connection, { waits: 'turn', bytes, receivedAtMs: connection.cameAtMs })
 }
 
 /** Serves a deferred request once the earlier requests of its connection have been answered. */

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import * as proto from '../../lib/wire/records/proto.ts'
-import { type Proposals } from './ports.ts'
+import { type ProposalPort } from './ports.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
 import type { EnsembleState } from './write-checks.ts'
@@ -144,7 +144,7 @@ test('a reconfig may leave one voter if standalone mode is off', () => {
 
 test('a reconfig passes a full tree, and hands its members to consensus', t => {
   const client = clientOf(false)
-  const propose = t.mock.method<Proposals, 'propose'>(client.member.log, 'propose')
+  const propose = t.mock.method<ProposalPort, 'propose'>(client.member.log, 'propose')
   client.member.pipeline.memory.tree.ofOthers = { bytes: 1 }
   client.connection.addId({ scheme: 'super', id: '' })
   equal(reconfig(client, { joiningServers: OBSERVER, leavingServers: '2, 9' }), ErrorCode.ok)

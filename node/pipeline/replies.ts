@@ -1,12 +1,12 @@
 /** Writes replies into a connection's output (client.md "Headers and order"). */
 import type { Summary } from '../../lib/base/metrics.ts'
-import { copyOf } from '../../lib/wire/byte-pool.ts'
+import { pooledCopyOf } from '../../lib/wire/byte-pool.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import type { Reader } from '../../lib/wire/reader.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Connection } from './connection.ts'
 import type { Pipeline } from './pipeline.ts'
-import type { Waiting } from './request.ts'
+import type { WaitingRequest } from './request.ts'
 
 export const REPLY_HEADER_BYTES = 16
 export const REQUEST_HEADER_BYTES = 8
@@ -15,8 +15,8 @@ export const REQUEST_HEADER_BYTES = 8
  * Returns a copy of the whole request, including its header. `reader` must be positioned right
  * after the header.
  */
-export function frameOf(reader: Reader): Uint8Array {
-  return copyOf(reader.bytes, reader.position - REQUEST_HEADER_BYTES, reader.end)
+export function copyRequestFrame(reader: Reader): Uint8Array {
+  return pooledCopyOf(reader.bytes, reader.position - REQUEST_HEADER_BYTES, reader.end)
 }
 
 /** Begins a reply with its header; finish it with `endReply`. */
@@ -43,7 +43,7 @@ export function endReply(out: Writer, mark: number, err: number): void {
  * this before answering a request with SessionExpired, which some clients take as the end of their
  * session. The client then reconnects, and learns of the expiry once its ephemeral znodes are gone.
  */
-export function closeIfEnding({ database }: Pipeline, connection: Connection): boolean {
+export function closeIfSessionEnding({ database }: Pipeline, connection: Connection): boolean {
   if (!database.sessions.has(connection.sessionId)) return false
   connection.close('its session is being closed')
   return true
@@ -57,7 +57,7 @@ export function sendHeader(
   zxid: bigint,
   err: number,
 ): void {
-  if (err === ErrorCode.sessionExpired && closeIfEnding(pipeline, connection)) return
+  if (err === ErrorCode.sessionExpired && closeIfSessionEnding(pipeline, connection)) return
   const out = connection.out()
   const known = err === 0 ? err : pipeline.limits.sessions.knownTo(connection, err as ErrorCode)
   out.int(REPLY_HEADER_BYTES).int(xid).long(zxid).int(known)
@@ -68,7 +68,7 @@ export function sendHeader(
  * Sends an error reply that is already known, but only after the replies to the connection's
  * earlier requests.
  */
-export function answerInTurn(
+export function sendErrorInOrder(
   pipeline: Pipeline,
   connection: Connection,
   xid: number,
@@ -78,11 +78,20 @@ export function answerInTurn(
     sendHeader(pipeline, connection, xid, pipeline.database.lastZxid, err)
     return
   }
-  queue(pipeline, connection, { waits: 'answer', xid, err, receivedAtMs: pipeline.time.nowMs })
+  enqueueRequest(pipeline, connection, {
+    waits: 'answer',
+    xid,
+    err,
+    receivedAtMs: pipeline.time.nowMs,
+  })
 }
 
 /** Makes the connection wait for this request. Later requests are answered after it. */
-export function queue({ limits }: Pipeline, connection: Connection, request: Waiting): void {
+export function enqueueRequest(
+  { limits }: Pipeline,
+  connection: Connection,
+  request: WaitingRequest,
+): void {
   connection.waiting.push(request)
   limits.taken(request)
 }

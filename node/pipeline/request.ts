@@ -105,7 +105,7 @@ interface DeferredRequest {
   readonly waits: 'turn'
   /**
    * True if the request is a read that will have a large reply. The field is set only while the
-   * member is running out of memory for replies (`Limits.waitsForRoom`).
+   * member is running out of memory for replies (`PipelineLimits.waitsForRoom`).
    */
   isLarge?: boolean
   readonly bytes: Uint8Array
@@ -122,21 +122,21 @@ interface DeferredAnswer {
 
 /**
  * The cost ("weight") of an expensive request. The total weight of a connection's unanswered
- * requests is limited (`Limits.weigh`). A write weighs as much as the memory that it is estimated
- * to use. Any other request weighs as much as its size. A read that may take a long time gets at
- * least a fixed minimum weight, however small it is.
+ * requests is limited (`PipelineLimits.weigh`). A write weighs as much as the memory that it is
+ * estimated to use. Any other request weighs as much as its size. A read that may take a long time
+ * gets at least a fixed minimum weight, however small it is.
  */
 interface Weight {
   readonly connection: Connection
   readonly weight: number
   /**
-   * Whether the request counts towards the member's memory limits for writes in flight (`Lanes`).
-   * This is true only for writes.
+   * Whether the request counts towards the member's memory limits for writes in flight
+   * (`WriteLanes`). This is true only for writes.
    */
   isInLane: boolean
 }
 
-export type Waiting = (
+export type WaitingRequest = (
   | WriteRequest
   | ForwardedWrite
   | OpenSync

@@ -16,14 +16,14 @@ import type { RoleName } from './pipeline.ts'
 import type { EnsemblePort } from './ports.ts'
 import { proposeCloseSession } from './prepare.ts'
 import type { EstablishedEpoch } from './role-change.ts'
-import { abandon, assume, loseRole, startServing, useDatabase } from './role-change.ts'
+import { assumeRole, loseRole, startServing, stopServing, useDatabase } from './role-change.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './testing/member.ts'
 
 function leader(settings: TestMemberSettings = {}): TestMember {
   const member = new TestMember({ ...settings, serverId: 1 })
   member.pipeline.isServing = false
-  assume(member.pipeline, 'leader')
+  assumeRole(member.pipeline, 'leader')
   startServing(member.pipeline)
   return member
 }
@@ -38,7 +38,7 @@ test('without a leader, an idle client stays connected, and its requests are ans
   const before = client.replies.length
   client.read(OpCode.getData, '/a')
   assert.equal(client.replies.length, before, 'no client is served without a role')
-  assume(member.pipeline, 'leader')
+  assumeRole(member.pipeline, 'leader')
   startServing(member.pipeline)
   assert.equal(client.replies.length, before + 1)
   assert.equal(client.last.err, ErrorCode.ok)
@@ -64,10 +64,10 @@ test('a connected health probe gets its answer while the member does not serve',
   loseRole(member.pipeline, 'no leader')
   probes[0]!.push(utf8Bytes('ruok'))
   assert.equal(probes[0]!.text, 'imok')
-  abandon(member.pipeline, 'serving read-only from now on')
+  stopServing(member.pipeline, 'serving read-only from now on')
   probes[1]!.push(utf8Bytes('ruok'))
   assert.equal(probes[1]!.text, 'imok')
-  assume(member.pipeline, 'leader')
+  assumeRole(member.pipeline, 'leader')
   startServing(member.pipeline)
   probes[2]!.push(utf8Bytes('ruok'))
   assert.equal(probes[2]!.text, 'imok')
@@ -89,7 +89,7 @@ test('a connection closes if its session has ended meanwhile, or if the tree was
   const { session } = [...member.pipeline.connections][0]!
   loseRole(member.pipeline, 'no leader')
   member.database.sessions.delete(session!.id)
-  assume(member.pipeline, 'leader')
+  assumeRole(member.pipeline, 'leader')
   startServing(member.pipeline)
   assert.ok(!ended.isOpen)
   assert.ok(other.isOpen)
@@ -98,7 +98,7 @@ test('a connection closes if its session has ended meanwhile, or if the tree was
   replaced.lastZxid = member.database.lastZxid
   member.pipeline.database = replaced
   loseRole(member.pipeline, 'again')
-  assume(member.pipeline, 'leader')
+  assumeRole(member.pipeline, 'leader')
   assert.ok(!other.isOpen, 'its watches were on the other tree')
 })
 
@@ -174,7 +174,7 @@ const LAST = new WeakMap<TestMember, EstablishedEpoch>()
 
 function serve(member: TestMember, role: RoleName, epoch: EstablishedEpoch): void {
   LAST.set(member, epoch)
-  assume(member.pipeline, role, epoch)
+  assumeRole(member.pipeline, role, epoch)
   startServing(member.pipeline)
 }
 
@@ -295,7 +295,7 @@ test('only a write with an unknown outcome closes its connection', () => {
     // The rest of the history may come later.
     member => next(member, 'learner', false),
     member => {
-      assume(member.pipeline, 'learner')
+      assumeRole(member.pipeline, 'learner')
       startServing(member.pipeline)
     },
   ]
@@ -517,7 +517,7 @@ test('a member that becomes read-only keeps no global session', () => {
   const member = leader()
   const client = member.connect()
   loseRole(member.pipeline, 'no leader')
-  assume(member.pipeline, 'readOnly')
+  assumeRole(member.pipeline, 'readOnly')
   assert.equal(client.isOpen, false)
 })
 

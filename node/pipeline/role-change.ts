@@ -18,13 +18,13 @@ import { failInvariant, invariant } from '../../lib/base/invariant.ts'
 import { readTimeoutMs } from '../sessions/lease-times.ts'
 import { LOCAL_OWNER, type Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
-import { type Connection, Phase } from './connection.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
 import { claimSession } from './learner.ts'
-import { Pause } from './pause.ts'
+import { PauseReason } from './pause.ts'
 import type { Pipeline, RoleName } from './pipeline.ts'
 import { executeFrame } from './receive.ts'
-import { answerInTurn } from './replies.ts'
-import type { Waiting } from './request.ts'
+import { sendErrorInOrder } from './replies.ts'
+import type { WaitingRequest } from './request.ts'
 import { oldestForwarded } from './sent-to-leader.ts'
 
 /**
@@ -41,13 +41,13 @@ export interface EstablishedEpoch {
 }
 
 /** Stops accepting requests. Requests that are already in flight are still answered. */
-export function suspend(pipeline: Pipeline): void {
+export function suspendRequests(pipeline: Pipeline): void {
   pipeline.checkDigest()
   pipeline.isServing = false
   for (const connection of pipeline.connections) {
     // Don't pause a connection that has sent nothing yet. It may be a health probe that is about to
     // ask whether this member is serving.
-    if (connection.phase !== Phase.fresh) connection.pause(Pause.noRole)
+    if (connection.phase !== ConnectionPhase.fresh) connection.pause(PauseReason.noRole)
   }
 }
 
@@ -58,25 +58,25 @@ export function suspend(pipeline: Pipeline): void {
  * at the start of its next role.
  */
 export function loseRole(pipeline: Pipeline, reason: string): void {
-  suspend(pipeline)
+  suspendRequests(pipeline)
   const { connections, database, lastRole, ports } = pipeline
   // A role can end before the member has served any client in it. In that case, keep the `loss`
   // that an earlier role recorded. `loss` must name the database from which the clients were last
   // served, and the member may have replaced that database since.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
-    if (connection.phase === Phase.fresh || mayWait(pipeline, connection)) continue
+    if (connection.phase === ConnectionPhase.fresh || mayWait(pipeline, connection)) continue
     connection.close(reason)
   }
   forgetRequests(pipeline)
 }
 
 /** Stops serving, and closes the clients' connections. Requests in flight get no reply. */
-export function abandon(pipeline: Pipeline, reason: string): void {
+export function stopServing(pipeline: Pipeline, reason: string): void {
   pipeline.checkDigest()
   pipeline.isServing = false
   for (const connection of pipeline.connections) {
-    if (connection.phase !== Phase.fresh) connection.close(reason)
+    if (connection.phase !== ConnectionPhase.fresh) connection.close(reason)
   }
   forgetRequests(pipeline)
 }
@@ -87,7 +87,7 @@ export function abandon(pipeline: Pipeline, reason: string): void {
  */
 export function useDatabase(pipeline: Pipeline, database: Database): void {
   pipeline.database = database
-  abandon(pipeline, 'what it watches was replaced')
+  stopServing(pipeline, 'what it watches was replaced')
 }
 
 /**
@@ -112,7 +112,11 @@ function forgetRequests(pipeline: Pipeline): void {
  * - The tree that holds its watches wasn't replaced.
  * - This member knows the outcome of all its requests.
  */
-export function assume(pipeline: Pipeline, role: RoleName, established?: EstablishedEpoch): void {
+export function assumeRole(
+  pipeline: Pipeline,
+  role: RoleName,
+  established?: EstablishedEpoch,
+): void {
   const { connections, lastRole, ports } = pipeline
   invariant(connections.size === 0 || !pipeline.isServing, 'no client is served between two roles')
   pipeline.role = role
@@ -123,7 +127,7 @@ export function assume(pipeline: Pipeline, role: RoleName, established?: Establi
   for (const connection of connections) {
     // Skip connections that can't have sent a request yet, because they are new or are still
     // resuming a session.
-    if (connection.phase === Phase.fresh || connection.wanted !== undefined) continue
+    if (connection.phase === ConnectionPhase.fresh || connection.wanted !== undefined) continue
     const reason = closeReason(pipeline, connection, established, nowMs)
     if (reason !== undefined) connection.close(reason)
     else if (connection.session !== undefined) {
@@ -146,7 +150,7 @@ export function startServing(pipeline: Pipeline): void {
   pipeline.turn(() => {
     for (const connection of pipeline.connections) {
       askAgain(pipeline, connection)
-      connection.resume(Pause.noRole)
+      connection.resume(PauseReason.noRole)
     }
   })
 }
@@ -189,7 +193,7 @@ function closeReason(
 function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
   const { phase, session, waiting } = connection
   if (connection.wanted !== undefined) return !connection.isHungUp
-  if (phase !== Phase.attached || session === undefined) return false
+  if (phase !== ConnectionPhase.attached || session === undefined) return false
   if (session.isLocal || session.isClosing) return false
   for (let i = 0; i < waiting.length; i++) {
     const { waits } = waiting.at(i)!
@@ -236,7 +240,7 @@ function askAgain(pipeline: Pipeline, connection: Connection): void {
     pipeline.roleStages.reattach(pipeline, connection, wanted.id, wanted.timeoutMs)
     return
   }
-  const requests: Waiting[] = []
+  const requests: WaitingRequest[] = []
   for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
     pipeline.limits.answered(next)
     requests.push(next)
@@ -244,7 +248,7 @@ function askAgain(pipeline: Pipeline, connection: Connection): void {
   for (const request of requests) {
     if (!connection.isOpen || connection.isClosePostponed) return
     if (request.waits === 'commit') failInvariant('a proposal is not asked again')
-    if (request.waits === 'answer') answerInTurn(pipeline, connection, request.xid, request.err)
+    if (request.waits === 'answer') sendErrorInOrder(pipeline, connection, request.xid, request.err)
     else executeFrame(pipeline, connection, request.bytes)
   }
 }

@@ -3,16 +3,16 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import type { Hash } from '../../lib/base/ports.ts'
-import { ROUND_MS } from '../../lib/base/slices.ts'
-import { parseRules } from '../../lib/kerberos/names.ts'
+import { WORK_ROUND_MS } from '../../lib/base/slices.ts'
+import { parseNameRules } from '../../lib/kerberos/names.ts'
 import { PlainContext, ticketOf } from '../../lib/kerberos/testing/plain-context.ts'
-import { CLIENT_SERVICE, DigestMd5Client } from '../../lib/wire/digest-md5.ts'
+import { CLIENT_SASL_SERVICE, DigestMd5Client } from '../../lib/wire/digest-md5.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { createRequest, saslToken } from '../../lib/wire/records/proto.ts'
 import { ClientSasl, type ClientSaslOptions } from '../auth/sasl.ts'
-import { suspend } from './role-change.ts'
+import { suspendRequests } from './role-change.ts'
 import type { TestClient } from './testing/client.ts'
 import { JAAS_PATH, type Keys, TestMember } from './testing/member.ts'
 
@@ -46,7 +46,7 @@ function send(client: TestClient, token: Uint8Array): Uint8Array | null {
 }
 
 function logIn(client: TestClient, user: string, password: string): Uint8Array | null {
-  const side = new DigestMd5Client(hash, CLIENT_SERVICE, { user, password }, 'cnonce')
+  const side = new DigestMd5Client(hash, CLIENT_SASL_SERVICE, { user, password }, 'cnonce')
   const response = side.answer(send(client, new Uint8Array(0)) ?? new Uint8Array(0))
   ok(response.outcome === 'more')
   return send(client, response.token)
@@ -138,9 +138,9 @@ test('a connection can authenticate once', () => {
 })
 
 test('Kerberos log-ins take turns with other requests, and keep the order of their own', () => {
-  const pass = (): void => void (member.clock.nowMs += ROUND_MS)
+  const pass = (): void => void (member.clock.nowMs += WORK_ROUND_MS)
   const acceptor = { defaultRealm: 'R', begin: () => new PlainContext(undefined, pass) }
-  const naming = { rules: parseRules('DEFAULT'), removesHost: true, removesRealm: true }
+  const naming = { rules: parseNameRules('DEFAULT'), removesHost: true, removesRealm: true }
   const member = start({ kerberos: { acceptor, naming } })
   const clients = [member.connect(), member.connect(), member.connect()]
   const other = member.connect()
@@ -203,7 +203,7 @@ test('a log-in that waits for its turn is not answered after the role has ended'
   const steps: (() => boolean)[] = []
   t.mock.method(member.pipeline.ports.slices, 'run', (step: () => boolean) => steps.push(step))
   client.ask(OpCode.sasl, out => out.int(0))
-  suspend(member.pipeline)
+  suspendRequests(member.pipeline)
   steps[0]!()
   deepEqual([client.isOpen, client.replies], [false, []])
 })

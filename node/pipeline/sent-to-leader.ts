@@ -1,7 +1,7 @@
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import { NO_ZXID, type SessionId, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { encodeTouches } from '../../lib/wire/records/quorum.ts'
+import { encodeSessionTouches } from '../../lib/wire/records/quorum.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import type { Session, SessionTracker } from '../sessions/tracker.ts'
 import type { Connection } from './connection.ts'
@@ -31,7 +31,7 @@ export class SentToLeader {
   /** The unanswered revalidations by session, oldest first. */
   readonly #revalidations = new Map<SessionId, Revalidation[]>()
   /** Syncs in the order in which they were sent, including those of closed connections. */
-  readonly #syncs: Ring<OpenSyncOf> = new Ring()
+  readonly #syncs: RingQueue<OpenSyncOf> = new RingQueue()
   #touched: Session[] = []
   /**
    * For each connection that has resumed an existing session, the leader's last zxid when it
@@ -106,7 +106,7 @@ export class SentToLeader {
     const heardOf = touched.map(({ id, timeoutMs }) => ({ session: id, timeoutMs }))
     for (const [session, timeoutMs] of this.#relayed) heardOf.push({ session, timeoutMs })
     this.#relayed.clear()
-    return encodeTouches(heardOf)
+    return encodeSessionTouches(heardOf)
   }
 
   /**

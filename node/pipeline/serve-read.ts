@@ -5,7 +5,7 @@ import { STAT_BYTES } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import type { Database } from '../tree/database.ts'
 import type { Connection } from './connection.ts'
-import type { Stage } from './observe/slow-requests.ts'
+import type { RequestStage } from './observe/slow-requests.ts'
 import type { ReadOperation } from './ops/operation.ts'
 import type { Pipeline } from './pipeline.ts'
 import {
@@ -29,7 +29,7 @@ export function serveRead(
   xid: number,
   type: number,
   receivedAtMs: number,
-  waited: Stage,
+  waited: RequestStage,
 ): void {
   const { database, reader } = pipeline
   const { clock } = pipeline.ports

@@ -4,7 +4,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { expireSessions } from './expiry.ts'
 import { proposeCloseSession } from './prepare.ts'
-import { CLOSED_AT_ONCE_MAX, SESSIONS_AT_ONCE_MAX, SessionCloser } from './session-closer.ts'
+import { CLOSING_SESSIONS_MAX, DELETIONS_IN_FLIGHT_MAX, SessionCloser } from './session-closer.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TimedMember } from './testing/loop.ts'
@@ -39,7 +39,7 @@ function step(ensemble: TestEnsemble): number {
 
 function finish(ensemble: TestEnsemble): void {
   for (let deleted = step(ensemble); deleted > 0; deleted = step(ensemble)) {
-    assert.ok(deleted <= CLOSED_AT_ONCE_MAX, `${deleted} znodes at once`)
+    assert.ok(deleted <= DELETIONS_IN_FLIGHT_MAX, `${deleted} znodes at once`)
   }
   for (const { database } of ensemble.members) {
     assert.deepEqual([database.tree.ephemerals.count, database.sessions.size], [0, 0])
@@ -50,7 +50,7 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
   test(`a client of ${where} closes a large session, and is answered at its end`, () => {
     const ensemble = new TestEnsemble(1)
     lead(ensemble.leader)
-    const client = owner(ensemble, at, 2 * CLOSED_AT_ONCE_MAX)
+    const client = owner(ensemble, at, 2 * DELETIONS_IN_FLIGHT_MAX)
     const xid = client.ask(OpCode.closeSession)
     client.ask(OpCode.closeSession)
     ensemble.settle()
@@ -92,9 +92,9 @@ test('sessions that expire together end in turns, each in one transaction', () =
 test('hundreds of sessions that close together are committed in batches, and all are answered', () => {
   const ensemble = new TestEnsemble(1)
   lead(ensemble.leader)
-  const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 20 }, () => owner(ensemble, 0, 1))
+  const clients = Array.from({ length: CLOSING_SESSIONS_MAX + 20 }, () => owner(ensemble, 0, 1))
   const xids = clients.map(client => client.ask(OpCode.closeSession))
-  assert.equal(ensemble.leader.undelivered, SESSIONS_AT_ONCE_MAX)
+  assert.equal(ensemble.leader.undelivered, CLOSING_SESSIONS_MAX)
   ensemble.settle()
   finish(ensemble)
   assert.deepEqual(
@@ -116,7 +116,7 @@ test('hundreds of sessions that expire together are spread over checks that foll
 test('a small session does not wait for the end of a large one', () => {
   const ensemble = new TestEnsemble(1)
   lead(ensemble.leader)
-  const [large, small] = [owner(ensemble, 0, 3 * CLOSED_AT_ONCE_MAX), owner(ensemble, 0, 1)]
+  const [large, small] = [owner(ensemble, 0, 3 * DELETIONS_IN_FLIGHT_MAX), owner(ensemble, 0, 1)]
   large.ask(OpCode.closeSession)
   ensemble.leader.timers.ring()
   small.ask(OpCode.closeSession)
@@ -129,7 +129,7 @@ test('under the next leader, a session that has lost znodes cannot continue', {
 }, () => {
   const ensemble = new TestEnsemble(1)
   const closer = lead(ensemble.leader)
-  const client = owner(ensemble, 0, 3 * CLOSED_AT_ONCE_MAX)
+  const client = owner(ensemble, 0, 3 * DELETIONS_IN_FLIGHT_MAX)
   client.cut()
   ensemble.advance(20_000)
   assert.ok(step(ensemble) > 0)
@@ -174,7 +174,7 @@ for (const where of ['the leader', 'a learner', 'a learner that becomes the lead
     const ensemble = new TestEnsemble(1)
     for (const member of ensemble.members) lead(member)
     const at = where === 'the leader' ? 0 : 1
-    const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 2 }, () => owner(ensemble, at, 1))
+    const clients = Array.from({ length: CLOSING_SESSIONS_MAX + 2 }, () => owner(ensemble, at, 1))
     for (const client of clients) {
       client.ask(OpCode.closeSession)
       client.read(OpCode.exists, '/')
@@ -189,11 +189,11 @@ for (const where of ['the leader', 'a learner', 'a learner that becomes the lead
 
 /** Returns the last of so many owners that its closeSession has to wait. All have expired. */
 function expireTogether(ensemble: TestEnsemble): TestClient {
-  const clients = Array.from({ length: SESSIONS_AT_ONCE_MAX + 20 }, () => owner(ensemble, 0, 1))
+  const clients = Array.from({ length: CLOSING_SESSIONS_MAX + 20 }, () => owner(ensemble, 0, 1))
   for (const client of clients) client.cut()
   ensemble.advance(20_000)
   ensemble.advance(0)
-  assert.equal(ensemble.leader.undelivered, SESSIONS_AT_ONCE_MAX)
+  assert.equal(ensemble.leader.undelivered, CLOSING_SESSIONS_MAX)
   return clients.at(-1)!
 }
 
@@ -219,13 +219,13 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
     assert.equal(again.member.database.tree.ephemerals.countOf(client.session!), 0)
     finish(ensemble)
     const closes = ensemble.history.filter(({ type }) => type === OpCode.closeSession)
-    assert.equal(closes.length, SESSIONS_AT_ONCE_MAX + 20)
+    assert.equal(closes.length, CLOSING_SESSIONS_MAX + 20)
   })
 
   test(`${where} reports the expiry of a large session only after its last batch`, () => {
     const ensemble = new TestEnsemble(1)
     lead(ensemble.leader)
-    const client = owner(ensemble, 0, CLOSED_AT_ONCE_MAX + 1)
+    const client = owner(ensemble, 0, DELETIONS_IN_FLIGHT_MAX + 1)
     client.cut()
     ensemble.advance(20_000)
     const again = comeBack(ensemble, at, client)
@@ -249,7 +249,7 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
   test(`at ${where}, no request fails with SessionExpired while the znodes exist`, () => {
     const ensemble = new TestEnsemble(1)
     lead(ensemble.leader)
-    const client = owner(ensemble, at, CLOSED_AT_ONCE_MAX + 1)
+    const client = owner(ensemble, at, DELETIONS_IN_FLIGHT_MAX + 1)
     const { pipeline } = ensemble.leader
     pipeline.turn(() => proposeCloseSession(pipeline, client.session!))
     client.create('/late')

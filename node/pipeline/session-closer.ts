@@ -4,18 +4,18 @@
  * would depose their leader.
  */
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import { NO_ZXID, type SessionId } from '../../lib/wire/ids.ts'
 import { Field } from '../tree/columns.ts'
 import type { DataTree } from '../tree/data-tree.ts'
-import type { Closer, Pipeline } from './pipeline.ts'
-import { proposeEnding, proposeEphemeralDeletion } from './prepare.ts'
+import type { Pipeline, SessionCloserPort } from './pipeline.ts'
+import { proposeEphemeralDeletion, proposeSessionEnding } from './prepare.ts'
 
 /**
  * The maximum number of deletions in flight. A session with fewer ephemeral znodes than this is
  * closed in one transaction.
  */
-export const CLOSED_AT_ONCE_MAX = 5000
+export const DELETIONS_IN_FLIGHT_MAX = 5000
 /**
  * For the limit on deletions in flight, a znode with a long path counts as several znodes: one more
  * for every this many bytes of its path. The reason is that each deletion keeps several copies of
@@ -27,7 +27,7 @@ const USUAL_PATH_BYTES = 256
  * slow, and all other clients would wait if thousands of these transactions were committed
  * together.
  */
-export const SESSIONS_AT_ONCE_MAX = 150
+export const CLOSING_SESSIONS_MAX = 150
 const POLL_MS = 1
 
 interface Closing {
@@ -39,21 +39,21 @@ interface Closing {
 
 /**
  * Returns the number of the session's ephemeral znodes, where a znode with a long path counts
- * several times. Counting stops once the result exceeds `CLOSED_AT_ONCE_MAX`.
+ * several times. Counting stops once the result exceeds `DELETIONS_IN_FLIGHT_MAX`.
  */
 function weightOf({ columns, ephemerals }: DataTree, session: SessionId): number {
   let weight = ephemerals.countOf(session)
   for (const node of ephemerals.of(session)) {
-    if (weight > CLOSED_AT_ONCE_MAX) break
+    if (weight > DELETIONS_IN_FLIGHT_MAX) break
     weight += Math.floor(columns.get(node, Field.pathLength) / USUAL_PATH_BYTES)
   }
   return weight
 }
 
-export class SessionCloser implements Closer {
+export class SessionCloser implements SessionCloserPort {
   readonly #pipeline: Pipeline
   readonly #timers: Pick<Timers, 'after'>
-  readonly #queue = new Ring<Closing>()
+  readonly #queue = new RingQueue<Closing>()
   readonly #queued = new Map<SessionId, Closing>()
   #alarm: Alarm | undefined = undefined
   /** The numbers of deletions and of closed sessions in flight, and the zxid of the last one. */
@@ -116,9 +116,9 @@ export class SessionCloser implements Closer {
   #closeAtOnce(id: SessionId, close: () => void, isUrgent = false): boolean {
     const { database } = this.#pipeline
     if (database.lastZxid >= this.#untilZxid) this.#inFlight = this.#sessionsInFlight = 0
-    if (this.#sessionsInFlight >= SESSIONS_AT_ONCE_MAX && !isUrgent) return false
+    if (this.#sessionsInFlight >= CLOSING_SESSIONS_MAX && !isUrgent) return false
     const count = weightOf(database.tree, id)
-    if (this.#inFlight + count > CLOSED_AT_ONCE_MAX) return false
+    if (this.#inFlight + count > DELETIONS_IN_FLIGHT_MAX) return false
     close()
     this.#sessionsInFlight++
     this.#proposed(count)
@@ -129,10 +129,10 @@ export class SessionCloser implements Closer {
     // Record that the session is ending before deleting any of its znodes. Otherwise, after a
     // leader change, the client could resume the session although some of its ephemeral znodes are
     // gone.
-    if (!closing.isRecorded) proposeEnding(this.#pipeline, closing.id)
+    if (!closing.isRecorded) proposeSessionEnding(this.#pipeline, closing.id)
     closing.isRecorded = true
     // Use only half of the limit, so that small sessions can be closed at the same time.
-    const count = CLOSED_AT_ONCE_MAX / 2
+    const count = DELETIONS_IN_FLIGHT_MAX / 2
     proposeEphemeralDeletion(this.#pipeline, closing.id, count)
     this.#proposed(count)
     return closing

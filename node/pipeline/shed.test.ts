@@ -3,15 +3,15 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import { DRAIN_PAUSE_WAIT_MS, Drain } from './drain.ts'
-import { SHED_AFTER_REPLY_MS, SHED_IDLE_MS, SHED_MAX_MS, Shedding } from './shed.ts'
+import { ConnectionDrain, DRAIN_PAUSE_WAIT_MS } from './drain.ts'
+import { ClientShedding, SHED_AFTER_REPLY_MS, SHED_IDLE_MS, SHED_MAX_MS } from './shed.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TestMember } from './testing/member.ts'
 
 const EPHEMERAL = 1
 
 function shed({ pipeline, clock }: TestMember, percentage: number, exemptsOwners = false) {
-  const shedding = Shedding.begin(pipeline, { percentage, exemptsOwners }, clock.nowMs)
+  const shedding = ClientShedding.begin(pipeline, { percentage, exemptsOwners }, clock.nowMs)
   ok(shedding !== undefined)
   return { shedding, pollAfter: (ms: number) => shedding.poll((clock.nowMs += ms)) }
 }
@@ -94,8 +94,8 @@ test('one shedding runs at a time, and its end does not disturb a shutdown', () 
   const client = member.connect()
   client.create('/a')
   const { pollAfter } = shed(member, 100)
-  equal(Shedding.begin(pipeline, { percentage: 100 }, clock.nowMs), undefined)
-  ok(!new Drain(pipeline, 'the member stops', clock.nowMs).poll(clock.nowMs))
+  equal(ClientShedding.begin(pipeline, { percentage: 100 }, clock.nowMs), undefined)
+  ok(!new ConnectionDrain(pipeline, 'the member stops', clock.nowMs).poll(clock.nowMs))
   ok(pollAfter(SHED_MAX_MS))
   member.settle()
   deepEqual([client.last.err, client.isOpen], [ErrorCode.ok, false])

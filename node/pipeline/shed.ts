@@ -1,7 +1,7 @@
 /** Disconnects some clients of a member that keeps serving, so that they choose another one. */
 import type { Random } from '../../lib/base/ports.ts'
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
-import { type Connection, Phase } from './connection.ts'
+import { type Connection, ConnectionPhase } from './connection.ts'
 import { DRAIN_PAUSE_WAIT_MS, IdleCloser } from './drain.ts'
 import type { Pipeline } from './pipeline.ts'
 
@@ -20,7 +20,7 @@ export const SHED_IDLE_MS = 1500
  */
 export const SHED_MAX_MS: number = 2 * DRAIN_PAUSE_WAIT_MS
 
-export class Shedding {
+export class ClientShedding {
   readonly #closer: IdleCloser
   readonly #chosen: Set<Connection>
   readonly #endMs: number
@@ -32,8 +32,14 @@ export class Shedding {
    * Begins to disconnect clients. Returns undefined if the member is already disconnecting some
    * clients (shedding) or all of them (draining).
    */
-  static begin(pipeline: Pipeline, request: ShedRequest, nowMs: number): Shedding | undefined {
-    return pipeline.onFlushed === undefined ? new Shedding(pipeline, request, nowMs) : undefined
+  static begin(
+    pipeline: Pipeline,
+    request: ShedRequest,
+    nowMs: number,
+  ): ClientShedding | undefined {
+    return pipeline.onFlushed === undefined
+      ? new ClientShedding(pipeline, request, nowMs)
+      : undefined
   }
 
   private constructor(pipeline: Pipeline, request: ShedRequest, nowMs: number) {
@@ -47,7 +53,9 @@ export class Shedding {
       request.exemptsOwners !== true || !isOwner(connection)
     // Leave local sessions alone. No other member knows them, so their clients would lose them.
     const movable = [...pipeline.connections]
-      .filter(({ phase, session }) => phase === Phase.attached && session?.isLocal === false)
+      .filter(
+        ({ phase, session }) => phase === ConnectionPhase.attached && session?.isLocal === false,
+      )
       .filter(({ establishedAtMs }) => clock.wallMs() - establishedAtMs >= olderThanMs)
       .filter(mayClose)
     const size = Math.floor((movable.length * request.percentage + random.int(100)) / 100)

@@ -5,7 +5,7 @@
  */
 
 import { deliverEntry } from './commit.ts'
-import { onBadLength } from './four-letter-words.ts'
+import { onBadFrameLength } from './four-letter-words.ts'
 import { reattachHere } from './handshake.ts'
 import { syncOnLeader } from './leader.ts'
 import {
@@ -14,11 +14,11 @@ import {
   forwardSync,
   forwardUpgrade,
   forwardWrite,
-  revalidate,
+  revalidateSession,
 } from './learner.ts'
-import { release, serve } from './limits/release.ts'
-import type { RoleName, RoleStages, Stages } from './pipeline.ts'
-import { prepareWrite, proposeSession, proposeUpgrade } from './prepare.ts'
+import { resumeHeldWork, serveConnection } from './limits/release.ts'
+import type { PipelineStages, RoleName, RoleStages } from './pipeline.ts'
+import { prepareWrite, proposeSession, proposeSessionUpgrade } from './prepare.ts'
 import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'
 import { onFrame } from './receive.ts'
 
@@ -27,20 +27,20 @@ const ROLES: Readonly<Record<RoleName, RoleStages>> = {
     write: prepareWrite,
     newSession: proposeSession,
     reattach: reattachHere,
-    upgradeSession: proposeUpgrade,
+    upgradeSession: proposeSessionUpgrade,
     sync: undefined,
   },
   leader: {
     write: prepareWrite,
     newSession: proposeSession,
     reattach: reattachHere,
-    upgradeSession: proposeUpgrade,
+    upgradeSession: proposeSessionUpgrade,
     sync: syncOnLeader,
   },
   learner: {
     write: forwardWrite,
     newSession: forwardSession,
-    reattach: revalidate,
+    reattach: revalidateSession,
     upgradeSession: forwardUpgrade,
     sync: forwardSync,
   },
@@ -54,12 +54,12 @@ const ROLES: Readonly<Record<RoleName, RoleStages>> = {
 }
 
 /** The stages of a member's pipeline. */
-export const STAGES: Stages = {
+export const PIPELINE_STAGES: PipelineStages = {
   frame: onFrame,
-  badLength: onBadLength,
+  badLength: onBadFrameLength,
   roles: ROLES,
   confirm: confirmSession,
   commit: deliverEntry,
-  serve,
-  release,
+  serve: serveConnection,
+  release: resumeHeldWork,
 }

@@ -6,7 +6,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { CreateMode, OpCode } from '../../lib/wire/opcodes.ts'
 import { authRequest } from '../../lib/wire/records/proto.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { assume } from './role-change.ts'
+import { assumeRole } from './role-change.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { TestMember, type TestMemberSettings } from './testing/member.ts'
@@ -101,7 +101,7 @@ test('a session that began with TLS cannot be resumed without it', () => {
 
 test('a read-only member gives no session on trial, because it could not make it global', () => {
   const member = start()
-  assume(member.pipeline, 'readOnly')
+  assumeRole(member.pipeline, 'readOnly')
   const client = member.open()
   client.attach({ readOnly: true })
   deepEqual([client.isOpen, member.pipeline.sessionCount], [false, 0])

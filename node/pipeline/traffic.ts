@@ -10,7 +10,7 @@ import { javaLength } from '../../lib/wire/path-bytes.ts'
 import { topNamespace } from '../../lib/wire/paths.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { bytesIn, isSameRange, viewOf } from '../../lib/wire/views.ts'
+import { bytesInRange, dataViewOf, isSameRange } from '../../lib/wire/views.ts'
 import type { Database } from '../tree/database.ts'
 import { hashBytes } from '../tree/path-index.ts'
 import type { QuotaExcess } from '../tree/quota.ts'
@@ -34,7 +34,7 @@ const REMEMBERED_MAX = 1000
 const QUOTA_LOG_MS = 1000
 const SLASH = 0x2f
 
-export class Traffic {
+export class NamespaceTraffic {
   readonly #metrics: Metrics
   readonly #stats: ServerStats
   readonly #ports: { readonly clock: Clock; readonly log: Log }
@@ -147,7 +147,7 @@ export class Traffic {
     this.#last =
       known !== undefined && isIn(known, view, nameAt, end)
         ? known
-        : this.#remember(hash, bytesIn(view, nameAt, at - nameAt).slice())
+        : this.#remember(hash, bytesInRange(view, nameAt, at - nameAt).slice())
     return this.#last
   }
 
@@ -175,7 +175,13 @@ export class Traffic {
 }
 
 function makeNamespace(key: string, name: Uint8Array): Namespace {
-  return { key, name: viewOf(name), nameLength: name.length, read: undefined, written: undefined }
+  return {
+    key,
+    name: dataViewOf(name),
+    nameLength: name.length,
+    read: undefined,
+    written: undefined,
+  }
 }
 
 /**

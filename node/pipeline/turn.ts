@@ -1,6 +1,6 @@
 import type { Clock } from '../../lib/base/ports.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { giveBack } from '../tree/give-back.ts'
+import { freeArrayNow } from '../tree/give-back.ts'
 
 /**
  * The current time during one `Pipeline.turn`, which handles one I/O event. The clock is read once,
@@ -60,7 +60,7 @@ const KEEP_ALL_BYTES_MAX = 16 * 1024 * 1024
  * Returns the memory to count for this output. Normally that is the number of bytes in use. A large
  * buffer counts with its full capacity, because it isn't reused.
  */
-export function takenBytes({ bytes, length }: Writer): number {
+export function outputMemoryBytes({ bytes, length }: Writer): number {
   return bytes.length > REUSED_MAX_BYTES ? bytes.length : length
 }
 
@@ -68,7 +68,7 @@ export function takenBytes({ bytes, length }: Writer): number {
  * The output buffers for one `Pipeline.turn`, which handles one I/O event. A connection borrows a
  * buffer while it has something to send. The buffer is flushed when the turn ends.
  */
-export class Outputs<Connection> {
+export class OutputBuffers<Connection> {
   #toFlush: Connection[] = []
   readonly #free: Writer[] = []
   #freeBytes = 0
@@ -156,7 +156,7 @@ export class Outputs<Connection> {
    */
   giveBack(writer: Writer): void {
     const sizeBytes = writer.bytes.length
-    if (sizeBytes > REUSED_MAX_BYTES) return giveBack(writer.bytes)
+    if (sizeBytes > REUSED_MAX_BYTES) return freeArrayNow(writer.bytes)
     const maxBytes = Math.min(KEEP_ALL_BYTES_MAX, this.#bufferBytes)
     if (this.#freeBytes + sizeBytes > maxBytes) return
     writer.clear()

@@ -5,8 +5,8 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { requestOf } from '../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../lib/wire/records/proto.ts'
 import { QUEUED_MAX_BYTES } from './connection.ts'
-import { SLICE_MS } from './fair-queue.ts'
-import { REQUESTS_PER_CHECK } from './receive.ts'
+import { TIME_SLICE_MS } from './fair-queue.ts'
+import { REQUESTS_PER_YIELD_CHECK } from './receive.ts'
 import type { TestClient } from './testing/client.ts'
 import { TimedMember } from './testing/loop.ts'
 import { type Keys, TestClock, TestMember } from './testing/member.ts'
@@ -46,7 +46,7 @@ function assertAnswered(member: TimedMember, clients: readonly TestClient[], cou
 test('a round is short, however many clients flood, and all of them get their replies', () => {
   const readMs = 0.01
   const { member, clients } = timed(10, readMs)
-  const perSlice = (1.5 * SLICE_MS) / readMs + REQUESTS_PER_CHECK
+  const perSlice = (1.5 * TIME_SLICE_MS) / readMs + REQUESTS_PER_YIELD_CHECK
   for (const client of clients) client.push(reads(client, 1000))
   assert.ok(total(clients) <= perSlice)
   for (let before = total(clients); before < 10_000; before = total(clients)) {
@@ -204,14 +204,14 @@ test('a request overtakes the clients that have hung up before it', () => {
   for (const { connection } of others) pipeline.turn(() => connection.hangUp())
   client.ping()
   while (client.replies.length < 2) loop.endRound()
-  assert.ok(pipeline.connections.size >= 50 - SLICE_MS)
+  assert.ok(pipeline.connections.size >= 50 - TIME_SLICE_MS)
 })
 
 test('a request is answered while thousands of closeSession requests are still being read', () => {
   const { member, client, others } = timed(40, 0)
   member.useUpSlice()
   for (const [i, other] of others.entries()) {
-    member.loop.spentMs += SLICE_MS / 10
+    member.loop.spentMs += TIME_SLICE_MS / 10
     other.ask(OpCode.closeSession)
     if (i === 20) client.ping()
   }

@@ -37,7 +37,7 @@ const CROWD_COST = 32
 
 export const GROUP_COSTS: readonly number[] = [...LEVEL_COSTS, ...LEVEL_COSTS, CROWD_COST]
 
-export class Usage {
+export class TimeUsage {
   crowdTurns: number = CROWD_TURNS
   /** The connection's position in the queue's order of arrival. */
   place = 0

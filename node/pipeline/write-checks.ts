@@ -5,7 +5,7 @@ import { Reader } from '../../lib/wire/reader.ts'
 import type { Acl, Id } from '../../lib/wire/records/data.ts'
 import { mayAccess } from '../auth/acl.ts'
 import { AclFixer } from '../auth/acl-fixer.ts'
-import type { Schemes } from '../auth/schemes.ts'
+import type { AuthSchemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import {
   LOCAL_OWNER,
@@ -17,7 +17,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import { TreeGrowth } from './memory/tree-growth.ts'
 import type { TreeLimit } from './memory/tree-limit.ts'
 import { PendingChanges } from './pending-changes.ts'
-import type { Traffic } from './traffic.ts'
+import type { NamespaceTraffic } from './traffic.ts'
 
 /** What a leader knows of its ensemble. */
 export interface EnsembleState {
@@ -53,7 +53,7 @@ export class WriteChecks {
   readonly changes: PendingChanges
   readonly growth: TreeGrowth
   readonly tree: DataTree
-  readonly schemes: Schemes
+  readonly schemes: AuthSchemes
   readonly acls: AclFixer
   readonly tracker: SessionTracker
   readonly config: Config
@@ -67,17 +67,17 @@ export class WriteChecks {
    * that it has expired.
    */
   readonly #unknownSession: ErrorCode
-  readonly #traffic: Traffic
+  readonly #traffic: NamespaceTraffic
   readonly #limits: WriteLimits
   /** Returns what the leader knows about its ensemble, or undefined on a standalone server. */
   readonly ensembleState: () => EnsembleState | undefined
 
   constructor(
     tree: DataTree,
-    schemes: Schemes,
+    schemes: AuthSchemes,
     tracker: SessionTracker,
     config: Config,
-    traffic: Traffic,
+    traffic: NamespaceTraffic,
     limits: WriteLimits,
     ensembleState: () => EnsembleState | undefined,
   ) {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { LearnerLease } from './learner-lease.ts'
-import { leaseMs, serviceMs } from './lease-times.ts'
+import { leaseMs, serviceLeaseMs } from './lease-times.ts'
 
 /** The learner's clock is 50 s ahead. */
 function joined(): LearnerLease {
@@ -40,7 +40,7 @@ test('a learner that tells no clock gets no lease', () => {
 
 test('a lease follows syncLimit between three and five ticks, and service has no upper bound', () => {
   assert.deepEqual(
-    [1, 4, 9].map(ticks => [leaseMs(ticks, 1000), serviceMs(ticks, 1000)]),
+    [1, 4, 9].map(ticks => [leaseMs(ticks, 1000), serviceLeaseMs(ticks, 1000)]),
     [
       [3500, 3500],
       [4500, 4500],

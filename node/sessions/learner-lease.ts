@@ -1,5 +1,5 @@
 import { invariant } from '../../lib/base/invariant.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { NEVER } from './lease-times.ts'
@@ -21,7 +21,7 @@ export class LearnerLease {
    * The send times of the pings that haven't been answered yet, oldest first. The answers arrive in
    * the same order.
    */
-  readonly #pings = new Ring<number>()
+  readonly #pings = new RingQueue<number>()
   #followedAtMs = NEVER
   #observedAtMs = NEVER
   #reportedToMs = NEVER

@@ -1,5 +1,5 @@
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
-import { NEVER, wholeMs } from './lease-times.ts'
+import { NEVER, toWholeMs } from './lease-times.ts'
 import type { LostLease } from './lost-leases.ts'
 
 interface Led {
@@ -77,13 +77,13 @@ export class LeaseMemory {
   }
 
   notes(nowMs: number): PingNotes {
-    const othersMs = wholeMs(this.#othersEndMs - nowMs)
+    const othersMs = toWholeMs(this.#othersEndMs - nowMs)
     const informed = this.#informed
     return {
-      'unlisted-lease': Math.max(othersMs, wholeMs(this.#unlistedEndMs - nowMs)),
+      'unlisted-lease': Math.max(othersMs, toWholeMs(this.#unlistedEndMs - nowMs)),
       ...(informed && {
         'known-epoch': informed.epoch,
-        'known-lease': Math.max(wholeMs(informed.leaseMs), othersMs),
+        'known-lease': Math.max(toWholeMs(informed.leaseMs), othersMs),
       }),
       ...(this.#led && notesOfLeader(this.#led, nowMs)),
     }
@@ -95,7 +95,9 @@ function notesOfLeader({ epoch, granted, earlierEndMs }: Led, nowMs: number): Pi
   return {
     'led-epoch': epoch,
     holder: granted.flatMap(({ holders }) => [...(holders ?? [])]),
-    'holder-lease': wholeMs(Math.max(...granted.map(({ endMs }) => endMs)) - nowMs),
-    'unnamed-lease': wholeMs(Math.max(earlierEndMs, ...unnamed.map(({ endMs }) => endMs)) - nowMs),
+    'holder-lease': toWholeMs(Math.max(...granted.map(({ endMs }) => endMs)) - nowMs),
+    'unnamed-lease': toWholeMs(
+      Math.max(earlierEndMs, ...unnamed.map(({ endMs }) => endMs)) - nowMs,
+    ),
   }
 }

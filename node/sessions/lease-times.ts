@@ -64,7 +64,7 @@ export const RENEWAL_TICKS = 1.5
  * the next ping, which tells the learners that a quorum has answered. So a learner keeps serving
  * for syncLimit after the last ping that it received, just as in Apache.
  */
-export function serviceMs(syncLimitTicks: number, tickMs: number): number {
+export function serviceLeaseMs(syncLimitTicks: number, tickMs: number): number {
   return (Math.max(syncLimitTicks, 2 * RENEWAL_TICKS) + 0.5) * tickMs
 }
 
@@ -76,10 +76,10 @@ const LEASE_MAX_TICKS = 5
 
 /**
  * Returns the length of a lease. When its lease ends, a member stops serving sessions that own
- * ephemeral znodes. It serves other sessions until `serviceMs` has passed, which may be later.
+ * ephemeral znodes. It serves other sessions until `serviceLeaseMs` has passed, which may be later.
  */
 export function leaseMs(syncLimitTicks: number, tickMs: number): number {
-  return serviceMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)
+  return serviceLeaseMs(Math.min(syncLimitTicks, LEASE_MAX_TICKS), tickMs)
 }
 
 /**
@@ -95,6 +95,6 @@ export function renewalWaitMs(timeoutMs: number): number {
  * Rounds a duration to a non-negative whole number, so that it can be sent with a ping
  * (lib/wire/records/ping-notes.ts). It rounds up, because assuming a longer lease is safe.
  */
-export function wholeMs(durationMs: number): number {
+export function toWholeMs(durationMs: number): number {
   return Math.max(0, Math.ceil(durationMs))
 }

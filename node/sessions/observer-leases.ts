@@ -1,7 +1,7 @@
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import type { LearnerLease } from './learner-lease.ts'
-import { NEVER, wholeMs } from './lease-times.ts'
+import { NEVER, toWholeMs } from './lease-times.ts'
 
 /**
  * Tracks the leases of an observer master's observers, so that the observer master can report them
@@ -53,8 +53,8 @@ export class ObserverLeases {
       observer: [...this.#present.values()],
       joined: this.#joined.splice(0),
       lost: this.#lost.splice(0),
-      ...(lagMs === 0 ? {} : { 'observer-lag': wholeMs(lagMs) }),
-      ...(lostEndMs === NEVER ? {} : { 'lost-lease': wholeMs(lostEndMs - nowMs) }),
+      ...(lagMs === 0 ? {} : { 'observer-lag': toWholeMs(lagMs) }),
+      ...(lostEndMs === NEVER ? {} : { 'lost-lease': toWholeMs(lostEndMs - nowMs) }),
     }
   }
 }

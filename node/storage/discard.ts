@@ -6,8 +6,8 @@ import {
   type LogPosition,
   loadSnapshot,
   type RecoveryOptions,
-  replay,
-  writeBase,
+  replayLog,
+  writeFirstSnapshot,
 } from './recovery.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 import { scanLogs } from './txn-log.ts'
@@ -16,19 +16,19 @@ import { scanLogs } from './txn-log.ts'
  * Loads the database exactly as it was at the zxid `at`. Returns undefined if the snapshots and
  * logs on disk can't produce that state.
  */
-export async function databaseAt(
+export async function loadDatabaseAt(
   options: RecoveryOptions,
   at: Zxid,
 ): Promise<Database | undefined> {
   const base = await loadSnapshot(options, at)
   if (base === null) return undefined
-  const { recovered } = await replay(options, base, at)
+  const { recovered } = await replayLog(options, base, at)
   return recovered.lastZxid === at ? recovered.database : undefined
 }
 
 /**
- * Removes every log record and snapshot that is newer than `after`. Unlike `truncate`, it doesn't
- * check that the remaining files lead to exactly `after`.
+ * Removes every log record and snapshot that is newer than `after`. Unlike `truncateHistory`, it
+ * doesn't check that the remaining files lead to exactly `after`.
  */
 async function discardAfter(options: RecoveryOptions, after: Zxid): Promise<void> {
   let cut: LogPosition | null = null
@@ -58,7 +58,7 @@ export async function installDatabase(
   onProgress?: () => void,
 ): Promise<void> {
   await discardAfter(options, database.lastZxid)
-  const file = await writeBase(options, database, onProgress)
+  const file = await writeFirstSnapshot(options, database, onProgress)
   // Remove snapshots before logs, as a purge does. A crash in between must not leave an old
   // snapshot whose transaction log is gone.
   await removeSnapshots(options, file)

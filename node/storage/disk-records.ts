@@ -58,7 +58,7 @@ export class DiskRecords {
     if (id !== undefined) records.#ensembleId = readId(id, dir)
     const file = `${dir}/${RECORD_FILES.committed}`
     const note = await readText(disk, file, FILE_MAX_BYTES)
-    records.#committed = note === undefined ? undefined : readNote(note)
+    records.#committed = note === undefined ? undefined : readZxidNote(note)
     records.#noted = records.#committed
     if (note !== undefined && records.#committed === undefined) {
       log.warn('the record of the last commit is torn and counts as missing', { file })
@@ -219,7 +219,7 @@ export class DiskRecords {
     // both the old value and the new one. The file holds the value twice, on two lines, so a reader
     // can detect a partial write by comparing the lines.
     const path = `${this.#dir}/${RECORD_FILES.committed}`
-    await this.#disk.overwrite(path, printNote(committed), { sync })
+    await this.#disk.overwrite(path, printZxidNote(committed), { sync })
     this.#noted = committed
     this.#isNoteDurable = sync
     if (sync) this.#syncedEpoch = epochOf(committed)
@@ -233,12 +233,12 @@ function readId(text: string, dir: string): bigint {
   throw new StorageError('corrupt', `${dir}/${RECORD_FILES.ensemble}`, undefined, what)
 }
 
-export function printNote(noted: Zxid): Uint8Array {
+export function printZxidNote(noted: Zxid): Uint8Array {
   const line = `0x${noted.toString(16).padStart(16, '0')}`
   return bytesOf(`${line}\n${line}`)
 }
 
-export function readNote(text: string): Zxid | undefined {
+export function readZxidNote(text: string): Zxid | undefined {
   const [, first, second] = /^(0x[0-9a-f]{16})\n(0x[0-9a-f]{16})\n$/.exec(text) ?? []
   return first === undefined || first !== second ? undefined : zxid(BigInt(first))
 }

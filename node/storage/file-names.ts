@@ -77,7 +77,7 @@ export async function listLogs(disk: Disk, dir: string): Promise<StorageFile[]> 
  * Returns the names that start like those of logs or snapshots but aren't valid, such as those of
  * copies made by hand.
  */
-export async function listStrays(disk: Disk, dir: string): Promise<string[]> {
+export async function listStrayFiles(disk: Disk, dir: string): Promise<string[]> {
   const names = await disk.list(dir)
   return names.filter(name => {
     if (/^log\./i.test(name)) return !LOG_NAME.test(name)

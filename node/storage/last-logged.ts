@@ -7,7 +7,7 @@
 import type { Alarm } from '../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import { readText } from './disk.ts'
-import { printNote, readNote } from './disk-records.ts'
+import { printZxidNote, readZxidNote } from './disk-records.ts'
 import type { RecoveryOptions } from './recovery.ts'
 import { LOCAL_FILES } from './side-files.ts'
 
@@ -23,7 +23,7 @@ export async function readLastLogged({
   dirs,
 }: Pick<Options, 'dirs' | 'disk'>): Promise<Zxid> {
   const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
-  return readNote(text ?? '') ?? NO_ZXID
+  return readZxidNote(text ?? '') ?? NO_ZXID
 }
 
 export class LastLogged {
@@ -78,7 +78,7 @@ export class LastLogged {
     const { disk, dirs, log } = this.#options
     const file = `${dirs.snapshots}/${NAME}`
     this.#writing = this.#writing
-      .then(() => disk.overwrite(file, printNote(this.#last), { sync }))
+      .then(() => disk.overwrite(file, printZxidNote(this.#last), { sync }))
       .catch((error: unknown) => {
         if (this.#hasWarned) return
         this.#hasWarned = true

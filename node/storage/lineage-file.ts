@@ -3,7 +3,7 @@
  * recovery (disk.md "Files of zkcluster").
  */
 import { ADLER_START, adler32 } from '../../lib/base/adler32.ts'
-import type { Lineage, Recovery, RecoveryScope, Term } from '../../lib/wire/disk-report.ts'
+import type { Lineage, RecoveryDecision, RecoveryScope, Term } from '../../lib/wire/disk-report.ts'
 import { epochOf, hex, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 
@@ -33,7 +33,7 @@ export function parseLineage(text: string): Lineage | undefined {
   const lines = text.trim().split(/\r?\n/)
   if (lines.pop() !== sealOf(lines)) return undefined
   const terms: Term[] = []
-  let recovery: Recovery | undefined
+  let recovery: RecoveryDecision | undefined
   for (const [kind, ...fields] of lines.map(line => line.split(' '))) {
     if (kind === 'term') terms.push(parseTerm(fields))
     else if (kind === 'recovery') recovery = parseRecovery(fields)
@@ -49,7 +49,13 @@ function parseTerm([last = '', timeMs, checksum, headerChecksum]: readonly strin
   return headerChecksum === undefined ? term : { ...term, headerChecksum: Number(headerChecksum) }
 }
 
-function parseRecovery([epoch, timeMs, replaced, voters, observers]: readonly string[]): Recovery {
+function parseRecovery([
+  epoch,
+  timeMs,
+  replaced,
+  voters,
+  observers,
+]: readonly string[]): RecoveryDecision {
   return {
     epoch: Number(epoch),
     timeMs: Number(timeMs),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hex, makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { feedLimit, LogCursor } from './log-cursor.ts'
+import { LogCursor, maxLogBytesForLearner } from './log-cursor.ts'
 import { LogWriter } from './log-writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { createTxn, frozenClock, recoveryOptions, settle } from './testing/world.ts'
@@ -144,11 +144,11 @@ test('the log is not read if a snapshot is cheaper; padding does not count', asy
   await log.append(1, 1, 100)
   assert.ok((await log.feed(makeZxid(1, 50), 100 * ENTRY_BYTES + (200 << 10))) !== undefined)
   assert.equal(await log.feed(makeZxid(1, 50), 99 * ENTRY_BYTES), undefined)
-  assert.equal(await feedLimit(log.disk, DIRS, 0, 100), undefined, '0: no limit')
-  assert.equal(await feedLimit(log.disk, DIRS, 0.5, 100), 50)
+  assert.equal(await maxLogBytesForLearner(log.disk, DIRS, 0, 100), undefined, '0: no limit')
+  assert.equal(await maxLogBytesForLearner(log.disk, DIRS, 0.5, 100), 50)
   const path = `${DIRS.snapshots}/snapshot.100000001`
   await log.disk.writeFile(path, new Uint8Array(400), { sync: true })
-  assert.equal(await feedLimit(log.disk, DIRS, 0.5, 100), 200)
+  assert.equal(await maxLogBytesForLearner(log.disk, DIRS, 0.5, 100), 200)
 })
 
 function range(epoch: number, from: number, to: number): Zxid[] {

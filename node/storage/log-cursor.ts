@@ -10,8 +10,8 @@
 import { epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import type { Disk } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type StorageFile } from './file-names.ts'
-import { follows } from './recovery.ts'
-import { filesFrom, type LogRecord, LogScan } from './txn-log.ts'
+import { canFollowZxid } from './recovery.ts'
+import { type LogRecord, LogScan, logFilesFromZxid } from './txn-log.ts'
 
 /** How many bytes are read at a time, and parsed in one turn of the event loop. */
 const CHUNK_BYTES: number = 512 << 10
@@ -83,7 +83,7 @@ export class LogCursor {
     const { disk, dirs, after, limitBytes } = options
     if (limitBytes !== undefined) {
       let bytes = 0
-      for (const file of filesFrom(await listLogs(disk, dirs.logs), after)) {
+      for (const file of logFilesFromZxid(await listLogs(disk, dirs.logs), after)) {
         bytes += await usedBytes(disk, file)
         if (bytes > limitBytes) return undefined
       }
@@ -178,7 +178,7 @@ export class LogCursor {
   }
 
   #isWhole(previous: Zxid, next: Zxid): boolean {
-    if (!follows(previous, next)) return false
+    if (!canFollowZxid(previous, next)) return false
     if (epochOf(previous) === epochOf(next)) return true
     return !this.#snapshots.some(snapshot => snapshot > previous && snapshot < next)
   }
@@ -208,7 +208,7 @@ async function usedBytes(disk: Disk, file: StorageFile): Promise<number> {
  * snapshot may be outdated. For example, a member that started without data may have a large tree
  * but only an empty snapshot.
  */
-export async function feedLimit(
+export async function maxLogBytesForLearner(
   disk: Disk,
   dirs: DataDirs,
   factor: number,

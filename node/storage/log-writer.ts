@@ -13,7 +13,7 @@ import type { Config } from '../config/config.ts'
 import type { Disk, LogFile } from './disk.ts'
 import { DiskPace } from './disk-pace.ts'
 import { logName } from './file-names.ts'
-import { ioError, isFull, retryWhileFull, type StorageError } from './storage-error.ts'
+import { ioError, isDiskFullError, retryWhileDiskFull, type StorageError } from './storage-error.ts'
 import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
 
 /**
@@ -275,7 +275,7 @@ export class LogWriter {
     try {
       file.handle.writeNow(bytes.subarray(0, length), file.position)
     } catch (error) {
-      if (isFull(error) && this.#options.reclaimSpace !== undefined) this.#writeWhatWaits()
+      if (isDiskFullError(error) && this.#options.reclaimSpace !== undefined) this.#writeWhatWaits()
       else this.#fail(ioError(file.path, file.position, error))
       return
     }
@@ -367,7 +367,7 @@ export class LogWriter {
     const path = `${dir}/${logName(name)}`
     const old = this.#file
     this.#file = null
-    retryWhileFull(() => disk.openLog(path, { sync: forceSync }), reclaimSpace).then(
+    retryWhileDiskFull(() => disk.openLog(path, { sync: forceSync }), reclaimSpace).then(
       handle => {
         const file: OpenFile = { handle, path, position: 0, size: 0 }
         this.#file = file
@@ -411,7 +411,7 @@ export class LogWriter {
     file.handle.extend(target, error => {
       // Ignore the error if the disk is too full to preallocate the file. The write itself needs
       // less space, and may still succeed.
-      if (!isFull(error) && this.#refused(file, error)) return
+      if (!isDiskFullError(error) && this.#refused(file, error)) return
       if (error === undefined) file.size = target
       write()
     })
@@ -425,7 +425,7 @@ export class LogWriter {
   #put(file: OpenFile, bytes: Uint8Array, done: (error?: Error) => void): void {
     const { reclaimSpace } = this.#options
     file.handle.write(bytes, file.position, error => {
-      if (error === undefined || reclaimSpace === undefined || !isFull(error)) {
+      if (error === undefined || reclaimSpace === undefined || !isDiskFullError(error)) {
         done(error)
         return
       }

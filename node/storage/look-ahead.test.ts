@@ -2,19 +2,19 @@ import { deepEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { bytesIn, viewOf } from '../../lib/wire/views.ts'
+import { bytesInRange, dataViewOf } from '../../lib/wire/views.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { LookAhead } from './look-ahead.ts'
+import { ReplayLookAhead } from './look-ahead.ts'
 import { beginRecord, ENTRY_MIN_BYTES, endRecord, RECORD_HEAD_BYTES } from './txn-log.ts'
 
 /** An index that records the paths for which it is warmed. */
 function watched() {
   const paths: string[] = []
   const warm: string[] = []
-  const ahead = new LookAhead({
+  const ahead = new ReplayLookAhead({
     hashOf: (view, start, length) => {
       ok(start + length <= view.byteLength)
-      return paths.push(decodeUtf8(bytesIn(view, start, length), 0, length)) - 1
+      return paths.push(decodeUtf8(bytesInRange(view, start, length), 0, length)) - 1
     },
     warm: (hashes, count) => hashes.subarray(0, count).forEach(hash => warm.push(paths[hash]!)),
   })
@@ -40,7 +40,7 @@ test('the index is warmed once for each path, before its entry is replayed', () 
   const bodies = paths.flatMap((path, i) => (i % 7 === 0 ? [30_000, path, -110] : [path]))
   const { bytes, starts } = logOf(bodies)
   const { ahead, warm } = watched()
-  for (const view of [viewOf(bytes), viewOf(bytes)]) {
+  for (const view of [dataViewOf(bytes), dataViewOf(bytes)]) {
     for (const [i, body] of bodies.entries()) {
       ahead.from(view, starts[i]!)
       if (typeof body === 'string') ok(warm.includes(body), body)
@@ -56,7 +56,7 @@ test('damaged or incomplete entries ahead are not read beyond their window', () 
     fc.property(behindFirst, behindFirst, fc.nat(255), (end, at, byte) => {
       const window = bytes.slice(0, end).fill(byte, at, at + 1)
       const { ahead, warm } = watched()
-      ahead.from(viewOf(window), starts[0]!)
+      ahead.from(dataViewOf(window), starts[0]!)
       deepEqual(warm[0], '/first')
     }),
     { numRuns: 2000 },

@@ -1,4 +1,4 @@
-import { NO_VIEW } from '../../lib/wire/views.ts'
+import { EMPTY_DATA_VIEW } from '../../lib/wire/views.ts'
 import type { Znodes } from '../tree/znodes.ts'
 import { ENTRY_MIN_BYTES, RECORD_HEAD_BYTES } from './txn-log.ts'
 
@@ -17,10 +17,10 @@ type Index = Pick<Znodes, 'hashOf' | 'warm'>
  * entries haven't been verified yet, and some entries have no path. That is harmless: prefetching
  * for something that isn't a path only wastes time.
  */
-export class LookAhead {
+export class ReplayLookAhead {
   readonly #index: Index
   readonly #hashes = new Int32Array(ENTRIES_AHEAD)
-  #view: DataView = NO_VIEW
+  #view: DataView = EMPTY_DATA_VIEW
   /** The first entry in `#view` that hasn't been prefetched yet. */
   #next = 0
 

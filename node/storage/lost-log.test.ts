@@ -7,7 +7,7 @@ import { readLogLocation, recordLogLocation } from './log-location.ts'
 import { findLostLog } from './lost-log.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { recoverMember } from './recover-member.ts'
-import { adviceFor, StorageError } from './storage-error.ts'
+import { adviceForStorageError, StorageError } from './storage-error.ts'
 import { at, DIR, member } from './testing/members.ts'
 import { recoveryOptions } from './testing/world.ts'
 
@@ -59,7 +59,7 @@ const CASES: Record<string, readonly [Setup, RegExp]> = {
 for (const [name, [setup, expected]] of Object.entries(CASES)) {
   test(`the check for a lost log, with ${name}`, async () => {
     const found = await findLostLog(await prepare(setup), at(setup.acknowledged ?? 5)).catch(
-      (error: StorageError) => adviceFor(error, true),
+      (error: StorageError) => adviceForStorageError(error, true),
     )
     match(String(found), expected)
   })
@@ -92,6 +92,9 @@ test('the advice for the only copy of the data is never to delete or truncate wh
     ['corrupt', undefined, /put an intact copy/],
     ['io', 16, FINE],
   ] as const) {
-    match(String(adviceFor(new StorageError(kind, '/f', offset, 'a test'), false)), expected)
+    match(
+      String(adviceForStorageError(new StorageError(kind, '/f', offset, 'a test'), false)),
+      expected,
+    )
   }
 })

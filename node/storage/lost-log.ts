@@ -21,9 +21,9 @@ type Options = Pick<RecoveryOptions, 'createDirs' | 'dirs' | 'disk' | 'log'>
 /**
  * Checks whether the transaction log was lost. Returns a description of the loss, or undefined if
  * no transaction is known to be lost. `acknowledged` is the newest acknowledged zxid, according to
- * a file in `dataDir`. Call this before `recover()`, because that function creates the log's
- * folder. Rejects with StorageError if `dataLogDir` was removed from zoo.cfg while the log is still
- * in the former `dataLogDir`.
+ * a file in `dataDir`. Call this before `recoverDatabase()`, because that function creates the
+ * log's folder. Rejects with StorageError if `dataLogDir` was removed from zoo.cfg while the log is
+ * still in the former `dataLogDir`.
  */
 export async function findLostLog(
   options: Options,
@@ -36,8 +36,8 @@ export async function findLostLog(
     (await disk.size(dirs.logs)) !== undefined || (await disk.list(dirs.logs)).length > 0
   const former = await readLogLocation(options)
   if (exists && former === dirs.logs) return undefined
-  // In the next two cases, `recover()` will stop the member from starting anyway, with a more
-  // precise message. So don't report a loss here.
+  // In the next two cases, `recoverDatabase()` will stop the member from starting anyway, with a
+  // more precise message. So don't report a loss here.
   if (!exists && !createDirs) return undefined
   if (isSeparate && (await listLogs(disk, dirs.snapshots)).length > 0) return undefined
   const [snapshot] = await listSnapshots(disk, dirs.snapshots)

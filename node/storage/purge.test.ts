@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { onlyNeeded, purge, purgeBefore } from './purge.ts'
-import { recover } from './recovery.ts'
+import { newestIntactSnapshot, purgeBefore, purgeOldFiles } from './purge.ts'
+import { recoverDatabase } from './recovery.ts'
 import { member } from './testing/members.ts'
 import { noCompression, recoveryOptions } from './testing/world.ts'
 
@@ -18,7 +18,7 @@ function diskWith(valid: readonly string[], others: readonly string[]): MemoryDi
 }
 
 async function left(disk: MemoryDisk, retain: number): Promise<string[]> {
-  await purge(disk, dataDirs('/data'), retain)
+  await purgeOldFiles(disk, dataDirs('/data'), retain)
   return (await disk.list(DIR)).sort()
 }
 
@@ -77,13 +77,13 @@ test('a nearly full disk keeps one intact snapshot, and the log from there', asy
       bytes[bytes.length >> 1]! ^= 1
       disk.poke(`${DIR}/snapshot.100000011`, bytes)
     }
-    const kept = await onlyNeeded(disk, dirs, noCompression)
+    const kept = await newestIntactSnapshot(disk, dirs, noCompression)
     assert.ok(kept !== undefined)
     assert.equal(kept.name, isNewestWhole ? 'snapshot.100000011' : 'snapshot.10000000c')
     await purgeBefore(disk, dirs, kept)
     assert.equal((await disk.list(DIR)).length, isNewestWhole ? 2 : 4)
-    assert.equal(await onlyNeeded(disk, dirs, noCompression), undefined)
-    assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000014n)
+    assert.equal(await newestIntactSnapshot(disk, dirs, noCompression), undefined)
+    assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x100000014n)
     await disk.remove(kept.path)
     assert.deepEqual(await purgeBefore(disk, dirs, kept), [], 'it was truncated meanwhile')
   }
@@ -95,7 +95,7 @@ test('snapshots are removed before logs, each oldest first, so that an interrupt
     ['log.1', 'log.2', 'log.3'],
   )
   assert.deepEqual(
-    await purge(disk, dataDirs('/data'), 3),
+    await purgeOldFiles(disk, dataDirs('/data'), 3),
     ['snapshot.1', 'snapshot.2', 'log.1', 'log.2'].map(name => `${DIR}/${name}`),
   )
 })

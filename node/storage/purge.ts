@@ -4,22 +4,22 @@ import type { Compression, Disk } from './disk.ts'
 import type { DataDirs } from './file-names.ts'
 import { listLogs, listSnapshots, type SnapshotFile, type StorageFile } from './file-names.ts'
 import { checkSnapshot } from './snapshot.ts'
-import { maybeValid } from './snapshot-format.ts'
-import { filesFrom } from './txn-log.ts'
+import { looksLikeSnapshot } from './snapshot-format.ts'
+import { logFilesFromZxid } from './txn-log.ts'
 
 /** The minimum value of `autopurge.snapRetainCount`. */
 export const PURGE_RETAIN_MIN = 3
 
 /**
- * Keeps the `retain` newest snapshots that pass `maybeValid`, and all logs that are needed to
- * replay from the oldest of them. If there are fewer snapshots, nothing is removed. Returns the
+ * Keeps the `retain` newest snapshots that pass `looksLikeSnapshot`, and all logs that are needed
+ * to replay from the oldest of them. If there are fewer snapshots, nothing is removed. Returns the
  * paths removed. It is safe to call this while snapshots and logs are being written.
  */
-export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise<string[]> {
+export async function purgeOldFiles(disk: Disk, dirs: DataDirs, retain: number): Promise<string[]> {
   const keep = Math.max(retain, PURGE_RETAIN_MIN)
   let valid = 0
   for (const file of await listSnapshots(disk, dirs.snapshots)) {
-    if (await maybeValid(disk, file)) valid += 1
+    if (await looksLikeSnapshot(disk, file)) valid += 1
     if (valid === keep) return purgeBefore(disk, dirs, file)
   }
   return []
@@ -30,14 +30,14 @@ export async function purge(disk: Disk, dirs: DataDirs, retain: number): Promise
  * is full. Returns undefined if there are no older files to remove. All checksums of the snapshot
  * are verified, because there will be no older snapshot to fall back on.
  */
-export async function onlyNeeded(
+export async function newestIntactSnapshot(
   disk: Disk,
   dirs: DataDirs,
   compression: Compression,
 ): Promise<SnapshotFile | undefined> {
   const snapshots = await listSnapshots(disk, dirs.snapshots)
   for (const file of snapshots) {
-    if (!(await maybeValid(disk, file))) continue
+    if (!(await looksLikeSnapshot(disk, file))) continue
     if ((await notNeeded(disk, dirs, snapshots, file)).length === 0) return undefined
     const trailer = await checkSnapshot(disk, compression, file).catch(() => undefined)
     if (trailer !== undefined) return file
@@ -75,7 +75,7 @@ async function notNeeded(
   { zxid: least }: StorageFile,
 ): Promise<StorageFile[]> {
   const logs = await listLogs(disk, dirs.logs)
-  const needed = new Set(filesFrom(logs, least))
+  const needed = new Set(logFilesFromZxid(logs, least))
   return [
     ...snapshots.filter(file => file.zxid < least).reverse(),
     ...logs.filter(file => !needed.has(file)),

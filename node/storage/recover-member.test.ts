@@ -2,19 +2,24 @@ import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { hex, makeZxid, type Zxid } from '../../lib/wire/ids.ts'
-import { databaseAt } from './discard.ts'
+import { loadDatabaseAt } from './discard.ts'
 import { DiskRecords } from './disk-records.ts'
 import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { recoverMember } from './recover-member.ts'
-import { type Recovered, type RecoveryOptions, recover, writeBase } from './recovery.ts'
+import {
+  type RecoveredDatabase,
+  type RecoveryOptions,
+  recoverDatabase,
+  writeFirstSnapshot,
+} from './recovery.ts'
 import { StorageError } from './storage-error.ts'
 import { crashEverywhere, DIR, memberWith, type Past, pathOf } from './testing/members.ts'
 import { newDatabase, RecordingLog, recoveryOptions } from './testing/world.ts'
 
 const DAMAGED = new URL('./testdata/recovery/', import.meta.url)
 
-interface Start extends Recovered {
+interface Start extends RecoveredDatabase {
   readonly records: DiskRecords
 }
 
@@ -54,7 +59,7 @@ for (const { lost, left, snapshots } of GONE) {
     const disk = await memberWith({ ...EPOCHS, snapshots })
     const files = (await disk.list(DIR)).sort()
     await disk.remove(`${DIR}/${lost}`)
-    await assert.rejects(recover(recoveryOptions(disk)), { kind: 'gap' }, 'standalone')
+    await assert.rejects(recoverDatabase(recoveryOptions(disk)), { kind: 'gap' }, 'standalone')
     await assert.rejects(start(disk, { hasOthers: false }), { kind: 'gap' }, 'the only voter')
     const log = new RecordingLog()
     const { lastZxid, database, records } = await start(disk, { log })
@@ -103,7 +108,7 @@ test('wrong digests at the start of an epoch cause no truncation', async () => {
 test('with transactions missing within an epoch, the member starts with those before the gap', async () => {
   const disk = await memberWith({ ...EPOCHS, rolls: [...ENDS, makeZxid(2, 2), makeZxid(2, 4)] })
   await disk.remove(`${DIR}/log.200000003`)
-  await assert.rejects(recover(recoveryOptions(disk)), StorageError)
+  await assert.rejects(recoverDatabase(recoveryOptions(disk)), StorageError)
   const { lastZxid, records } = await start(disk)
   assert.deepEqual([lastZxid, records.isIncomplete], [makeZxid(2, 2), true])
   assert.deepEqual(await asideOf(disk), [
@@ -138,10 +143,10 @@ test('the missing end of an epoch is detected behind a fuzzy snapshot', async ()
   const disk = await memberWith({ ...EPOCHS, zxids: ZXIDS, rolls, snapshots: [makeZxid(1, 4)] })
   // The snapshot was begun at 2 and shows transactions up to 4.
   await disk.rename(`${DIR}/snapshot.100000004`, `${DIR}/snapshot.100000002`)
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, ENDS[2])
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, ENDS[2])
   for (const lost of ['log.100000004', 'log.100000001']) {
     await disk.remove(`${DIR}/${lost}`)
-    await assert.rejects(recover(recoveryOptions(disk)), { kind: 'gap' }, lost)
+    await assert.rejects(recoverDatabase(recoveryOptions(disk)), { kind: 'gap' }, lost)
   }
   const { lastZxid, records } = await start(disk)
   assert.deepEqual([lastZxid, records.isIncomplete], [0n, true])
@@ -158,11 +163,11 @@ test('a fuzzy snapshot that was restored without its log is no hole for the next
 test('a hole behind a snapshot from a leader is detected, if the member has served since', async () => {
   const disk = await memberWith({ ...EPOCHS, rolls: [makeZxid(1, 3), ...ENDS] })
   const options = recoveryOptions(disk)
-  await writeBase(options, (await databaseAt(options, makeZxid(1, 3)))!)
+  await writeFirstSnapshot(options, (await loadDatabaseAt(options, makeZxid(1, 3)))!)
   const servedZxid = ENDS[2]
-  assert.equal((await recover({ ...options, servedZxid })).lastZxid, ENDS[2])
+  assert.equal((await recoverDatabase({ ...options, servedZxid })).lastZxid, ENDS[2])
   await disk.remove(`${DIR}/log.100000004`)
-  await assert.rejects(recover({ ...options, servedZxid }), { kind: 'gap' })
+  await assert.rejects(recoverDatabase({ ...options, servedZxid }), { kind: 'gap' })
 })
 
 test('with any bit of its only snapshot flipped, a voter starts without data and vote', async () => {
@@ -226,7 +231,7 @@ for (const name of readdirSync(DAMAGED).filter(entry => /^\d\d-/.test(entry))) {
       }
       return disk
     }
-    const alone = await recover(recoveryOptions(fill())).catch((error: unknown) => error)
+    const alone = await recoverDatabase(recoveryOptions(fill())).catch((error: unknown) => error)
     const disk = fill()
     const found = await start(disk).catch((error: unknown) => error)
     if (alone instanceof StorageError && !disk.paths.some(path => path.includes('/snapshot.'))) {
@@ -239,9 +244,14 @@ for (const name of readdirSync(DAMAGED).filter(entry => /^\d\d-/.test(entry))) {
       assert.deepEqual([lastZxid, records.isIncomplete], [alone.after ?? 0n, true])
       const [folder] = await disk.listDirs('/data/set-aside')
       const dirs = dataDirs(`/data/set-aside/${folder}`)
-      await assert.rejects(recover(recoveryOptions(disk, { dirs })), { message: /set-aside/ })
+      await assert.rejects(recoverDatabase(recoveryOptions(disk, { dirs })), {
+        message: /set-aside/,
+      })
     } else {
-      assert.deepEqual([lastZxid, records.isIncomplete], [(alone as Recovered).lastZxid, false])
+      assert.deepEqual(
+        [lastZxid, records.isIncomplete],
+        [(alone as RecoveredDatabase).lastZxid, false],
+      )
       assert.deepEqual(await disk.listDirs('/data/set-aside'), [])
     }
   })

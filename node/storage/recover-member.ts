@@ -12,27 +12,32 @@ import { listLogs, listSnapshots } from './file-names.ts'
 import { forgetHole, readHole, recordHole } from './hole.ts'
 import { recordLogLocation } from './log-location.ts'
 import { findLostLog } from './lost-log.ts'
-import { loadSnapshot, type Recovered, type RecoveryOptions, recover } from './recovery.ts'
+import {
+  loadSnapshot,
+  type RecoveredDatabase,
+  type RecoveryOptions,
+  recoverDatabase,
+} from './recovery.ts'
 import { setAside } from './set-aside.ts'
 import { checkSnapshot } from './snapshot.ts'
 import { StorageError } from './storage-error.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
 
 /**
- * Calls `recover`. If that fails because of damaged files, repairs them and tries again. `attempt`
- * returns fresh options for each try. Rejects if transactions are lost and no other voter can send
- * them, or if a copy of the damaged data can't be saved.
+ * Calls `recoverDatabase`. If that fails because of damaged files, repairs them and tries again.
+ * `attempt` returns fresh options for each try. Rejects if transactions are lost and no other voter
+ * can send them, or if a copy of the damaged data can't be saved.
  */
 export async function recoverMember(
   attempt: () => RecoveryOptions,
   records: DiskRecords,
-): Promise<Recovered> {
+): Promise<RecoveredDatabase> {
   for (;;) {
     const options = { ...attempt(), servedZxid: records.committed }
     const { disk, dirs } = options
     await recordLostLog(options, records)
     try {
-      const recovered = await recover(options)
+      const recovered = await recoverDatabase(options)
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLogLocation(options)

@@ -7,9 +7,9 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { recover } from './recovery.ts'
+import { recoverDatabase } from './recovery.ts'
 import { startSnapshot } from './snapshot.ts'
-import { adviceFor, StorageError } from './storage-error.ts'
+import { adviceForStorageError, StorageError } from './storage-error.ts'
 import {
   createTxn,
   newDatabase,
@@ -96,7 +96,7 @@ test('there are thirty damaged directories', () => assert.equal(expected.length,
 for (const { case: name, restore } of expected) {
   test(`damaged directory ${name}`, async () => {
     const log = new RecordingLog()
-    const running = recover(recoveryOptions(diskOf(name), { log }))
+    const running = recoverDatabase(recoveryOptions(diskOf(name), { log }))
     const refused =
       STRICTER.get(name) ?? (restore.result === 'error' ? REFUSED.get(name) : undefined)
     if (refused !== undefined) {
@@ -139,7 +139,7 @@ test('a snapshot that does not load leaves no sessions in the database', async (
   const newer = disk.peek(`${DIR}/snapshot.100000002`)
   newer[newer.length >> 1]! ^= 1
   disk.poke(`${DIR}/snapshot.100000002`, newer)
-  const recovered = await recover(recoveryOptions(disk))
+  const recovered = await recoverDatabase(recoveryOptions(disk))
   assert.equal(recovered.lastZxid, 0x100000001n)
   assert.equal(recovered.database.sessions.size, 0)
 })
@@ -147,14 +147,14 @@ test('a snapshot that does not load leaves no sessions in the database', async (
 // In ZOOKEEPER-2332 and 1621, an empty log after a crash kept the member from starting.
 test('a last log file without records is removed', async () => {
   const disk = diskOf('15-empty-last-file')
-  await recover(recoveryOptions(disk))
+  await recoverDatabase(recoveryOptions(disk))
   assert.deepEqual((await disk.list(DIR)).sort(), ['log.100000001', 'snapshot.0'])
 })
 
 test('a last log file with only zeros counts as empty', async () => {
   const disk = diskOf('00-ok')
   disk.poke(`${DIR}/log.200000001`, new Uint8Array(5_000))
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x100000023n)
   assert.deepEqual((await disk.list(DIR)).sort(), ['log.100000001', 'snapshot.0'])
 })
 
@@ -166,7 +166,7 @@ test('a newest log with a torn header counts as empty', async () => {
       bytes.set(header.slice(0, Math.min(length, size)))
       const disk = diskOf('00-ok')
       disk.poke(`${DIR}/log.200000001`, bytes)
-      assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
+      assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x100000023n)
       assert.equal(await disk.size(`${DIR}/log.200000001`), undefined)
     }
   }
@@ -178,7 +178,7 @@ test('manual copies beside the logs are ignored, with a warning', async () => {
   const names = ['log.bak', 'log.1.gz', 'log.1~', 'log.100000001.bak', 'log.ffffffffffffffff']
   // Newer or older, complete or not: none of these files counts.
   for (const name of names) disk.poke(`${DIR}/${name}`, new Uint8Array(100).fill(7))
-  const recovered = await recover(recoveryOptions(disk, { log }))
+  const recovered = await recoverDatabase(recoveryOptions(disk, { log }))
   assert.equal(hex(recovered.database.tree.digest), '0x8fd088fb7')
   assert.equal(log.events.filter(event => event.includes('is ignored')).length, names.length)
   assert.equal((await disk.list(DIR)).length, names.length + 3)
@@ -186,7 +186,7 @@ test('manual copies beside the logs are ignored, with a warning', async () => {
 
 test('a new member writes snapshot.0', async () => {
   const disk = new MemoryDisk()
-  const recovered = await recover(recoveryOptions(disk))
+  const recovered = await recoverDatabase(recoveryOptions(disk))
   assert.equal(recovered.snapshot?.name, 'snapshot.0')
   assert.equal(recovered.lastZxid, 0n)
   disk.crash()
@@ -201,7 +201,7 @@ for (const autocreate of [true, false]) {
     for (const file of await disk.list(DIR)) if (file !== name) await disk.remove(`${DIR}/${file}`)
     for (const size of [disk.peek(`${DIR}/${name}`).length >> 1, 0]) {
       await disk.truncate(`${DIR}/${name}`, size)
-      const running = recover(recoveryOptions(disk, { autocreate }))
+      const running = recoverDatabase(recoveryOptions(disk, { autocreate }))
       assert.match(await refusal(running), /^missing version-2 /)
     }
     assert.deepEqual(await disk.list(DIR), [name])
@@ -211,31 +211,31 @@ for (const autocreate of [true, false]) {
 test('an interrupted first start is repeated', async () => {
   const disk = new MemoryDisk()
   disk.poke(`${DIR}/snapshot.0`, new Uint8Array(20))
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0n)
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0n)
 })
 
 test('an empty directory of a member that may have lost its disk is not trusted', async () => {
   const disk = new MemoryDisk()
-  const recovered = await recover(recoveryOptions(disk, { autocreate: false }))
+  const recovered = await recoverDatabase(recoveryOptions(disk, { autocreate: false }))
   assert.equal(recovered.lastZxid, -1n)
   assert.deepEqual(await disk.list(DIR), [])
 })
 
 test('a missing directory is created only if the configuration allows it', async () => {
   const options = recoveryOptions(new MemoryDisk(), { createDirs: false })
-  assert.match(await refusal(recover(options)), /^io version-2 undefined$/)
+  assert.match(await refusal(recoverDatabase(options)), /^io version-2 undefined$/)
 })
 
 test('the marker initialize is valid for one start', async () => {
   const disk = new MemoryDisk()
   disk.poke('/data/initialize', new Uint8Array(0))
-  assert.equal((await recover(recoveryOptions(disk, { autocreate: false }))).lastZxid, 0n)
+  assert.equal((await recoverDatabase(recoveryOptions(disk, { autocreate: false }))).lastZxid, 0n)
   assert.equal(await disk.size('/data/initialize'), undefined)
 })
 
 test('a log without a snapshot is replayed with snapshot.trust.empty', async () => {
   const options = recoveryOptions(diskOf('20-no-snapshot'), { trustEmptySnapshot: true })
-  const recovered = await recover(options)
+  const recovered = await recoverDatabase(options)
   assert.equal(recovered.lastZxid, 0x100000023n)
   assert.equal(recovered.snapshot, null)
 })
@@ -244,20 +244,21 @@ test('files in the wrong directory are reported as a configuration error', async
   const disk = diskOf('00-ok')
   const dirs = { snapshots: DIR, logs: '/logs/version-2', marker: '/logs' }
   assert.match(
-    await refusal(recover(recoveryOptions(disk, { dirs }))),
+    await refusal(recoverDatabase(recoveryOptions(disk, { dirs }))),
     /^misplaced log\.100000001 /,
   )
 })
 
 test("a copy of a running member's log loads once it is truncated as advised", async () => {
   const disk = diskOf('12-middle-zeros')
-  const error = await recover(recoveryOptions(disk)).catch((cause: unknown) => cause)
+  const error = await recoverDatabase(recoveryOptions(disk)).catch((cause: unknown) => cause)
   assert.ok(error instanceof StorageError)
-  const [, size, file] = /truncate -s (\d+) (\S+)$/.exec(adviceFor(error, false) ?? '') ?? []
+  const [, size, file] =
+    /truncate -s (\d+) (\S+)$/.exec(adviceForStorageError(error, false) ?? '') ?? []
   assert.equal(file, `${DIR}/log.100000001`)
   await disk.truncate(file, Number(size))
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x10000000an)
-  assert.match(adviceFor(error, true) ?? '', /move version-2 out of both/)
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x10000000an)
+  assert.match(adviceForStorageError(error, true) ?? '', /move version-2 out of both/)
 })
 
 test('a torn last record is dropped, wherever it ends', async () => {
@@ -270,7 +271,7 @@ test('a torn last record is dropped, wherever it ends', async () => {
     const torn = new Uint8Array(whole.length)
     torn.set(records.subarray(0, cut))
     disk.poke(`${DIR}/log.100000001`, torn)
-    const recovered = await recover(recoveryOptions(disk))
+    const recovered = await recoverDatabase(recoveryOptions(disk))
     assert.equal(recovered.lastZxid, 0x100000022n, `cut at ${cut}`)
     cuts += 1
   }
@@ -299,7 +300,7 @@ test('after a torn record, recovery continues with the next file if nothing is m
   await disk.remove(`${DIR}/log.10000000d`)
   disk.poke(`${DIR}/log.10000000c`, joined)
   const log = new RecordingLog()
-  const recovered = await recover(recoveryOptions(disk, { log }))
+  const recovered = await recoverDatabase(recoveryOptions(disk, { log }))
   assert.equal(hex(recovered.database.tree.digest), '0x8fd088fb7')
   assert.match(log.events.join('\n'), /incomplete last record is ignored \S+\/log\.100000001 /)
 })
@@ -307,8 +308,8 @@ test('after a torn record, recovery continues with the next file if nothing is m
 test('transactions that were logged twice are applied once', async () => {
   const disk = diskOf('13-two-files')
   disk.poke(`${DIR}/log.10000000c`, readFileSync(new URL('13-two-files/log.100000001', CASES)))
-  const recovered = await recover(recoveryOptions(disk))
-  const withoutCopy = await recover(recoveryOptions(diskOf('13-two-files')))
+  const recovered = await recoverDatabase(recoveryOptions(disk))
+  const withoutCopy = await recoverDatabase(recoveryOptions(diskOf('13-two-files')))
   assert.equal(recovered.txnsReplayed, withoutCopy.txnsReplayed)
   assert.equal(hex(recovered.database.tree.digest), '0x8fd088fb7')
 })
@@ -317,7 +318,7 @@ test('an old copy of a log beside the log removes nothing', async () => {
   const disk = diskOf('25-snap-no-digest-sections')
   const path = `${DIR}/log.100000001`
   disk.poke(`${path}.bak`, disk.peek(path).subarray(0, 16))
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x100000023n)
 })
 
 test('a digest mismatch is reported, and recovery continues', async () => {
@@ -328,14 +329,14 @@ test('a digest mismatch is reported, and recovery continues', async () => {
     database.tree.setConfig(new Uint8Array([1]), 0n, 0)
     return database
   }
-  const recovered = await recover(recoveryOptions(disk, { log, newDatabase: other }))
+  const recovered = await recoverDatabase(recoveryOptions(disk, { log, newDatabase: other }))
   assert.equal(recovered.lastZxid, zxid(0x100000023n))
 })
 
 test('replayed entries are passed on in order, with their bytes', async () => {
   const seen: bigint[] = []
   let bytes = 0
-  await recover(
+  await recoverDatabase(
     recoveryOptions(diskOf('25-snap-no-digest-sections'), {
       onReplayed: (txn, record) => {
         seen.push(txn.zxid)
@@ -356,9 +357,9 @@ test('what a killed process wrote and did not sync is durable after the next sta
   disk.poke(`${DIR}/snapshot.0`, full.peek(`${DIR}/snapshot.0`))
   const path = `${DIR}/log.100000001`
   await disk.writeFile(path, full.peek(path), { sync: false })
-  await recover(recoveryOptions(disk))
+  await recoverDatabase(recoveryOptions(disk))
   disk.crash()
-  assert.equal((await recover(recoveryOptions(disk))).lastZxid, 0x100000023n)
+  assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, 0x100000023n)
 })
 
 test('a snapshot that a killed process has just renamed is durable after the next start', async () => {
@@ -366,7 +367,7 @@ test('a snapshot that a killed process has just renamed is durable after the nex
   const path = `${DIR}/snapshot.0`
   await disk.writeFile(`${path}.tmp`, diskOf('00-ok').peek(path), { sync: true })
   await disk.rename(`${path}.tmp`, path)
-  await recover(recoveryOptions(disk))
+  await recoverDatabase(recoveryOptions(disk))
   disk.crash()
   assert.deepEqual(await disk.list(DIR), ['snapshot.0'])
 })
@@ -393,7 +394,7 @@ test('a replay returns the memory of deleted znodes before it creates larger one
   const file = await disk.openForWrite(`${DIR}/log.100000001`)
   await file.write(log.written())
   await file.close()
-  const { database } = await recover(recoveryOptions(disk, { trustEmptySnapshot: true }))
+  const { database } = await recoverDatabase(recoveryOptions(disk, { trustEmptySnapshot: true }))
   assert.equal(database.znodeCount, 120)
   const { reservedBytes } = database.tree.slabs
   assert.ok(reservedBytes < 30_000_000, `${reservedBytes} bytes for 20 MB of values`)
@@ -405,5 +406,5 @@ test('a failed assertion while a snapshot loads is not mistaken for a damaged fi
   t.mock.method(disk, 'read', (...args: Parameters<typeof read>) =>
     args[0].includes('snapshot.') && args[1] === 0 ? failInvariant('a bug') : read(...args),
   )
-  await assert.rejects(recover(recoveryOptions(disk)), InvariantError)
+  await assert.rejects(recoverDatabase(recoveryOptions(disk)), InvariantError)
 })

@@ -6,7 +6,7 @@
 import { InvariantError } from '../../lib/base/invariant.ts'
 import type { Clock, Log, Timers } from '../../lib/base/ports.ts'
 import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { ANY_FIELD, JuteError, Reader } from '../../lib/wire/reader.ts'
+import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../lib/wire/records/txn.ts'
 import type { Database } from '../tree/database.ts'
 import { DigestCheck } from '../tree/digest-check.ts'
@@ -16,13 +16,18 @@ import {
   type DataDirs,
   listLogs,
   listSnapshots,
-  listStrays,
+  listStrayFiles,
   type SnapshotFile,
   type StorageFile,
 } from './file-names.ts'
-import { LookAhead } from './look-ahead.ts'
-import { borrowedSnapshotSource, damage, readSnapshot, startSnapshot } from './snapshot.ts'
-import { type DigestPoint, maybeValid, type SnapshotTrailer } from './snapshot-format.ts'
+import { ReplayLookAhead } from './look-ahead.ts'
+import {
+  borrowedSnapshotSource,
+  readSnapshot,
+  snapshotReadError,
+  startSnapshot,
+} from './snapshot.ts'
+import { type DigestPoint, looksLikeSnapshot, type SnapshotTrailer } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
 import { type LogRecord, scanLogs } from './txn-log.ts'
 
@@ -81,7 +86,7 @@ export interface RecoveryOptions {
   readonly onReplayed?: (txn: Txn, record: LogRecord) => void
 }
 
-export interface Recovered {
+export interface RecoveredDatabase {
   readonly database: Database
   /**
    * The newest durable zxid. It is -1 if there is no data and the member can't be sure that it is
@@ -116,13 +121,13 @@ export interface Recovered {
  * means that a transaction is missing between the snapshot and the log, or inside the log. Apache
  * ignores such gaps. `missing` means that there is a log but no usable snapshot.
  */
-export async function recover(options: RecoveryOptions): Promise<Recovered> {
+export async function recoverDatabase(options: RecoveryOptions): Promise<RecoveredDatabase> {
   const { disk, dirs, log } = options
   for (const dir of [dirs.snapshots, dirs.logs]) await prepareDir(options, dir)
   await checkPlaces(disk, dirs)
   await removeInterrupted(disk, dirs.snapshots)
   for (const dir of new Set([dirs.snapshots, dirs.logs])) {
-    for (const name of await listStrays(disk, dir)) {
+    for (const name of await listStrayFiles(disk, dir)) {
       const file = `${dir}/${name}`
       log.warn('a file without the exact name of a transaction log or snapshot is ignored', {
         file,
@@ -132,7 +137,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
   const loaded = await loadSnapshot(options, null)
   const marked = await takeMarker(disk, dirs.marker)
   if (loaded !== null) {
-    return { ...(await replay(options, loaded, null)).recovered, isMarkedNew: marked }
+    return { ...(await replayLog(options, loaded, null)).recovered, isMarkedNew: marked }
   }
   const logs = await scanLogs({ disk, dir: dirs.logs, from: NO_ZXID, visit: () => false })
   if (logs.stopped) {
@@ -143,7 +148,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovered> {
       throw new StorageError('missing', dirs.snapshots, undefined, what)
     }
     const nothing = { database: options.newDatabase(), file: null, digest: null }
-    return (await replay(options, nothing, null)).recovered
+    return (await replayLog(options, nothing, null)).recovered
   }
   await refuseRemains(options)
   await removeEmptyLog(options, logs.emptyLastFile)
@@ -185,7 +190,7 @@ export async function loadSnapshot(
   for (const file of await listSnapshots(disk, dirs.snapshots)) {
     if (notAfter !== null && file.zxid > notAfter) continue
     if (candidates === SNAPSHOT_CANDIDATES_MAX) break
-    if (!(await maybeValid(disk, file))) {
+    if (!(await looksLikeSnapshot(disk, file))) {
       log.warn('snapshot is incomplete', { file: file.path })
       continue
     }
@@ -193,7 +198,7 @@ export async function loadSnapshot(
     const database = options.newDatabase()
     try {
       const trailer = await readSnapshot(borrowedSnapshotSource(disk, compression, file), database)
-      const touched = newestTrace(file, trailer)
+      const touched = newestZxidInSnapshot(file, trailer)
       if (notAfter !== null && touched > notAfter) {
         candidates -= 1
         log.warn('snapshot holds traces of newer transactions', {
@@ -206,7 +211,7 @@ export async function loadSnapshot(
       return { database, file, digest: trailer.digest }
     } catch (cause) {
       if (cause instanceof InvariantError) throw cause
-      const error = damage(file, cause)
+      const error = snapshotReadError(file, cause)
       newestDamage ??= error
       log.warn('snapshot does not load', { file: file.path, error: error.message })
     }
@@ -220,7 +225,7 @@ export async function loadSnapshot(
  * Returns the zxid of the newest transaction whose changes may be in the snapshot. Snapshots are
  * fuzzy, so this can be later than the zxid in the file's name.
  */
-export function newestTrace(file: SnapshotFile, trailer: SnapshotTrailer): Zxid {
+export function newestZxidInSnapshot(file: SnapshotFile, trailer: SnapshotTrailer): Zxid {
   let newest = file.zxid
   for (const seen of [trailer.digest?.zxid, trailer.lastZxid]) {
     if (typeof seen === 'bigint' && seen > newest) newest = seen
@@ -235,16 +240,16 @@ export interface LogPosition {
 }
 
 interface Replayed {
-  readonly recovered: Recovered
+  readonly recovered: RecoveredDatabase
   /**
    * The position of the first record that wasn't replayed because it comes after the zxid
-   * `notAfter` (see `replay`). It is null if there is no such record.
+   * `notAfter` (see `replayLog`). It is null if there is no such record.
    */
   readonly cut: LogPosition | null
 }
 
 /** Applies the records after the snapshot, up to and including `notAfter` if it is given. */
-export async function replay(
+export async function replayLog(
   options: RecoveryOptions,
   base: LoadedSnapshot,
   notAfter: Zxid | null,
@@ -297,8 +302,8 @@ class Replay {
    * This reader returns views instead of copying values. That is safe, because each transaction is
    * applied before `scanLogs` reuses its buffer.
    */
-  readonly #reader: Reader = new Reader(undefined, ANY_FIELD, true)
-  readonly #ahead: LookAhead
+  readonly #reader: Reader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
+  readonly #ahead: ReplayLookAhead
   #txns = 0
   #uncompactedBytes = 0
 
@@ -306,7 +311,7 @@ class Replay {
     this.#options = options
     this.#base = base
     this.#notAfter = notAfter
-    this.#ahead = new LookAhead(base.database.tree)
+    this.#ahead = new ReplayLookAhead(base.database.tree)
     this.digests = new DigestCheck(base.database, base.digest, options.log)
     if (!base.database.tree.options.digestEnabled) return
     const emptyDigest = (): bigint => options.newDatabase().tree.digest
@@ -323,7 +328,7 @@ class Replay {
     // Skip the records up to and including the database's last zxid, because they have already been
     // applied. Applying one of them again would undo newer changes.
     if (record.zxid <= previous) return true
-    if (!follows(previous, record.zxid)) throw gapBefore(record, previous)
+    if (!canFollowZxid(previous, record.zxid)) throw gapBefore(record, previous)
     const txn = this.#parse(record)
     this.#ahead.from(this.#reader.view, record.start)
     this.gaps?.before(record)
@@ -347,7 +352,7 @@ class Replay {
     if (database.isWasteful) while (database.compact());
   }
 
-  result(): Recovered {
+  result(): RecoveredDatabase {
     const { database, file } = this.#base
     return {
       database,
@@ -375,7 +380,7 @@ class Replay {
  * Whether `next` can directly follow `previous`. It can if its counter is one higher, or if it is
  * the first transaction of a later epoch.
  */
-export function follows(previous: Zxid, next: Zxid): boolean {
+export function canFollowZxid(previous: Zxid, next: Zxid): boolean {
   if (next === previous + 1n) return true
   return epochOf(next) > epochOf(previous) && counterOf(next) === 1
 }
@@ -436,11 +441,14 @@ async function removeEmptyLog(options: RecoveryOptions, file: StorageFile | null
   await options.disk.syncDir(options.dirs.logs)
 }
 
-async function startEmpty(options: RecoveryOptions, isMarkedNew: boolean): Promise<Recovered> {
+async function startEmpty(
+  options: RecoveryOptions,
+  isMarkedNew: boolean,
+): Promise<RecoveredDatabase> {
   const database = options.newDatabase()
   options.onNew?.(database)
   let snapshot: SnapshotFile | null = null
-  if (isMarkedNew || options.autocreate) snapshot = await writeBase(options, database)
+  if (isMarkedNew || options.autocreate) snapshot = await writeFirstSnapshot(options, database)
   else database.lastZxid = zxid(-1n)
   const { lastZxid } = database
   return { database, lastZxid, snapshot, txnsReplayed: 0, digestMismatches: 0, isMarkedNew }
@@ -451,7 +459,7 @@ async function startEmpty(options: RecoveryOptions, isMarkedNew: boolean): Promi
  * received from a leader. The snapshot contains no digest, because a received tree may already
  * include changes from transactions that arrive later.
  */
-export function writeBase(
+export function writeFirstSnapshot(
   options: RecoveryOptions,
   database: Database,
   onProgress?: () => void,

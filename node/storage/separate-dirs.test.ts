@@ -4,12 +4,12 @@ import { test } from 'node:test'
 import { discardAll, installDatabase } from './discard.ts'
 import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { purge } from './purge.ts'
-import { type RecoveryOptions, recover } from './recovery.ts'
+import { purgeOldFiles } from './purge.ts'
+import { type RecoveryOptions, recoverDatabase } from './recovery.ts'
 import { setAside } from './set-aside.ts'
 import { at, DIR, member } from './testing/members.ts'
 import { createTxn, newDatabase, recoveryOptions } from './testing/world.ts'
-import { truncate } from './truncate.ts'
+import { truncateHistory } from './truncate.ts'
 
 const dirs = dataDirs('/data', '/log')
 const log = (counter: number) => `${dirs.logs}/log.${at(counter).toString(16)}`
@@ -35,8 +35,8 @@ type Work = (options: RecoveryOptions) => Promise<unknown>
 
 const CASES: readonly [name: string, Work, files: readonly string[], last: bigint][] = [
   ['a start', async () => {}, [...[1, 5, 7, 8].map(snapshot), ...[1, 4, 7].map(log)], at(9)],
-  ['a TRUNC within a log', of => truncate(of, at(4)), [snapshot(1), log(1), log(4)], at(4)],
-  ['a TRUNC between two logs', of => truncate(of, at(3)), [snapshot(1), log(1)], at(3)],
+  ['a TRUNC within a log', of => truncateHistory(of, at(4)), [snapshot(1), log(1), log(4)], at(4)],
+  ['a TRUNC between two logs', of => truncateHistory(of, at(3)), [snapshot(1), log(1)], at(3)],
   ['a SNAP', installSnap, [snapshot(2)], at(2)],
   ['discarding everything', discardAll, [], 0n],
 ]
@@ -45,16 +45,16 @@ for (const [name, work, files, last] of CASES) {
   test(`both directories survive a power loss after ${name}`, async () => {
     const disk = await killedMember()
     const options = recoveryOptions(disk, { dirs })
-    await recover(options)
+    await recoverDatabase(options)
     await work(options)
     disk.crash()
     deepEqual(disk.paths.toSorted(), files)
-    if (files.length > 0) equal((await recover(options)).lastZxid, last)
+    if (files.length > 0) equal((await recoverDatabase(options)).lastZxid, last)
   })
 }
 
 test('a purge removes old files from both directories', async () => {
-  deepEqual(await purge(await killedMember(), dirs, 3), [snapshot(1), log(1)])
+  deepEqual(await purgeOldFiles(await killedMember(), dirs, 3), [snapshot(1), log(1)])
 })
 
 test('data that was set aside on two volumes survives a power loss', async () => {
@@ -85,16 +85,16 @@ test('the file initialize counts for one start, even if the power fails after it
   const disk = await killedMember()
   const options = recoveryOptions(disk, { dirs })
   disk.poke('/log/initialize', new Uint8Array())
-  equal((await recover(options)).isMarkedNew, true)
+  equal((await recoverDatabase(options)).isMarkedNew, true)
   disk.crash()
-  equal((await recover(options)).isMarkedNew, false)
+  equal((await recoverDatabase(options)).isMarkedNew, false)
 })
 
 test('a start removes an interrupted snapshot, but not an interrupted epoch', async () => {
   const disk = await killedMember()
   const epoch = `${dirs.snapshots}/currentEpoch.tmp`
   for (const path of [`${snapshot(9)}.tmp`, epoch]) disk.poke(path, Uint8Array.of(0x31))
-  await recover(recoveryOptions(disk, { dirs }))
+  await recoverDatabase(recoveryOptions(disk, { dirs }))
   deepEqual(
     disk.paths.filter(path => path.endsWith('.tmp')),
     [epoch],

@@ -4,12 +4,12 @@ import { type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { discardAll } from './discard.ts'
 import { dataDirs } from './file-names.ts'
 import type { MemoryDisk } from './memory-disk.ts'
-import { type RecoveryOptions, recover } from './recovery.ts'
+import { type RecoveryOptions, recoverDatabase } from './recovery.ts'
 import { listSetAside, setAside } from './set-aside.ts'
 import { StorageError } from './storage-error.ts'
 import { at, crashEverywhere, DIR, member } from './testing/members.ts'
 import { RecordingLog, recoveryOptions } from './testing/world.ts'
-import { truncate } from './truncate.ts'
+import { truncateHistory } from './truncate.ts'
 
 const ASIDE = '/data/set-aside'
 
@@ -21,7 +21,7 @@ function clockFrom(second: number): RecoveryOptions['clock'] {
 
 /** The last transaction that a standalone member finds when it starts on a folder. */
 async function lastOf(disk: MemoryDisk, folder: string): Promise<Zxid> {
-  return (await recover(recoveryOptions(disk, { dirs: dataDirs(folder) }))).lastZxid
+  return (await recoverDatabase(recoveryOptions(disk, { dirs: dataDirs(folder) }))).lastZxid
 }
 
 test('data that is truncated afterwards is complete in the folder set aside', async () => {
@@ -29,7 +29,7 @@ test('data that is truncated afterwards is complete in the folder set aside', as
   const log = new RecordingLog()
   const options = recoveryOptions(disk, { log, clock: clockFrom(0) })
   await setAside(options, 'the leader has another history')
-  await truncate(options, at(8))
+  await truncateHistory(options, at(8))
   const folder = `${ASIDE}/2026-12-22T01-08-01Z`
   assert.match(
     log.events.join('\n'),
@@ -51,7 +51,7 @@ test('logs on a separate volume are set aside on that volume', async () => {
   const [name = ''] = await disk.listDirs(ASIDE)
   const places = dataDirs(`${ASIDE}/${name}`, `/logs/set-aside/${name}`)
   assert.equal((await disk.list(places.logs)).length, 2)
-  assert.equal((await recover(recoveryOptions(disk, { dirs: places }))).lastZxid, at(7))
+  assert.equal((await recoverDatabase(recoveryOptions(disk, { dirs: places }))).lastZxid, at(7))
   assert.deepEqual(await listSetAside(disk, dirs), [`${ASIDE}/${name}`])
   await disk.removeDir(`${ASIDE}/${name}`)
   assert.deepEqual(await listSetAside(disk, dirs), [`/logs/set-aside/${name}`])
@@ -62,7 +62,7 @@ test('no folder is removed for a new one, and names keep their order if the cloc
   for (const [done, second] of [50, 40, 30, 20, 10].entries()) {
     const options = recoveryOptions(disk, { clock: clockFrom(second) })
     await setAside(options, 'a test')
-    await truncate(options, at(8 - done))
+    await truncateHistory(options, at(8 - done))
   }
   const folders = await listSetAside(disk, dataDirs('/data'))
   const kept = await Promise.all(folders.map(folder => lastOf(disk, folder)))
@@ -73,7 +73,7 @@ test('a crash loop does not keep the same data again', async () => {
   const disk = await member(9, [4], [0, 6])
   const options = recoveryOptions(disk, { clock: clockFrom(0) })
   await setAside(options, 'another history')
-  await truncate(options, at(8))
+  await truncateHistory(options, at(8))
   for (let start = 0; start < 5; start++) await setAside(options, 'the same again')
   assert.equal((await disk.listDirs(ASIDE)).length, 2)
 })
@@ -100,7 +100,7 @@ test('power lost between any two steps loses nothing, and the next start works',
     await discardAll(recoveryOptions(disk))
   }
   const crashes = await crashEverywhere(source, discard, async (disk, isDone) => {
-    const { lastZxid } = await recover(recoveryOptions(disk, { trustEmptySnapshot: true }))
+    const { lastZxid } = await recoverDatabase(recoveryOptions(disk, { trustEmptySnapshot: true }))
     const aside = await disk.listDirs(ASIDE)
     const whole = lastZxid === at(12) ? '/data' : `${ASIDE}/${aside[0]}`
     assert.equal(await lastOf(disk, whole), at(12))

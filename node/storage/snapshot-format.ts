@@ -184,7 +184,7 @@ function readDigest(reader: Reader): DigestPoint {
  * that is empty or truncated fails this check. A truncated compressed file passes it, and the
  * damage is only noticed when the file is loaded.
  */
-export async function maybeValid(disk: Disk, file: SnapshotFile): Promise<boolean> {
+export async function looksLikeSnapshot(disk: Disk, file: SnapshotFile): Promise<boolean> {
   const size = await disk.size(file.path)
   if (size === undefined || size < PLAIN_MIN_BYTES) return false
   switch (file.method) {

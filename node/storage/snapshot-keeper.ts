@@ -7,7 +7,7 @@ import type { Compression, Disk, SnapshotMethod } from './disk.ts'
 import { type DataDirs, listLogs, listSnapshots, type SnapshotFile } from './file-names.ts'
 import { SnapshotCancelled, type SnapshotWrite, startSnapshot, TooManyChanges } from './snapshot.ts'
 import { SnapshotSchedule } from './snapshot-schedule.ts'
-import { filesFrom } from './txn-log.ts'
+import { logFilesFromZxid } from './txn-log.ts'
 
 /**
  * A restart should have to replay at most this many log files after the newest snapshot. The two
@@ -257,7 +257,7 @@ export class SnapshotKeeper {
       const [newest] = await listSnapshots(disk, dirs.snapshots)
       if (newest === undefined || newest.zxid >= reopenedAt) return
       const older = (await listLogs(disk, dirs.logs)).filter(file => file.zxid <= reopenedAt)
-      if (filesFrom(older, zxid(newest.zxid + 1n)).length < LOGS_PER_SNAPSHOT_MAX) return
+      if (logFilesFromZxid(older, zxid(newest.zxid + 1n)).length < LOGS_PER_SNAPSHOT_MAX) return
     } catch (error) {
       log.warn('the log files cannot be counted', { error: String(error) })
     }

@@ -15,7 +15,7 @@ import type { ByteSink, ByteSource, Compression, SnapshotMethod } from './disk.t
 import { listSnapshots, type SnapshotFile } from './file-names.ts'
 import { LogWriter } from './log-writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { recover } from './recovery.ts'
+import { recoverDatabase } from './recovery.ts'
 import {
   checkSnapshot,
   readSnapshot,
@@ -23,9 +23,9 @@ import {
   type SnapshotWrite,
   snapshotSource,
   startSnapshot,
-  unnamedSource,
+  unnamedSnapshotSource,
 } from './snapshot.ts'
-import { maybeValid, SnapshotParser } from './snapshot-format.ts'
+import { looksLikeSnapshot, SnapshotParser } from './snapshot-format.ts'
 import {
   createTxn,
   frozenClock,
@@ -176,7 +176,7 @@ for (const [name, method, json] of SNAPSHOTS) {
     const disk = new MemoryDisk()
     disk.poke(`${DIR}/${name}`, bytesOf(name))
     const file: SnapshotFile = { name, path: `${DIR}/${name}`, zxid: zxid(0n), method }
-    assert.equal(await maybeValid(disk, file), true)
+    assert.equal(await looksLikeSnapshot(disk, file), true)
     const stream = await drain(snapshotSource(disk, wholeGzip, file))
     const parsed = JSON.parse(readFileSync(new URL(`${json}.json`, DISK), 'utf8')) as SnapshotJson
     const { computedTreeDigest, ...expected } = parsed
@@ -432,7 +432,7 @@ test('a fuzzy snapshot and the log after it give the same tree', async () => {
         }
         await settle()
         const events = new RecordingLog()
-        const recovered = await recover(recoveryOptions(disk, { log: events }))
+        const recovered = await recoverDatabase(recoveryOptions(disk, { log: events }))
         assert.deepEqual(failures, [])
         assert.equal(hex(recovered.database.tree.digest), hex(live.tree.digest))
         assert.equal(recovered.database.tree.nodeCount, live.tree.nodeCount)
@@ -523,7 +523,7 @@ test('a restore recognises the compression by the first byte', async () => {
   for (const suffix of ['', '.gz', '.snappy']) {
     const database = newDatabase()
     const stored = sourceOf(bytesOf(`snapshot.100000023${suffix}`), 500)
-    await readSnapshot(await unnamedSource(stored, wholeGzip), database)
+    await readSnapshot(await unnamedSnapshotSource(stored, wholeGzip), database)
     assert.equal(hex(database.tree.digest), '0x8fd088fb7', suffix)
   }
 })

@@ -283,7 +283,7 @@ function unpacked(
 /**
  * Decompresses a snapshot that has no file name, using its first byte to detect the compression.
  */
-export async function unnamedSource(
+export async function unnamedSnapshotSource(
   stored: ByteSource,
   compression: Compression,
 ): Promise<ByteSource> {
@@ -330,7 +330,7 @@ export async function checkSnapshot(
   try {
     return await parse(borrowedSnapshotSource(disk, compression, file), NOTHING)
   } catch (cause) {
-    throw damage(file, cause)
+    throw snapshotReadError(file, cause)
   }
 }
 
@@ -344,7 +344,7 @@ async function parse(source: ByteSource, target: TreeTarget): Promise<SnapshotTr
 }
 
 /** The StorageError for a failed read of a snapshot. */
-export function damage(file: SnapshotFile, cause: unknown): StorageError {
+export function snapshotReadError(file: SnapshotFile, cause: unknown): StorageError {
   if (!(cause instanceof JuteError)) return ioError(file.path, undefined, cause)
   return new StorageError('corrupt', file.path, undefined, cause.message)
 }

@@ -1,4 +1,4 @@
-import { messageOf } from '../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 
 /**
@@ -57,7 +57,7 @@ export class StorageError extends Error {
  * Returns what an administrator can do about files that don't load, or undefined if the error isn't
  * about damage.
  */
-export function adviceFor(error: StorageError, hasOthers: boolean): string | undefined {
+export function adviceForStorageError(error: StorageError, hasOthers: boolean): string | undefined {
   const { kind, file, offset } = error
   if (kind === 'abandonedLog') {
     return (
@@ -95,25 +95,26 @@ export function adviceFor(error: StorageError, hasOthers: boolean): string | und
 }
 
 /** Whether an error means that the disk is full, or that the user's quota is used up. */
-export function isFull(error: unknown): boolean {
+export function isDiskFullError(error: unknown): boolean {
   return /ENOSPC|EDQUOT/.test(String(error))
 }
 
 /** Repeats `work` as long as the disk is full and `reclaimSpace` says that there is space now. */
-export async function retryWhileFull<T>(
+export async function retryWhileDiskFull<T>(
   work: () => Promise<T>,
   reclaimSpace: (() => Promise<boolean>) | undefined,
 ): Promise<T> {
   try {
     return await work()
   } catch (error) {
-    if (reclaimSpace === undefined || !isFull(error) || !(await reclaimSpace())) throw error
-    return retryWhileFull(work, reclaimSpace)
+    if (reclaimSpace === undefined || !isDiskFullError(error) || !(await reclaimSpace()))
+      throw error
+    return retryWhileDiskFull(work, reclaimSpace)
   }
 }
 
 /** Wraps a system error in a StorageError; a StorageError is returned unchanged. */
 export function ioError(file: string, offset: number | undefined, cause: unknown): StorageError {
   if (cause instanceof StorageError) return cause
-  return new StorageError('io', file, offset, messageOf(cause))
+  return new StorageError('io', file, offset, errorMessageOf(cause))
 }

@@ -6,14 +6,14 @@
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { counterOf, epochOf, type SessionId, sessionId } from '../../lib/wire/ids.ts'
-import { DEFAULT_MAX_FIELD, JuteError, Reader } from '../../lib/wire/reader.ts'
+import { DEFAULT_MAX_FIELD_BYTES, JuteError, Reader } from '../../lib/wire/reader.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { type AclTableEntry, writeAclEntry } from '../tree/acl-table.ts'
 import { Field } from '../tree/columns.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { Database } from '../tree/database.ts'
 import { readSnapshotNode, writeSnapshotNode } from '../tree/snapshot-node.ts'
-import { StillScan } from '../tree/still-scan.ts'
+import { PointInTimeScan } from '../tree/still-scan.ts'
 
 /**
  * The size of a chunk. One chunk is produced per turn of the event loop, which takes a few
@@ -58,7 +58,7 @@ export class TreeWriter {
   readonly #counter: number
   readonly #database: Database
   readonly #chunkBytes: number
-  readonly #still: StillScan | undefined
+  readonly #still: PointInTimeScan | undefined
   /** The buffer starts small, because most trees are much smaller than a chunk. */
   readonly #writer: Writer = new Writer(4096)
   readonly #chunks: Iterator<undefined>
@@ -74,7 +74,9 @@ export class TreeWriter {
     const lists = database.tree.acls.entries()
     this.#chunks = this.#write([...sessions.keys()], [...sessions.values()], lists)
     this.#still =
-      options.isStill === true ? new StillScan(database.tree, options.savedMaxBytes) : undefined
+      options.isStill === true
+        ? new PointInTimeScan(database.tree, options.savedMaxBytes)
+        : undefined
     database.tree.beginScan(this.#still)
   }
 
@@ -202,7 +204,7 @@ export class TreeParser {
    */
   #aclWalk: AclWalk | null = null
 
-  constructor(target: TreeTarget, maxField: number = DEFAULT_MAX_FIELD) {
+  constructor(target: TreeTarget, maxField: number = DEFAULT_MAX_FIELD_BYTES) {
     this.#target = target
     this.#maxField = maxField
     this.#reader = new Reader(this.#bytes, maxField)

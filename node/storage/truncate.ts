@@ -11,13 +11,13 @@ import { listLogs, listSnapshots } from './file-names.ts'
 import {
   type LogPosition,
   loadSnapshot,
-  newestTrace,
-  type Recovered,
+  newestZxidInSnapshot,
+  type RecoveredDatabase,
   type RecoveryOptions,
-  replay,
+  replayLog,
 } from './recovery.ts'
 import { checkSnapshot } from './snapshot.ts'
-import { maybeValid } from './snapshot-format.ts'
+import { looksLikeSnapshot } from './snapshot-format.ts'
 import { StorageError } from './storage-error.ts'
 import { LOG_HEADER_BYTES } from './txn-log.ts'
 
@@ -28,15 +28,15 @@ import { LOG_HEADER_BYTES } from './txn-log.ts'
  * Rejects with `io` when a disk operation fails: the member must stop, and may try again after a
  * restart. `beforeCut` runs after the checks have passed, and before any file is cut.
  */
-export async function truncate(
+export async function truncateHistory(
   options: RecoveryOptions,
   target: Zxid,
   beforeCut: () => Promise<void> = () => Promise.resolve(),
-): Promise<Recovered> {
+): Promise<RecoveredDatabase> {
   const { dirs } = options
   const base = await loadSnapshot(options, target)
   if (base === null) throw refused(dirs.snapshots, target, 'there is no snapshot before it')
-  const { recovered, cut } = await replay(options, base, target)
+  const { recovered, cut } = await replayLog(options, base, target)
   if (recovered.lastZxid !== target) {
     throw refused(dirs.logs, target, `the files lead to ${hex(recovered.lastZxid)}`)
   }
@@ -52,13 +52,13 @@ export async function removeSnapshotsAfter(options: RecoveryOptions, target: Zxi
   let removed = false
   for (const file of await listSnapshots(disk, dirs.snapshots)) {
     if (file.zxid <= target) {
-      if (!(await maybeValid(disk, file))) continue
+      if (!(await looksLikeSnapshot(disk, file))) continue
       const trailer = await checkSnapshot(disk, compression, file).catch(() => null)
       // A damaged snapshot is never loaded, so it needn't be removed. The snapshots are listed
       // newest first. Stop at the first intact one that has no change after `target`, because the
       // older ones can't have such a change either.
       if (trailer === null) continue
-      if (newestTrace(file, trailer) <= target) break
+      if (newestZxidInSnapshot(file, trailer) <= target) break
     }
     await disk.remove(file.path)
     removed = true

@@ -149,7 +149,7 @@ export class LogScan {
     const all = await listLogs(disk, dir)
     const done = this.#done
     const at = done === undefined ? -1 : all.findIndex(file => file.name === done.name)
-    const files = done === undefined ? filesFrom(all, from) : all.slice(at + 1)
+    const files = done === undefined ? logFilesFromZxid(all, from) : all.slice(at + 1)
     this.#isLast = files.length === 1
     const [file] = files
     return file === undefined ? undefined : new FileScan(this.#options, file)
@@ -160,7 +160,7 @@ export class LogScan {
  * Returns the files that may hold records from the zxid `from` on: the newest file that starts at
  * or before `from`, and all later files. `files` must be sorted oldest first.
  */
-export function filesFrom(files: readonly StorageFile[], from: Zxid): StorageFile[] {
+export function logFilesFromZxid(files: readonly StorageFile[], from: Zxid): StorageFile[] {
   const newest = files.findLast(file => file.zxid <= from)
   return newest === undefined ? [...files] : files.filter(file => file.zxid >= newest.zxid)
 }

@@ -4,12 +4,12 @@
  * which children are added and removed, and applies only those changes when it is next read.
  */
 import { invariant } from '../../lib/base/invariant.ts'
-import { copyRange, viewOf } from '../../lib/wire/views.ts'
+import { copyRange, dataViewOf } from '../../lib/wire/views.ts'
 import { type Columns, Field } from './columns.ts'
 import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
 import type { Slabs } from './slabs.ts'
 
-export interface Records {
+export interface ZnodeRecords {
   readonly columns: Columns
   readonly slabs: Slabs
 }
@@ -18,7 +18,7 @@ export interface Records {
  * The memory per child in addition to its name: its id, its size, and its share of the sets of
  * added and removed children.
  */
-export const CHILD_BYTES = 16
+export const CHILD_OVERHEAD_BYTES = 16
 /**
  * Arrays are allocated larger than needed by this factor, so that adding a child rarely requires a
  * new array.
@@ -32,7 +32,7 @@ const mayBeRemoved = new Uint8Array(4096)
 const FILTER_MASK = mayBeRemoved.length - 1
 
 export class ChildList {
-  readonly #tree: Records
+  readonly #tree: ZnodeRecords
   readonly #parent: number
   readonly #nameAt: number
   #names: SharedBytes | undefined = undefined
@@ -43,7 +43,7 @@ export class ChildList {
   #removed: Set<number> | undefined = undefined
   #sizeBytes = 0
 
-  constructor(tree: Records, parent: number) {
+  constructor(tree: ZnodeRecords, parent: number) {
     const { columns } = tree
     this.#tree = tree
     this.#parent = parent
@@ -181,7 +181,7 @@ export class ChildList {
   #write(names: SharedBytes, first: number): void {
     const { columns, slabs } = this.#tree
     const { bytes } = names
-    const view = viewOf(bytes)
+    const view = dataViewOf(bytes)
     for (let at = 2 * first; at < 2 * this.#count; at += 2) {
       const ref = columns.get(this.#children[at]!, Field.pathRef)
       const start = slabs.offset(ref) + this.#nameAt

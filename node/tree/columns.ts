@@ -3,7 +3,7 @@
  * arrays. Paths and values are stored in `slabs.ts`. A znode has no JavaScript object, so the
  * garbage collector has nothing to walk.
  */
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 
 /** Offsets in a record, in words. Longs take two words, high word first. */
 export const Field = {
@@ -244,7 +244,7 @@ export class Columns {
 
   /** Frees all memory at once. No record may be used afterwards. */
   discard(): void {
-    for (const page of this.#pages) giveBack(page)
+    for (const page of this.#pages) freeArrayNow(page)
   }
 
   #pageWithSpace(): number {
@@ -271,7 +271,7 @@ export class Columns {
 
   #dropIfEmpty(page: number): boolean {
     if (this.#used[page] !== 0 || this.#pages[page] === NO_PAGE) return false
-    giveBack(this.#pages[page]!)
+    freeArrayNow(this.#pages[page]!)
     this.#pages[page] = NO_PAGE
     this.#touchedCount -= this.#touched[page]!
     this.#touched[page] = 0
@@ -281,7 +281,7 @@ export class Columns {
 }
 
 /** A set of marked znode ids. It uses one byte per id, in an array that grows as needed. */
-export class Marks {
+export class ZnodeMarks {
   #bytes = new Uint8Array(1024)
 
   has(id: number): boolean {

@@ -8,7 +8,7 @@ import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
-import { type Continuation, TreeComparison } from './continuation.ts'
+import { type ContinuationVerdict, TreeComparison } from './continuation.ts'
 import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
 import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
@@ -24,7 +24,7 @@ function databaseOf(txns: readonly Txn[]): Database {
   return database
 }
 
-function isLater(next: Database, former: Database): Continuation {
+function isLater(next: Database, former: Database): ContinuationVerdict {
   return new TreeComparison(next, former, former.lastZxid, true).result()
 }
 
@@ -115,7 +115,7 @@ test('a fuzzy snapshot may have a top-level znode that its root has not counted'
 test('without a record of commits, only a deletion in the last epoch may be void', () => {
   const past = changes(1, '/a', '/b')
   const next = databaseOf([...past, ...changes(2, '/c')])
-  const from = (...txns: readonly Txn[]): Continuation =>
+  const from = (...txns: readonly Txn[]): ContinuationVerdict =>
     new TreeComparison(next, databaseOf(txns), undefined).result()
   assert.equal(from(...changes(1, '/a', '/b', '-/b')), 'unclear')
   assert.equal(from(...changes(1, '/a', '/b', '-/b', '/b')), 'unclear')

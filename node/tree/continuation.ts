@@ -21,7 +21,7 @@ const SAMPLE_COUNT = 1000
  *   that.
  * - `unrelated`: the trees don't contradict each other, but have nothing in common.
  */
-export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
+export type ContinuationVerdict = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
 
 /**
  * Decides whether a tree that is being received can be a later state of the tree that it replaces.
@@ -30,7 +30,7 @@ export type Continuation = 'yes' | 'behind' | 'unrelated' | 'unclear' | 'no'
  */
 export class TreeComparison {
   readonly next: Database
-  readonly #ofOldZnodes: Continuation
+  readonly #ofOldZnodes: ContinuationVerdict
   readonly #committed: bigint
   readonly #newest: readonly Witness[]
   /**
@@ -66,7 +66,7 @@ export class TreeComparison {
   }
 
   /** Returns the verdict. Call this when `next` is complete. */
-  result(): Continuation {
+  result(): ContinuationVerdict {
     const result = this.#ofOldZnodes === 'yes' ? this.#compareRoots() : this.#ofOldZnodes
     const isBehind = this.#newest.some(witness => lacks(this.next.tree, witness))
     return result === 'yes' && isBehind ? 'behind' : result
@@ -81,7 +81,7 @@ export class TreeComparison {
    * successor in which all those znodes were deleted. The root's cversion helps to tell the two
    * cases apart. In a real successor, it still counts the creation of the deleted znodes.
    */
-  #compareRoots(): Continuation {
+  #compareRoots(): ContinuationVerdict {
     const { tree, lastZxid } = this.next
     const ids = topLevel(tree)
     if (ids.some(id => includes(this.#marks, markOf(tree, id, tree)))) return 'yes'
@@ -109,9 +109,9 @@ function compareOldZnodes(
   next: Database,
   former: Database,
   committed: Zxid | undefined,
-): Continuation {
+): ContinuationVerdict {
   const { tree } = next
-  let result: Continuation = 'yes'
+  let result: ContinuationVerdict = 'yes'
   let count = 0
   for (let id = tree.beginScan(); id !== -1 && result !== 'no'; id = tree.nextInScan(id)) {
     const { czxid, ctime } = tree.stat(id)

@@ -5,14 +5,14 @@ import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import type { Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, READ_ONLY_ACL, type Stat } from '../../lib/wire/records/data.ts'
 import { type PathAndData, pathAndData } from '../../lib/wire/records/path-and-data.ts'
-import { NO_VIEW, viewOf } from '../../lib/wire/views.ts'
+import { dataViewOf, EMPTY_DATA_VIEW } from '../../lib/wire/views.ts'
 import { AclTable, OPEN_ACL_ID } from './acl-table.ts'
 import { Field, NO_PARENT } from './columns.ts'
 import { TreeDigest } from './digest.ts'
-import { IdList, Places } from './id-lists.ts'
+import { IdList, IdPositions } from './id-lists.ts'
 import { Ephemerals, OwnerKind, type OwnerRules, ownerKind } from './owner.ts'
 import { Quotas } from './quota.ts'
-import { NOT_FOUND, type OnMoved, ROOT, Znodes } from './znodes.ts'
+import { NOT_FOUND, type OnZnodeMoved, ROOT, Znodes } from './znodes.ts'
 
 export { NOT_FOUND, ROOT }
 
@@ -38,7 +38,7 @@ interface ChangeWitness {
  */
 export class DataTree extends Znodes {
   readonly acls: AclTable = new AclTable()
-  readonly #places = new Places()
+  readonly #places = new IdPositions()
   readonly ephemerals: Ephemerals = new Ephemerals(this.#places)
   readonly containers: IdList = new IdList(this.#places)
   readonly ttlNodes: IdList = new IdList(this.#places)
@@ -161,8 +161,8 @@ export class DataTree extends Znodes {
   }
 
   setData(id: number, data: Uint8Array | null, version: number): void {
-    if (data === null) this.setRange(id, NO_VIEW, 0, -1, version)
-    else this.setRange(id, viewOf(data), 0, data.length, version)
+    if (data === null) this.setRange(id, EMPTY_DATA_VIEW, 0, -1, version)
+    else this.setRange(id, dataViewOf(data), 0, data.length, version)
   }
 
   /** Like `setData`, but takes the value as a range of bytes. A length of -1 means null. */
@@ -301,7 +301,7 @@ export class DataTree extends Znodes {
     return kind === OwnerKind.ttl ? this.ttlNodes : undefined
   }
 
-  protected override relocate(id: number, onMoved: OnMoved): number {
+  protected override relocate(id: number, onMoved: OnZnodeMoved): number {
     // The znode may be in the queue of znodes whose digest has yet to be computed. Compute its
     // digest now, because the queue refers to the znode by the id that is about to change.
     this.digests.of(id)
@@ -377,8 +377,8 @@ export class DataTree extends Znodes {
   }
 
   #storeData(id: number, data: Uint8Array | null): void {
-    if (data === null) this.storeRange(id, NO_VIEW, 0, -1)
-    else this.storeRange(id, viewOf(data), 0, data.length)
+    if (data === null) this.storeRange(id, EMPTY_DATA_VIEW, 0, -1)
+    else this.storeRange(id, dataViewOf(data), 0, data.length)
   }
 
   #stampLong(id: number, field: number, high: number, low: number): void {

@@ -18,19 +18,19 @@ import type {
 } from '../../lib/wire/records/txn.ts'
 import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT, type TreeOptions } from './data-tree.ts'
-import { isSystem } from './digest.ts'
+import { isSystemPath } from './digest.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
-import { isWrite, newestStatChange, SYSTEM_ZNODES } from './last-write.ts'
+import { isClientWrite, newestStatChange, SYSTEM_ZNODE_COUNT } from './last-write.ts'
 import { ownerWords } from './owner.ts'
 import { Watches } from './watches.ts'
-import type { OnMoved } from './znodes.ts'
+import type { OnZnodeMoved } from './znodes.ts'
 
 /**
  * Called after each single operation. `node` is the znode that the operation created or changed, or
  * NOT_FOUND. `err` is `ErrorCode.ok`, or the reason why the operation was refused or skipped during
  * a replay.
  */
-export type Applied = (body: SingleTxn, node: number, err: ErrorCode) => void
+export type OnOperationApplied = (body: SingleTxn, node: number, err: ErrorCode) => void
 
 /** The state that snapshots and logs store: the tree, the sessions and the last zxid. */
 export class Database {
@@ -53,7 +53,7 @@ export class Database {
   readonly #path = new EncodedPath()
   readonly #parentPath = new EncodedPath()
   #compaction: Iterator<undefined> | undefined = undefined
-  #onMoved: OnMoved | undefined = undefined
+  #onMoved: OnZnodeMoved | undefined = undefined
 
   constructor(options: TreeOptions) {
     this.tree = new DataTree(options)
@@ -62,7 +62,7 @@ export class Database {
 
   /** The number of znodes that clients have created. */
   get znodeCount(): number {
-    return this.#standsFor ?? Math.max(0, this.tree.nodeCount - SYSTEM_ZNODES)
+    return this.#standsFor ?? Math.max(0, this.tree.nodeCount - SYSTEM_ZNODE_COUNT)
   }
 
   get isStandIn(): boolean {
@@ -96,7 +96,7 @@ export class Database {
    * Returns true if more steps follow, and false when the compaction has finished. After that,
    * `isWasteful` says whether to compact again.
    */
-  compact(onMoved?: OnMoved): boolean {
+  compact(onMoved?: OnZnodeMoved): boolean {
     this.#onMoved = onMoved
     this.#compaction ??= this.#compactAll()
     if (this.#compaction.next().done !== true) return true
@@ -115,7 +115,7 @@ export class Database {
    * an error code if an operation doesn't match the state of the tree. Such a mismatch can happen
    * when the log is replayed over a fuzzy snapshot.
    */
-  apply(txn: Txn, applied?: Applied): ErrorCode {
+  apply(txn: Txn, applied?: OnOperationApplied): ErrorCode {
     if (this.#standsFor !== undefined) failInvariant('a stand-in is never changed')
     this.tree.begin(txn.zxid, txn.timeMs)
     const { body } = txn
@@ -124,7 +124,7 @@ export class Database {
         ? this.#applyMulti(txn, body, applied)
         : this.#applySingle(txn, body, applied)
     if (txn.zxid > this.lastZxid) this.lastZxid = txn.zxid
-    if (isWrite(body)) {
+    if (isClientWrite(body)) {
       this.#writeZxid = txn.zxid
       this.#writeMs = txn.timeMs
     }
@@ -139,7 +139,7 @@ export class Database {
     return { zxid: this.#writeZxid, timeMs: this.#writeMs }
   }
 
-  #applyMulti(txn: Txn, body: MultiTxn, applied?: Applied): ErrorCode {
+  #applyMulti(txn: Txn, body: MultiTxn, applied?: OnOperationApplied): ErrorCode {
     // All or nothing: if one part is an error, no part is applied.
     const failed = body.txns.some(part => part.type === OpCode.error)
     let first: ErrorCode = ErrorCode.ok
@@ -154,7 +154,7 @@ export class Database {
     return first
   }
 
-  #applySingle(txn: Txn, body: SingleTxn, applied?: Applied): ErrorCode {
+  #applySingle(txn: Txn, body: SingleTxn, applied?: OnOperationApplied): ErrorCode {
     switch (body.type) {
       case OpCode.setData:
       case OpCode.reconfig:
@@ -185,7 +185,7 @@ export class Database {
     }
   }
 
-  #applyCreate(txn: Txn, body: CreateTxn, applied?: Applied): ErrorCode {
+  #applyCreate(txn: Txn, body: CreateTxn, applied?: OnOperationApplied): ErrorCode {
     const { tree, watches } = this
     const { view, pathStart, pathLength, dataLength } = body.znode
     const slash = parentLength(view, pathStart, pathLength)
@@ -211,7 +211,7 @@ export class Database {
     const node = tree.create(parent, body.znode, body.acl, ownerHigh, ownerLow)
     tree.raiseCversion(parent, cversion)
     // Reading `body.path` decodes the path into a string, so do it only if quotas may be affected.
-    if (!tree.quotas.isEmpty || isSystem(view, pathStart, pathLength)) {
+    if (!tree.quotas.isEmpty || isSystemPath(view, pathStart, pathLength)) {
       tree.quotas.created(body.path, Math.max(0, dataLength))
     }
     if (watches.size > 0) {
@@ -258,7 +258,7 @@ export class Database {
     return this.#parentPath.ofRange(view, start, Math.max(0, parentLength(view, start, length)))
   }
 
-  #applySetData(txn: Txn, body: SetDataRecord, applied?: Applied): ErrorCode {
+  #applySetData(txn: Txn, body: SetDataRecord, applied?: OnOperationApplied): ErrorCode {
     const { tree, watches } = this
     const { view, pathStart, pathLength, dataStart, dataLength } = body.znode
     const path = this.#path.ofRange(view, pathStart, pathLength)
@@ -275,7 +275,7 @@ export class Database {
     return report(applied, body, node, ErrorCode.ok)
   }
 
-  #applySetAcl(body: SetAclTxn, applied?: Applied): ErrorCode {
+  #applySetAcl(body: SetAclTxn, applied?: OnOperationApplied): ErrorCode {
     const node = this.tree.find(body.path)
     if (node === NOT_FOUND) {
       return report(applied, body, NOT_FOUND, ErrorCode.noNode)
@@ -296,7 +296,7 @@ export class Database {
 }
 
 function report(
-  applied: Applied | undefined,
+  applied: OnOperationApplied | undefined,
   body: SingleTxn,
   node: number,
   err: ErrorCode,

@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
-import { viewOf } from '../../lib/wire/views.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
 import { DataTree, ROOT } from './data-tree.ts'
 import { CRC_START, crcUpdate, crcUpdateWord, crcUpdateWords, crcValue } from './digest.ts'
 
@@ -13,8 +13,8 @@ const OPTIONS = { extendedTypes: true, emulate353: false, digestEnabled: true, h
 test('the CRC-32 equals that of zlib, in any pieces', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(300), (bytes, cut) => {
-      const first = crcUpdate(CRC_START, viewOf(bytes), 0, Math.min(cut, bytes.length))
-      const both = crcUpdate(first, viewOf(bytes), Math.min(cut, bytes.length), bytes.length)
+      const first = crcUpdate(CRC_START, dataViewOf(bytes), 0, Math.min(cut, bytes.length))
+      const both = crcUpdate(first, dataViewOf(bytes), Math.min(cut, bytes.length), bytes.length)
       strictEqual(crcValue(both), crc32(bytes))
     }),
   )
@@ -25,7 +25,7 @@ test('a word counts as its four bytes, high byte first', () => {
     fc.property(fc.integer(), fc.integer(), (crc, word) => {
       const bytes = new Uint8Array(4)
       new DataView(bytes.buffer).setInt32(0, word)
-      strictEqual(crcUpdateWord(crc, word), crcUpdate(crc, viewOf(bytes), 0, 4))
+      strictEqual(crcUpdateWord(crc, word), crcUpdate(crc, dataViewOf(bytes), 0, 4))
     }),
   )
 })

@@ -1,9 +1,9 @@
 /** The digest of the tree, which is the sum of one CRC-32 per znode (quorum.md "Tree digest"). */
 import type { Crc32 } from '../../lib/base/ports.ts'
-import { fromWords } from '../../lib/wire/ids.ts'
+import { int64FromWords } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { bytesIn, isSameRange, viewOf } from '../../lib/wire/views.ts'
-import { Field, Marks } from './columns.ts'
+import { bytesInRange, dataViewOf, isSameRange } from '../../lib/wire/views.ts'
+import { Field, ZnodeMarks } from './columns.ts'
 import type { Znodes } from './znodes.ts'
 
 const TABLES = crcTables()
@@ -119,7 +119,7 @@ export class DigestSum {
 
   /** The sum, as an unsigned 64-bit number. */
   get value(): bigint {
-    return BigInt.asUintN(64, fromWords(this.#high, this.#low))
+    return BigInt.asUintN(64, int64FromWords(this.#high, this.#low))
   }
 }
 
@@ -129,7 +129,7 @@ export class DigestSum {
  */
 const FIRST = Field.czxid
 const WORDS = Field.owner + 2 - Field.czxid
-const SYSTEM = viewOf(utf8Bytes('/zookeeper/'))
+const SYSTEM = dataViewOf(utf8Bytes('/zookeeper/'))
 const SYSTEM_BYTES = SYSTEM.byteLength
 
 /**
@@ -155,7 +155,7 @@ export function digestWithWords(
     const ref = columns.get(id, Field.pathRef)
     const view = slabs.view(ref)
     const offset = slabs.offset(ref)
-    if (isSystem(view, offset, pathLength)) return 0
+    if (isSystemPath(view, offset, pathLength)) return 0
     crc = crcOfValue(crc, view, offset, offset + pathLength, crc32)
   }
   const dataLength = columns.get(id, Field.dataLength)
@@ -191,7 +191,7 @@ interface Undigested {
 
 export function pendingDigest(node: Undigested, crc32?: Crc32): number {
   const { view, start, length, dataStart, dataLength } = node
-  if (isSystem(view, start, length)) return 0
+  if (isSystemPath(view, start, length)) return 0
   let crc = crcOfValue(CRC_START, view, start, start + length, crc32)
   if (dataLength > 0) crc = crcOfValue(crc, node.data, dataStart, dataStart + dataLength, crc32)
   return digestWords(crc, node.words, node.base)
@@ -215,7 +215,7 @@ function crcOfValue(
   }
   // `crc32` takes and returns finished CRCs, whereas our intermediate value has all bits inverted.
   // So invert the bits before and after the call.
-  return ~crc32(bytesIn(view, start, end - start), ~crc >>> 0)
+  return ~crc32(bytesInRange(view, start, end - start), ~crc >>> 0)
 }
 
 function digestWords(crc: number, words: Int32Array, base: number): number {
@@ -229,7 +229,7 @@ function digestWords(crc: number, words: Int32Array, base: number): number {
 }
 
 /** Whether a path lies below /zookeeper. */
-export function isSystem(view: DataView, start: number, length: number): boolean {
+export function isSystemPath(view: DataView, start: number, length: number): boolean {
   return length > SYSTEM_BYTES && isSameRange(view, start, SYSTEM, 0, SYSTEM_BYTES)
 }
 
@@ -266,7 +266,7 @@ export class TreeDigest {
    * The set of znodes whose digest has yet to be computed. The array `#waiting` holds the same
    * znodes, but may also hold some that have been deleted since.
    */
-  readonly #marks = new Marks()
+  readonly #marks = new ZnodeMarks()
 
   constructor(znodes: Znodes, options: DigestOptions) {
     this.#znodes = znodes

@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
-import { bytesIn, NO_VIEW, viewOf } from '../../lib/wire/views.ts'
+import { bytesInRange, dataViewOf, EMPTY_DATA_VIEW } from '../../lib/wire/views.ts'
 import { hashBytes } from './path-index.ts'
 
 /**
@@ -13,11 +13,11 @@ export type AnyPath = string | EncodedPath
  * the tree and the watch tables compute it only once.
  */
 export class EncodedPath {
-  view: DataView = NO_VIEW
+  view: DataView = EMPTY_DATA_VIEW
   start = 0
   length = 0
   #ownBytes = new Uint8Array(256)
-  #ownView = viewOf(this.#ownBytes)
+  #ownView = dataViewOf(this.#ownBytes)
   #hash = 0
   #hashSeed = 0
   #isHashed = false
@@ -31,7 +31,7 @@ export class EncodedPath {
     const maxBytes = utf8MaxLength(path)
     if (maxBytes > this.#ownBytes.length) {
       this.#ownBytes = new Uint8Array(maxBytes * 2)
-      this.#ownView = viewOf(this.#ownBytes)
+      this.#ownView = dataViewOf(this.#ownBytes)
     }
     return this.ofRange(this.#ownView, 0, encodeUtf8(path, this.#ownBytes, 0))
   }
@@ -57,7 +57,7 @@ export class EncodedPath {
   }
 
   get text(): string {
-    return decodeUtf8(bytesIn(this.view, this.start, this.length), 0, this.length)
+    return decodeUtf8(bytesInRange(this.view, this.start, this.length), 0, this.length)
   }
 
   hash(seed: number): number {

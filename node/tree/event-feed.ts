@@ -1,7 +1,7 @@
 /**
  * The events of a path with many persistent watches. Each event is encoded and stored once, and
- * each watcher has a position (`Cursor`) from which it reads when its turn comes. So the cost of a
- * commit, and the memory of unsent events, don't depend on the number of watchers.
+ * each watcher has a position (`FeedCursor`) from which it reads when its turn comes. So the cost
+ * of a commit, and the memory of unsent events, don't depend on the number of watchers.
  *
  * A feed exists only while some watcher is behind. Its events form a list that is linked forwards,
  * so the garbage collector frees those that every watcher has passed.
@@ -33,18 +33,18 @@ export interface EventRun {
 }
 
 /** The place of one watcher in a feed. */
-export interface Cursor {
+export interface FeedCursor {
   readonly feed: EventFeed
   /** The oldest run that the watcher hasn't got. */
   run: EventRun
 }
 
-export interface Subscriber {
+export interface FeedSubscriber {
   /**
    * Called for the first event after the subscriber has caught up. It must later call `catchUp` or
    * `leave` on the feed, unless it returns false because its connection is closed.
    */
-  follow(cursor: Cursor): boolean
+  follow(cursor: FeedCursor): boolean
   /** Moves all events that are waiting in feeds to the subscriber's output. */
   takeEvents(): void
 }
@@ -57,7 +57,7 @@ export class EventFeed {
   /** True while most subscribers are far behind (`pipeline/limits/event-lag.ts`). */
   isCongested = false
   /** The subscribers that have got all events. */
-  #idle: Subscriber[]
+  #idle: FeedSubscriber[]
   #behindCount = 0
   #block: Writer = NO_BLOCK
   #tail: EventRun | undefined = undefined
@@ -66,7 +66,7 @@ export class EventFeed {
   readonly #onEnd: (feed: EventFeed) => void
 
   /** `onEnd` is called when no subscriber is behind any more. */
-  constructor(path: string, subscribers: Subscriber[], onEnd: (feed: EventFeed) => void) {
+  constructor(path: string, subscribers: FeedSubscriber[], onEnd: (feed: EventFeed) => void) {
     this.path = path
     this.#idle = subscribers
     this.#onEnd = onEnd
@@ -77,13 +77,13 @@ export class EventFeed {
   }
 
   /** The new subscriber gets only later events. */
-  add(subscriber: Subscriber): void {
+  add(subscriber: FeedSubscriber): void {
     this.#idle.push(subscriber)
     this.#isSealed = true
   }
 
   /** The subscriber still gets the earlier events. */
-  remove(subscriber: Subscriber): void {
+  remove(subscriber: FeedSubscriber): void {
     subscriber.takeEvents()
     const at = this.#idle.indexOf(subscriber)
     if (at >= 0) this.#idle.splice(at, 1)
@@ -101,7 +101,7 @@ export class EventFeed {
   }
 
   /** Records that a subscriber takes all events so far, and returns the last run of them. */
-  catchUp(subscriber: Subscriber): EventRun {
+  catchUp(subscriber: FeedSubscriber): EventRun {
     this.add(subscriber)
     this.leave()
     return this.#tail!

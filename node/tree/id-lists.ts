@@ -7,7 +7,7 @@ const PAGE_MASK = (1 << PAGE_BITS) - 1
  * The position of each znode in its IdList. Several lists may share one instance, but a znode may
  * then be in only one of them.
  */
-export class Places {
+export class IdPositions {
   readonly #pages: (Int32Array | undefined)[] = []
 
   get(id: number): number {
@@ -26,10 +26,10 @@ export class Places {
  * repeatedly.
  */
 export class IdList {
-  readonly #places: Places
+  readonly #places: IdPositions
   readonly #ids: number[] = []
 
-  constructor(places: Places) {
+  constructor(places: IdPositions) {
     this.#places = places
   }
 

@@ -6,7 +6,7 @@ import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import { type TxnBody } from '../../lib/wire/records/txn.ts'
 import { createTxn, newDatabase, txnOf } from '../storage/testing/world.ts'
-import { isWrite, newestStatChange } from './last-write.ts'
+import { isClientWrite, newestStatChange } from './last-write.ts'
 
 test('the newest zxid of a tree is found, wherever its znode is', () => {
   for (const newest of [makeZxid(1, 0x8000_0000), makeZxid(2, 1)]) {
@@ -34,8 +34,8 @@ test('only what a client has changed counts as a write', () => {
     { type: OpCode.multi, txns: [check] },
     { type: OpCode.multi, txns: [remove, error] },
   ]
-  assert.deepEqual(others.filter(isWrite), [])
-  assert.ok(isWrite({ type: OpCode.multi, txns: [check, remove] }))
+  assert.deepEqual(others.filter(isClientWrite), [])
+  assert.ok(isClientWrite({ type: OpCode.multi, txns: [check, remove] }))
 })
 
 test('updates and deletions leave a trace, and the configuration does not', () => {

@@ -2,7 +2,7 @@
  * Recognises the transactions in which a client changed znodes. A history without any such
  * transaction holds no client data, so it needn't be protected against loss.
  */
-import { fromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
+import { int64FromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
@@ -10,13 +10,13 @@ import { Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 
 /** The number of built-in znodes: the root, /zookeeper and its two children. */
-export const SYSTEM_ZNODES = 4
+export const SYSTEM_ZNODE_COUNT = 4
 
 /**
  * Checks whether a transaction is a change that a client made to znodes. closeSession and
  * deleteContainer don't count, because members also issue those on their own.
  */
-export function isWrite(body: TxnBody): boolean {
+export function isClientWrite(body: TxnBody): boolean {
   switch (body.type) {
     case OpCode.createSession:
     case OpCode.closeSession:
@@ -26,7 +26,7 @@ export function isWrite(body: TxnBody): boolean {
     case OpCode.error:
       return false
     case OpCode.multi:
-      return body.txns.some(isWrite) && !body.txns.some(({ type }) => type === OpCode.error)
+      return body.txns.some(isClientWrite) && !body.txns.some(({ type }) => type === OpCode.error)
     default:
       return true
   }
@@ -57,5 +57,5 @@ export function newestStatChange(tree: DataTree): [Zxid, number] {
     timeMs = Math.max(timeMs, tree.number(id, Field.mtime))
   }
   tree.endScan()
-  return [zxid(fromWords(high, low)), timeMs]
+  return [zxid(int64FromWords(high, low)), timeMs]
 }

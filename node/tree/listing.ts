@@ -13,7 +13,7 @@ import type { Znodes } from './znodes.ts'
 
 const lengthField = new Writer(4)
 
-export class Listing implements Stream {
+export class ListingStream implements Stream {
   readonly #tree: Znodes
   readonly #nameAt: number
   /** The znodes whose names are not written yet. */

@@ -1,9 +1,9 @@
-import { LOST_ACL, LOST_NAMED_MAX, type LostAcls } from '../../lib/wire/lost-acl.ts'
+import { LOST_ACL, LOST_ACL_PATHS_MAX, type LostAcls } from '../../lib/wire/lost-acl.ts'
 import { Field } from './columns.ts'
 import { type DataTree, ROOT } from './data-tree.ts'
 
 /** Finds the znodes whose ACL is lost. A tree that has none is not scanned. */
-export function findLostAcls(tree: DataTree, pathsMax: number = LOST_NAMED_MAX): LostAcls {
+export function findLostAcls(tree: DataTree, pathsMax: number = LOST_ACL_PATHS_MAX): LostAcls {
   const lost = tree.acls.usageOf(LOST_ACL)
   if (lost === undefined) return { count: 0, paths: [] }
   const paths: string[] = []

@@ -3,7 +3,7 @@ import { SteadyMap } from '../../lib/base/steady-map.ts'
 import { highWord, lowWord, type SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { CreateTxn } from '../../lib/wire/records/create.ts'
-import { IdList, type Places } from './id-lists.ts'
+import { IdList, type IdPositions } from './id-lists.ts'
 
 export const OwnerKind = { persistent: 0, ephemeral: 1, container: 2, ttl: 3 } as const
 export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]
@@ -69,11 +69,11 @@ export function ttlOf(high: number, low: number): number {
 
 /** Ephemeral znodes by the session that owns them. */
 export class Ephemerals {
-  readonly #places: Places
+  readonly #places: IdPositions
   readonly #byOwner = new SteadyMap<bigint, IdList>()
   #count = 0
 
-  constructor(places: Places) {
+  constructor(places: IdPositions) {
     this.#places = places
   }
 

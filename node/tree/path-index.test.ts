@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { viewOf } from '../../lib/wire/views.ts'
-import { firstSlot, hashBytes, mixed, nextSlot, PathIndex } from './path-index.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
+import { firstSlot, hashBytes, mixBits, nextSlot, PathIndex } from './path-index.ts'
 
 function found(index: PathIndex, hash: number, id: number): boolean {
   const slots = index.segment(hash)
@@ -50,8 +50,8 @@ test('the segments of a large index grow and shrink at different times', () => {
   const count = 800_000
   const resizedAt: number[] = []
   for (let step = 0, { bytes } = index; step < 2 * count; step++) {
-    if (step < count) index.insert(mixed(step), step)
-    else index.remove(mixed(step - count), step - count)
+    if (step < count) index.insert(mixBits(step), step)
+    else index.remove(mixBits(step - count), step - count)
     if (Math.abs(index.bytes - bytes) >= 256 << 10) resizedAt.push(step)
     bytes = index.bytes
   }
@@ -65,7 +65,7 @@ test('names that differ in one digit are spread over segments and slots', () => 
   const hashes = new Set<number>()
   for (let i = 0; i < 15_000; i++) {
     const bytes = utf8Bytes(`/queue/item-${String(i).padStart(10, '0')}`)
-    const hash = hashBytes(viewOf(bytes), 0, bytes.length, 12_345)
+    const hash = hashBytes(dataViewOf(bytes), 0, bytes.length, 12_345)
     index.insert(hash, i)
     hashes.add(hash)
   }
@@ -74,8 +74,8 @@ test('names that differ in one digit are spread over segments and slots', () => 
 })
 
 test('the hash depends on the seed and on every byte, not on their offset', () => {
-  const bytes = viewOf(utf8Bytes('xx/a/b'))
-  assert.equal(hashBytes(bytes, 2, 4, 5), hashBytes(viewOf(utf8Bytes('/a/b')), 0, 4, 5))
+  const bytes = dataViewOf(utf8Bytes('xx/a/b'))
+  assert.equal(hashBytes(bytes, 2, 4, 5), hashBytes(dataViewOf(utf8Bytes('/a/b')), 0, 4, 5))
   assert.notEqual(hashBytes(bytes, 2, 4, 5), hashBytes(bytes, 2, 4, 6))
   assert.notEqual(hashBytes(bytes, 2, 4, 5), hashBytes(bytes, 2, 3, 5))
 })

@@ -4,7 +4,7 @@
  * no single insertion has to move many entries. A small index has only one segment, because there
  * can be many small indexes: a connection with watches has its own.
  */
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 
 /**
  * We use only 32 segments. With more, each segment would be small enough for the C library to
@@ -115,7 +115,7 @@ export class PathIndex {
   /** Frees all memory at once, and forgets all entries. */
   discard(): void {
     for (const [segment, slots] of this.#slots.entries()) {
-      giveBack(slots)
+      freeArrayNow(slots)
       this.#slots[segment] = EMPTY
     }
   }
@@ -131,7 +131,7 @@ export class PathIndex {
     for (let at = 0; at < old.length; at += 2) {
       if (old[at + 1] !== 0) this.insert(old[at]!, old[at + 1]! - 1)
     }
-    giveBack(old)
+    freeArrayNow(old)
   }
 
   #resize(segment: number, length: number): Int32Array {
@@ -142,7 +142,7 @@ export class PathIndex {
       if (old[at + 1] !== 0) place(slots, old[at]!, old[at + 1]!)
     }
     this.#slots[segment] = slots
-    if (length < old.length) giveBack(old)
+    if (length < old.length) freeArrayNow(old)
     return slots
   }
 }
@@ -177,7 +177,7 @@ function place(slots: Int32Array, hash: number, entry: number): void {
 
 /**
  * Returns the hash of a range of bytes. Each process chooses a random `seed`, so that clients
- * cannot pick names that collide. Every 32-bit word goes through the full `mixed` function. With
+ * cannot pick names that collide. Every 32-bit word goes through the full `mixBits` function. With
  * only one multiplication per word, a client could flip the highest bit of one word and cancel the
  * effect with the next word. That would produce collisions for every seed.
  */
@@ -189,10 +189,10 @@ export function hashBytes(view: DataView, start: number, length: number, seed: n
     at += length & ~15
     hash = hashBlocks(view, start, at, seed)
   }
-  for (; at + 4 <= end; at += 4) hash = mixed(hash ^ view.getInt32(at, true))
+  for (; at + 4 <= end; at += 4) hash = mixBits(hash ^ view.getInt32(at, true))
   let last = 1
   for (; at < end; at++) last = (last << 8) | view.getUint8(at)
-  return mixed(hash ^ last)
+  return mixBits(hash ^ last)
 }
 
 /**
@@ -201,20 +201,20 @@ export function hashBytes(view: DataView, start: number, length: number, seed: n
  */
 function hashBlocks(view: DataView, start: number, end: number, seed: number): number {
   let a = seed | 0
-  let b = mixed(a + 1)
-  let c = mixed(a + 2)
-  let d = mixed(a + 3)
+  let b = mixBits(a + 1)
+  let c = mixBits(a + 2)
+  let d = mixBits(a + 3)
   for (let at = start; at < end; at += 16) {
-    a = mixed(a ^ view.getInt32(at, true))
-    b = mixed(b ^ view.getInt32(at + 4, true))
-    c = mixed(c ^ view.getInt32(at + 8, true))
-    d = mixed(d ^ view.getInt32(at + 12, true))
+    a = mixBits(a ^ view.getInt32(at, true))
+    b = mixBits(b ^ view.getInt32(at + 4, true))
+    c = mixBits(c ^ view.getInt32(at + 8, true))
+    d = mixBits(d ^ view.getInt32(at + 12, true))
   }
   return a ^ b ^ c ^ d
 }
 
 /** Spreads each bit of a word over all bits. */
-export function mixed(word: number): number {
+export function mixBits(word: number): number {
   let hash = Math.imul(word ^ (word >>> 16), 0x7feb352d)
   hash = Math.imul(hash ^ (hash >>> 15), 0x846ca68b)
   return hash ^ (hash >>> 16)

@@ -1,4 +1,9 @@
-import { LIMITS_NAME, QUOTA_PATH, quotaSubject, STATS_NAME } from '../../lib/wire/paths.ts'
+import {
+  pathLimitedByQuota,
+  QUOTA_LIMITS_NAME,
+  QUOTA_PATH,
+  QUOTA_STATS_NAME,
+} from '../../lib/wire/paths.ts'
 import { parseQuota, printQuota, type QuotaNumbers } from '../../lib/wire/quota-text.ts'
 import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
 import { Field } from './columns.ts'
@@ -88,26 +93,26 @@ export class Quotas {
   }
 
   limits(subject: string): QuotaNumbers | undefined {
-    return this.#read(`${QUOTA_PATH}${subject}/${LIMITS_NAME}`)
+    return this.#read(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`)
   }
 
   usage(subject: string): QuotaNumbers | undefined {
-    return this.#read(`${QUOTA_PATH}${subject}/${STATS_NAME}`)
+    return this.#read(`${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`)
   }
 
   /** Handles a new znode, which may define a quota or count towards one. */
   created(path: string, dataLength: number): void {
     this.#resize(path, 1, dataLength)
-    const limited = quotaSubject(path, LIMITS_NAME)
+    const limited = pathLimitedByQuota(path, QUOTA_LIMITS_NAME)
     if (limited !== undefined) this.#addSubject(limited)
-    const counted = quotaSubject(path, STATS_NAME)
+    const counted = pathLimitedByQuota(path, QUOTA_STATS_NAME)
     if (counted !== undefined) this.#recount(counted)
     this.#charge(path, 1, dataLength)
   }
 
   deleted(path: string, dataLength: number): void {
     this.#resize(path, -1, -dataLength)
-    const limited = quotaSubject(path, LIMITS_NAME)
+    const limited = pathLimitedByQuota(path, QUOTA_LIMITS_NAME)
     if (limited !== undefined && this.#subjects.delete(limited)) {
       this.#subjectsCharacters -= limited.length
     }
@@ -130,7 +135,7 @@ export class Quotas {
     const top = this.#znodes.find(QUOTA_PATH)
     if (top < 0) return
     for (const id of subtree(this.#znodes, top)) {
-      const subject = quotaSubject(this.#znodes.path(id), LIMITS_NAME)
+      const subject = pathLimitedByQuota(this.#znodes.path(id), QUOTA_LIMITS_NAME)
       if (subject === undefined) continue
       this.#addSubject(subject)
       this.#recount(subject)
@@ -147,7 +152,7 @@ export class Quotas {
     countDifference: number,
     bytesDifference: number,
   ): QuotaExcess | 'unreadable' | undefined {
-    if (this.#znodes.find(`${QUOTA_PATH}${subject}/${LIMITS_NAME}`) < 0) return undefined
+    if (this.#znodes.find(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`) < 0) return undefined
     const limits = this.limits(subject)
     if (limits === undefined) return 'unreadable'
     const usage = this.usage(subject)
@@ -227,7 +232,7 @@ export class Quotas {
   }
 
   #store(subject: string, usage: QuotaNumbers): void {
-    const path = `${QUOTA_PATH}${subject}/${STATS_NAME}`
+    const path = `${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`
     const id = this.#znodes.find(path)
     if (id < 0) return
     const text = utf8Bytes(printQuota(usage))

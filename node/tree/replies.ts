@@ -8,7 +8,7 @@ import type { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import type { EncodedPath } from './encoded-path.ts'
-import { Listing, writeName } from './listing.ts'
+import { ListingStream, writeName } from './listing.ts'
 import { OwnerKind, ownerKind } from './owner.ts'
 
 /** The Stat as clients see it (client.md "Stored owner of a node" and "Child version"). */
@@ -73,14 +73,14 @@ export function childNamesBytes(tree: DataTree, id: number, mostBytes: number): 
 
 /**
  * Writes the names of the children as a vector of strings. It stops once it has written at least
- * `mostBytes`. If names remain, it returns a `Listing` that writes them later.
+ * `mostBytes`. If names remain, it returns a `ListingStream` that writes them later.
  */
 export function writeChildNames(
   tree: DataTree,
   out: Writer,
   id: number,
   mostBytes: number = Number.POSITIVE_INFINITY,
-): Listing | undefined {
+): ListingStream | undefined {
   const { columns, slabs } = tree
   const nameAt = columns.get(id, Field.pathLength) + 1
   const end = out.int(tree.childCount(id)).length + mostBytes
@@ -95,7 +95,7 @@ export function writeChildNames(
     child = page[base + Field.next]! - 1
   }
   if (child < 0) return undefined
-  const rest = new Listing(tree, nameAt)
+  const rest = new ListingStream(tree, nameAt)
   for (; child >= 0; child = tree.nextSibling(child)) rest.add(child)
   return rest
 }
@@ -107,16 +107,16 @@ export function writeEphemeralPaths(
   owner: bigint,
   prefix: EncodedPath,
   mostBytes: number,
-): Listing | undefined {
+): ListingStream | undefined {
   const countAt = out.length
   let count = 0
-  let rest: Listing | undefined
+  let rest: ListingStream | undefined
   out.int(0)
   for (const id of tree.ephemerals.of(owner)) {
     if (!startsWith(tree, id, prefix)) continue
     count++
     if (out.length - countAt < mostBytes) writeName(tree, out, id, 0)
-    else (rest ??= new Listing(tree, 0)).add(id)
+    else (rest ??= new ListingStream(tree, 0)).add(id)
   }
   out.view.setInt32(countAt, count)
   return rest

@@ -4,7 +4,7 @@
  * permissions. `Znodes` tells the cache about every change. Replies that aren't in the cache are
  * written from the tree.
  */
-import { CHILD_BYTES, ChildList, type Records } from './child-list.ts'
+import { CHILD_OVERHEAD_BYTES, ChildList, type ZnodeRecords } from './child-list.ts'
 import { Field } from './columns.ts'
 import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
 
@@ -12,7 +12,7 @@ import { type MemoryAccount, SharedBytes } from './shared-bytes.ts'
  * Lists and values below these sizes aren't cached, because copying them from the tree is about as
  * quick as a cache lookup.
  */
-export const SHARED_CHILDREN_LEAST = 32
+export const SHARED_CHILDREN_MIN = 32
 const SHARED_VALUE_LEAST_BYTES: number = 32 << 10
 /** An entry that hasn't been read for this long is evicted. */
 export const UNUSED_MAX_MS = 120_000
@@ -45,7 +45,7 @@ interface Entry {
 }
 
 export class ReplyCache {
-  readonly #tree: Records
+  readonly #tree: ZnodeRecords
   readonly #account: MemoryAccount = { bytes: 0 }
   readonly #values = new Map<number, Entry>()
   readonly #lists = new Map<number, Entry>()
@@ -54,7 +54,7 @@ export class ReplyCache {
   #maxBytes = 0
   #nowMs = 0
 
-  constructor(tree: Records) {
+  constructor(tree: ZnodeRecords) {
     this.#tree = tree
   }
 
@@ -106,11 +106,11 @@ export class ReplyCache {
    */
   childNames(id: number): SharedBytes | undefined {
     const count = this.#tree.columns.get(id, Field.childCount)
-    if (count < SHARED_CHILDREN_LEAST) return undefined
+    if (count < SHARED_CHILDREN_MIN) return undefined
     const entry = this.#lists.get(id)
     if (entry === undefined) return this.#reserve(this.#lists, id, this.#estimate(id, count))
     entry.usedAtMs = this.#nowMs
-    this.#recount(entry, ENTRY_BYTES + count * CHILD_BYTES)
+    this.#recount(entry, ENTRY_BYTES + count * CHILD_OVERHEAD_BYTES)
     entry.list ??= new ChildList(this.#tree, id)
     if (this.#makeRoom(entry.list.neededBytes, entry)) return entry.list.names(this.#account)
     this.#evict(entry)
@@ -152,7 +152,7 @@ export class ReplyCache {
     const { columns } = this.#tree
     const child = columns.get(id, Field.firstChild) - 1
     const nameBytes = columns.get(child, Field.pathLength) - columns.get(id, Field.pathLength)
-    return count * (4 + nameBytes + CHILD_BYTES)
+    return count * (4 + nameBytes + CHILD_OVERHEAD_BYTES)
   }
 
   #reserve(table: Map<number, Entry>, id: number, bytes: number): undefined {

@@ -1,7 +1,7 @@
 /** A serialized value or list of children, which many connections can send without copying it. */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 import type { Stream } from './streams.ts'
 
 /** The total memory that a group of `SharedBytes` objects uses. */
@@ -45,7 +45,7 @@ export class SharedBytes {
     invariant(this.#users > 0, 'shared bytes are released once by each user')
     if (--this.#users > 0) return
     this.#account.bytes -= this.bytes.length
-    if (!this.#isAbandoned) giveBack(this.bytes)
+    if (!this.#isAbandoned) freeArrayNow(this.bytes)
   }
 
   /**

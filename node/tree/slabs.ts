@@ -1,6 +1,6 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { copyRange, isSameRange } from '../../lib/wire/views.ts'
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 
 /** Blocks are counted in units of 4 bytes, so that 32 bits address 16 GiB. */
 const UNIT_SHIFT = 2
@@ -189,7 +189,7 @@ export class Slabs {
 
   /** Frees all memory at once. No block may be used afterwards. */
   discard(): void {
-    for (const slab of this.#slabs) if (slab !== undefined) giveBack(slab)
+    for (const slab of this.#slabs) if (slab !== undefined) freeArrayNow(slab)
   }
 
   /**
@@ -273,7 +273,7 @@ export class Slabs {
   }
 
   #drop(slot: number): void {
-    giveBack(this.#slabs[slot]!)
+    freeArrayNow(this.#slabs[slot]!)
     if (this.#isRetired[slot] === true) this.#retiredCount--
     this.#isRetired[slot] = false
     this.#slabs[slot] = undefined

@@ -1,7 +1,7 @@
 /**
  * One znode in a snapshot: `ustring path, buffer data, long aclId, StatPersisted` (disk.md "Snapshot layout").
  */
-import { fromWords } from '../../lib/wire/ids.ts'
+import { int64FromWords } from '../../lib/wire/ids.ts'
 import { parentLength } from '../../lib/wire/path-bytes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { copyRange } from '../../lib/wire/views.ts'
@@ -91,7 +91,7 @@ export function readSnapshotNode(tree: DataTree, reader: Reader): void {
   // Validate the ACL id here. The snapshot's checksum would also detect the damage, but it is read
   // only after the whole tree.
   if (aclHigh !== aclId >> 31) {
-    throw new JuteError(`unreasonable ACL id ${fromWords(aclHigh, aclId)}`)
+    throw new JuteError(`unreasonable ACL id ${int64FromWords(aclHigh, aclId)}`)
   }
   for (let i = 0; i < PERSISTED.length; i++) words[PERSISTED[i]! - Field.czxid] = reader.int()
   const parent = parentOf(tree, reader.view, pathStart, pathLength)

@@ -5,7 +5,7 @@ import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DataTree, ROOT } from './data-tree.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
-import { StillScan } from './still-scan.ts'
+import { PointInTimeScan } from './still-scan.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
 
 /**
@@ -23,7 +23,7 @@ for (const [name, change] of Object.entries(CHANGES)) {
     const id = tree.create(ROOT, pathAndData('/a', new Uint8Array(9)), OPEN_ACL, 0, 0)
     const before = new Writer()
     for (const each of [ROOT, id]) writeSnapshotNode(tree, before, each)
-    const still = new StillScan(tree)
+    const still = new PointInTimeScan(tree)
     tree.beginScan(still)
     tree.begin(7n, 7)
     change(tree, id)
@@ -40,7 +40,7 @@ test('a scan gives up when too much changes between two of its steps', () => {
   const ids = ['/a', '/b', '/c'].map(path =>
     tree.create(ROOT, pathAndData(path, new Uint8Array(999)), OPEN_ACL, 0, 0),
   )
-  const still = new StillScan(tree, 500)
+  const still = new PointInTimeScan(tree, 500)
   const overflows = (i: number) => {
     still.before(ids[i]!)
     return still.hasOverflowed

@@ -1,5 +1,5 @@
 import { Writer } from '../../lib/wire/writer.ts'
-import { Marks } from './columns.ts'
+import { ZnodeMarks } from './columns.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
 import type { Znodes } from './znodes.ts'
 
@@ -9,7 +9,7 @@ const SAVED_START_BYTES = 4096
  * Lets a long scan see the tree as it was at one moment, although the tree keeps changing. If a
  * znode changes before the scan has reached it, its old record is saved first.
  */
-export class StillScan {
+export class PointInTimeScan {
   /**
    * True if too many znodes changed between two calls of `takeSaved`, so that their saved old
    * records exceeded the size limit. The scan's result is then unusable.
@@ -21,7 +21,7 @@ export class StillScan {
    * The znodes that the scan must skip, because they were already written or saved, or were created
    * after the scan began.
    */
-  readonly #done = new Marks()
+  readonly #done = new ZnodeMarks()
   /**
    * The old records of the znodes that changed before the scan reached them. Parents come before
    * their children.

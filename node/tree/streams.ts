@@ -3,9 +3,9 @@
  * it. A stream still delivers the state from the time of its request, because the tree tells it to
  * copy any data that is about to change.
  */
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 
 export interface Stream {
   /** The number of bytes that the stream still has to write. */
@@ -29,7 +29,7 @@ interface Keeper {
 }
 
 /** The open streams of one tree. */
-export class Streams {
+export class OpenStreams {
   readonly listings: Set<Keeper> = new Set()
   /** The readers of znode values that are being streamed, keyed by the znode's id. */
   readonly values: Map<number, Keeper> = new Map()
@@ -69,7 +69,7 @@ const CHUNK_BYTES: number = 64 << 10
  * while it grows.
  */
 export class ByteStream implements Stream {
-  readonly #chunks = new Ring<Writer>()
+  readonly #chunks = new RingQueue<Writer>()
   /** The position in the first chunk. */
   #at = 0
   #leftBytes = 0
@@ -110,7 +110,7 @@ export class ByteStream implements Stream {
   }
 
   #freeFirst(): void {
-    giveBack(this.#chunks.shift()!.bytes)
+    freeArrayNow(this.#chunks.shift()!.bytes)
     this.#at = 0
   }
 }

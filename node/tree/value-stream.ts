@@ -1,6 +1,6 @@
 import type { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
-import { giveBack } from './give-back.ts'
+import { freeArrayNow } from './give-back.ts'
 import type { Stream } from './streams.ts'
 import type { Znodes } from './znodes.ts'
 
@@ -64,6 +64,6 @@ export class ValueStream implements Stream {
     if (--this.#value.readers > 0) return
     const { copy, tree } = this.#value
     if (copy === null) tree.streams.values.delete(this.#id)
-    else giveBack(copy)
+    else freeArrayNow(copy)
   }
 }

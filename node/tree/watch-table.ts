@@ -11,12 +11,12 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
-import { EventFeed, type Subscriber } from './event-feed.ts'
-import { firstSlot, mixed, nextSlot, PathIndex } from './path-index.ts'
+import { EventFeed, type FeedSubscriber } from './event-feed.ts'
+import { firstSlot, mixBits, nextSlot, PathIndex } from './path-index.ts'
 import { blockBytes, Slabs } from './slabs.ts'
 
 /** A client connection, as watches see it. */
-export interface Watcher extends Subscriber {
+export interface Watcher extends FeedSubscriber {
   /**
    * Sends one whole notification frame, after the events that wait in feeds. The bytes are copied
    * before the call returns. If a feed then offers the event with the same `number`, it is skipped.
@@ -38,10 +38,10 @@ const ALL_MODES = WatchMode.standard | WatchMode.persistent | WatchMode.recursiv
  * A path with at least this many persistent watches, or this many recursive ones, stores their
  * events in an `EventFeed`. For fewer, copying each event is cheaper.
  */
-export const SHARED_LEAST = 8
+export const SHARED_WATCHERS_MIN = 8
 
 /** Those whom an event reaches: single connections, and the feeds of many. */
-export interface Audience {
+export interface EventRecipients {
   watchers: Watcher[]
   feeds: EventFeed[]
 }
@@ -255,7 +255,7 @@ export class WatchTable {
    * One-shot watches are removed. Recursive watches on `path` and its ancestors are included,
    * unless `exactOnly` is set.
    */
-  collect(path: AnyPath, out: Audience, exactOnly: boolean): void {
+  collect(path: AnyPath, out: EventRecipients, exactOnly: boolean): void {
     if (this.size === 0) return
     this.#collections++
     const encoded = this.#encoded.of(path)
@@ -269,7 +269,7 @@ export class WatchTable {
     }
   }
 
-  #collectAt(path: EncodedPath, wanted: number, out: Audience): void {
+  #collectAt(path: EncodedPath, wanted: number, out: EventRecipients): void {
     const pathId = this.#findPath(path)
     if (pathId === NONE) return
     // The modes that no feed covers, and how many of them the list has. Counting them ends the walk
@@ -278,7 +278,7 @@ export class WatchTable {
     let left = 0
     for (let mode = 1; mode <= wanted; mode <<= 1) {
       const count = (wanted & mode) === 0 ? 0 : this.#paths.get(pathId, countField(mode))
-      if (count >= SHARED_LEAST && mode !== WatchMode.standard) {
+      if (count >= SHARED_WATCHERS_MIN && mode !== WatchMode.standard) {
         out.feeds.push(this.#feed(pathId, mode))
       } else if (count > 0) {
         direct |= mode
@@ -383,10 +383,10 @@ export class WatchTable {
 
   /**
    * Returns the key of a path in a connection's index. No two paths get the same key, because the
-   * hash function `mixed` maps different inputs to different outputs.
+   * hash function `mixBits` maps different inputs to different outputs.
    */
   #keyOf(pathId: number): number {
-    return mixed(pathId ^ this.#hashSeed)
+    return mixBits(pathId ^ this.#hashSeed)
   }
 
   #holder(id: number): Holder {

@@ -6,7 +6,7 @@ import { EventType } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { viewOf } from '../../lib/wire/views.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
 import { EncodedPath } from './encoded-path.ts'
 import { type Watcher, WatchMode } from './watch-table.ts'
 import { Watches } from './watches.ts'
@@ -311,6 +311,6 @@ test('watches are listed by path and by connection, without those that end meanw
 test('malformed UTF-8 in a requested path is replaced at any position', () => {
   for (let at = 0; at < 6; at++) {
     const bytes = utf8Bytes('/abcde').with(at, 0xff)
-    assert.equal(new EncodedPath().ofRequest(viewOf(bytes), 0, 6).length, 8)
+    assert.equal(new EncodedPath().ofRequest(dataViewOf(bytes), 0, 6).length, 8)
   }
 })

@@ -3,7 +3,7 @@ import type { Acl } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { AnyPath } from './encoded-path.ts'
 import type { EventFeed } from './event-feed.ts'
-import { type Audience, type Watcher, WatchTable } from './watch-table.ts'
+import { type EventRecipients, type Watcher, WatchTable } from './watch-table.ts'
 
 /**
  * Reports to the metrics how many connections were notified of an event, and how many bytes they
@@ -21,7 +21,7 @@ export class Watches {
   readonly #frame = new Writer(256)
   /** Called when a notification was added to a feed, and has taken `bytes` of memory there. */
   onShared: (feed: EventFeed, frame: Uint8Array, bytes: number) => void = () => {}
-  readonly #reached: Audience = { watchers: [], feeds: [] }
+  readonly #reached: EventRecipients = { watchers: [], feeds: [] }
   /** The number of the last event. */
   #number = 0
   #onFired: WatchFired | undefined

@@ -1,5 +1,5 @@
 import { failInvariant } from '../../lib/base/invariant.ts'
-import { fromWords } from '../../lib/wire/ids.ts'
+import { int64FromWords } from '../../lib/wire/ids.ts'
 import { javaLength } from '../../lib/wire/path-bytes.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns, Field, NO_PARENT, ZNODE_WORDS } from './columns.ts'
@@ -9,7 +9,7 @@ import { LargeZnodes } from './large-znodes.ts'
 import { firstSlot, hashBytes, nextSlot, PathIndex } from './path-index.ts'
 import { ReplyCache } from './reply-cache.ts'
 import { blockBytes, Slabs } from './slabs.ts'
-import { Streams } from './streams.ts'
+import { OpenStreams } from './streams.ts'
 
 const SLASH = 0x2f
 export const NOT_FOUND = -1
@@ -32,7 +32,7 @@ export function znodeBytes(pathLength: number, dataLength: number): number {
 }
 
 /** Called when compaction gives a znode a new id. `hash` is the hash of its path. */
-export type OnMoved = (id: number, newId: number, hash: number) => void
+export type OnZnodeMoved = (id: number, newId: number, hash: number) => void
 
 /**
  * Stores the records of znodes. A znode can be found by its path through an index, or from its
@@ -42,7 +42,7 @@ export type OnMoved = (id: number, newId: number, hash: number) => void
 export class Znodes {
   readonly columns: Columns = new Columns()
   readonly slabs: Slabs = new Slabs()
-  readonly streams: Streams = new Streams()
+  readonly streams: OpenStreams = new OpenStreams()
   readonly replies: ReplyCache = new ReplyCache(this)
   readonly large: LargeZnodes = new LargeZnodes(this.columns)
   readonly #index = new PathIndex()
@@ -109,7 +109,7 @@ export class Znodes {
   }
 
   /** Frees unused memory, in steps. The tree may change between two steps. */
-  *compact(onMoved: OnMoved): Generator<undefined> {
+  *compact(onMoved: OnZnodeMoved): Generator<undefined> {
     yield* this.columns.compact(id => {
       if (this.childCount(id) <= MOVED_CHILDREN_MAX) this.relocate(id, onMoved)
     })
@@ -240,7 +240,7 @@ export class Znodes {
 
   /** Reads a 64-bit field. */
   long(id: number, field: number): bigint {
-    return fromWords(this.columns.get(id, field), this.columns.get(id, field + 1))
+    return int64FromWords(this.columns.get(id, field), this.columns.get(id, field + 1))
   }
 
   /** Like `long`, for a value that is known to fit in 53 bits. */
@@ -363,7 +363,7 @@ export class Znodes {
   }
 
   /** Gives a znode a new, lower id, and returns that id. The znode must not be the root. */
-  protected relocate(id: number, onMoved: OnMoved): number {
+  protected relocate(id: number, onMoved: OnZnodeMoved): number {
     const { columns } = this
     this.streams.beforeIdEnds(id)
     const hash = this.pathHash(id)

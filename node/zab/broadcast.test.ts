@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf, makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
-import { Core } from './core.ts'
+import { PeerCore } from './core.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
@@ -18,7 +18,7 @@ function leader() {
   const recent = { base: zxid(0n), entries: [] }
   const state = { lastLogged: zxid(0n), delivered: zxid(0n), acceptedEpoch: 1, currentEpoch: 1 }
   const options = { ...DEFAULT_ZAB_OPTIONS, me: 1, isReconfigEnabled: true }
-  const core = new Core(options, { ...state, recent }, membership(5, 0), membership(5, 0))
+  const core = new PeerCore(options, { ...state, recent }, membership(5, 0), membership(5, 0))
   const handles = new Map([2, 3, 4, 5].map(id => [id, upToDateHandle(id)]))
   const broadcast = new Broadcast(core, handles, new SyncRequests(core, handles), 1)
   broadcast.refresh()

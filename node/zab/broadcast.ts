@@ -1,17 +1,21 @@
 /** Leader side of broadcast (quorum.md "Proposals"): proposals, acks, commits, reconfigs. */
 import { invariant } from '../../lib/base/invariant.ts'
-import { type Membership, memberOf, votersOf } from '../../lib/wire/config-string.ts'
+import { findMember, type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
-import { type Core, epochZxid, packet } from './core.ts'
+import {
+  encodeDesignatedLeader,
+  PacketType,
+  ProtocolFeature,
+} from '../../lib/wire/records/quorum.ts'
+import { epochZxid, type PeerCore, quorumPacket } from './core.ts'
 import { DeferredProposals } from './deferred-proposals.ts'
-import type { Entry, LinkId } from './inputs.ts'
+import type { LinkId, TxnEntry } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import type { SyncRequests } from './sync-requests.ts'
 
 export class Broadcast {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #syncs: SyncRequests
   readonly #hasAcked: (id: PeerId) => boolean
@@ -37,7 +41,7 @@ export class Broadcast {
   #observers: readonly LinkId[] = []
 
   constructor(
-    core: Core,
+    core: PeerCore,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
     syncs: SyncRequests,
     epoch: number,
@@ -84,7 +88,7 @@ export class Broadcast {
     const all = [...this.#handles.values()].filter(handle => handle.isAtLeast('syncing'))
     const followers = all.filter(handle => !handle.isObserver)
     const takesRuns = ({ features }: LearnerHandle): boolean =>
-      (features & this.#core.options.features & Feature.runs) !== 0
+      (features & this.#core.options.features & ProtocolFeature.runs) !== 0
     this.#deferred.follow(followers)
     this.#followers = followers.map(handle => handle.link)
     this.#eachCommit = followers.filter(handle => !takesRuns(handle)).map(handle => handle.link)
@@ -92,7 +96,7 @@ export class Broadcast {
     this.#observers = all.filter(handle => handle.isObserver).map(handle => handle.link)
   }
 
-  propose(entries: readonly Entry[], config: Membership | undefined): void {
+  propose(entries: readonly TxnEntry[], config: Membership | undefined): void {
     const last = this.#lastOf(entries)
     if (last === undefined) return
     if (config !== undefined && this.#core.members.see(config)) {
@@ -116,7 +120,7 @@ export class Broadcast {
    * Returns the zxid of the last entry. If the entries can't be proposed, the leader steps down and
    * the result is undefined.
    */
-  #lastOf(entries: readonly Entry[]): Zxid | undefined {
+  #lastOf(entries: readonly TxnEntry[]): Zxid | undefined {
     let last = this.#lastProposed
     for (const { zxid } of entries) {
       if (zxid !== last + 1n) {
@@ -218,25 +222,29 @@ export class Broadcast {
     if (last === undefined) return
     for (const entry of entries) {
       this.#deferred.beforeCommit(entry)
-      core.send(this.#eachCommit, packet(PacketType.commit, entry.zxid))
-      core.send(this.#observers, packet(PacketType.inform, entry.zxid, entry.bytes))
+      core.send(this.#eachCommit, quorumPacket(PacketType.commit, entry.zxid))
+      core.send(this.#observers, quorumPacket(PacketType.inform, entry.zxid, entry.bytes))
       this.#syncs.committed(entry.zxid)
     }
-    core.send(this.#lastCommit, packet(PacketType.commit, last.zxid))
+    core.send(this.#lastCommit, quorumPacket(PacketType.commit, last.zxid))
     core.emit({ do: 'deliver', entries })
     this.#deferred.afterCommits(this.#isDiskQuick && this.#ownDurable >= last.zxid)
   }
 
-  #activate(entry: Entry, config: Membership): void {
+  #activate(entry: TxnEntry, config: Membership): void {
     this.#reconfig = undefined
     const leader = this.designate(config, entry.zxid)
     const { zxid, bytes } = entry
-    const commit = packet(
+    const commit = quorumPacket(
       PacketType.commitAndActivate,
       zxid,
       encodeDesignatedLeader(leader, undefined),
     )
-    const inform = packet(PacketType.informAndActivate, zxid, encodeDesignatedLeader(leader, bytes))
+    const inform = quorumPacket(
+      PacketType.informAndActivate,
+      zxid,
+      encodeDesignatedLeader(leader, bytes),
+    )
     this.#core.send(this.#followers, commit)
     this.#core.send(this.#observers, inform)
     this.#syncs.committed(zxid)
@@ -252,8 +260,8 @@ export class Broadcast {
    */
   designate(config: Membership, zxid: Zxid): PeerId {
     const { me, members } = this.#core
-    const own = memberOf(config, me)
-    const before = memberOf(members.committed, me)
+    const own = findMember(config, me)
+    const before = findMember(members.committed, me)
     const port = (address: { host: string; quorumPort: number }): string =>
       `${address.host}:${address.quorumPort}`
     if (own?.role === 'participant') {

@@ -8,15 +8,15 @@
  */
 import { type Membership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 import { parseConfig } from './members.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
-export class Candidates {
-  readonly #core: Core
+export class CandidateFilter {
+  readonly #core: PeerCore
   /**
    * Maps each member that has been heard from in this election to the candidates that it refuses to
-   * vote for (`Stance.passesOver`).
+   * vote for (`LeaderContactReport.passesOver`).
    */
   readonly #objections = new Map<PeerId, number>()
   #passedOver: readonly PeerId[] = []
@@ -24,14 +24,14 @@ export class Candidates {
   #unheard: readonly PeerId[] = []
   #isPatienceOver = false
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
   }
 
   /**
    * The members that this member won't vote for, and against which it has evidence of its own: it
    * has seen them fail as leaders, or it can't hear them. The value is a bit mask, and is sent to
-   * the other members as `Stance.passesOver`.
+   * the other members as `LeaderContactReport.passesOver`.
    */
   get ownObjections(): number {
     const { failedLeaders } = this.#core

@@ -15,8 +15,8 @@ import {
   readAckEpoch,
   readLearnerInfo,
 } from '../../lib/wire/records/quorum.ts'
-import { ackPacket, epochZxid, packet } from './core.ts'
-import type { DurableState, Entry, Input } from './inputs.ts'
+import { ackPacket, epochZxid, quorumPacket } from './core.ts'
+import type { DurableState, PeerInput, TxnEntry } from './inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { Peer } from './peer.ts'
 
@@ -70,17 +70,17 @@ function replay(name: string, me: number, leader: number, reconfig: boolean): Re
   const peer = new Peer(options, state, committed)
   const sent: QuorumPacket[] = []
   const effects: string[] = []
-  const run = (input: Input): void => {
+  const run = (input: PeerInput): void => {
     for (const effect of peer.step(input)) {
       effects.push(effect.do)
       if (effect.do === 'connect') run({ on: 'connected', attempt: effect.attempt, link: LINK })
       else if (effect.do === 'send') sent.push(...effect.packets)
       else if (effect.do === 'answerPing') {
-        sent.push(packet(PacketType.ping, effect.zxid, new Uint8Array(0)))
+        sent.push(quorumPacket(PacketType.ping, effect.zxid, new Uint8Array(0)))
       } else if (effect.do === 'append') {
         const { entries, ackTo } = effect
         if (ackTo !== undefined)
-          for (const entry of entries) sent.push(packet(PacketType.ack, entry.zxid))
+          for (const entry of entries) sent.push(quorumPacket(PacketType.ack, entry.zxid))
         run({ on: 'durable', upTo: entries.at(-1)!.zxid, isQuick: true })
       } else if (effect.do === 'persist') {
         for (const envelope of effect.thenSend) sent.push(envelope.packet)
@@ -166,7 +166,7 @@ test('an observer that becomes a voter reconnects as a follower', () => {
 })
 
 /** Every transaction of the first epoch, as Apache's leader proposed it. */
-function firstEpoch(upTo: bigint): Entry[] {
+function firstEpoch(upTo: bigint): TxnEntry[] {
   const name = 'quorum-1-first-epoch-empty-DIFF-then-broadcast.s2c.bin'
   return packetsOf(name)
     .filter(each => each.type === PacketType.proposal && each.zxid <= upTo)
@@ -178,9 +178,9 @@ interface Lead {
   /** The follower whose acks establish the leader. It is not the captured learner. */
   readonly helper: number
   readonly epoch: number
-  readonly history: readonly Entry[]
+  readonly history: readonly TxnEntry[]
   /** Transactions that are proposed after the leader is established. */
-  readonly proposals: readonly Entry[]
+  readonly proposals: readonly TxnEntry[]
   /** Number of transactions that the leader keeps in memory. */
   readonly keep?: number
 }
@@ -207,10 +207,10 @@ function lead(name: string, given: Lead): QuorumPacket[] {
   }
   const peer = new Peer(options, state, config)
   const sent: QuorumPacket[] = []
-  const run = (input: Input): void => {
+  const run = (input: PeerInput): void => {
     for (const effect of peer.step(input)) {
       if (effect.do === 'send' && effect.to.includes(LINK)) sent.push(...effect.packets)
-      else if (effect.do === 'sendSnapshot') sent.push(packet(PacketType.snap, effect.zxid))
+      else if (effect.do === 'sendSnapshot') sent.push(quorumPacket(PacketType.snap, effect.zxid))
       else if (effect.do === 'append')
         run({ on: 'durable', upTo: effect.entries.at(-1)!.zxid, isQuick: true })
       else if (effect.do === 'persist') run({ on: 'persisted', token: effect.token })
@@ -238,8 +238,8 @@ function lead(name: string, given: Lead): QuorumPacket[] {
     features: 0,
     ensembleId: 0n,
   }
-  help(packet(PacketType.followerInfo, epochZxid(epoch - 1), encodeLearnerInfo(info)))
-  help(packet(PacketType.ackEpoch, last, encodeAckEpoch(epoch - 1)))
+  help(quorumPacket(PacketType.followerInfo, epochZxid(epoch - 1), encodeLearnerInfo(info)))
+  help(quorumPacket(PacketType.ackEpoch, last, encodeAckEpoch(epoch - 1)))
   help(ackPacket(epochZxid(epoch)))
   assert.ok(peer.canPropose, 'the leader is established')
   for (const entry of proposals) {

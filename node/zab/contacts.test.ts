@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { NO_ZXID } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import { SenderState } from '../../lib/wire/notification.ts'
-import { Contacts } from './contacts.ts'
+import { PeerContacts } from './contacts.ts'
 import { quorumRule } from './quorum.ts'
 import { membership } from './testing/configs.ts'
 import { diskOf } from './testing/disks.ts'
@@ -14,7 +14,7 @@ const VOTE = { leader: 3n, zxid: NO_ZXID, round: 1n, peerEpoch: 1n }
 const APACHE = { ...VOTE, state: SenderState.following, version: 2, config: '', ensembleId: 0n }
 
 test('Apache members count as a quorum only by themselves, and only while they answer', () => {
-  const contacts = new Contacts()
+  const contacts = new PeerContacts()
   contacts.hear(2, { ...APACHE, disk: diskOf('1a:9') })
   contacts.hear(3, APACHE)
   assert.equal(contacts.apacheQuorum(RULES), undefined)
@@ -25,14 +25,14 @@ test('Apache members count as a quorum only by themselves, and only while they a
 })
 
 test('a member that has just started is not cut off', () => {
-  assert.equal(new Contacts().isCutOff, false)
+  assert.equal(new PeerContacts().isCutOff, false)
 })
 
 const OF_APACHE = { state: SenderState.looking } as Notification
 const OF_OURS = { ...OF_APACHE, disk: {} } as Notification
 
 test('a closed election connection means an exit only for a zkcluster member', () => {
-  const contacts = new Contacts()
+  const contacts = new PeerContacts()
   const exited = () => [1, 2, 3].filter(id => contacts.hasExited(id))
   contacts.hear(1, OF_OURS)
   contacts.hear(2, OF_APACHE)
@@ -47,7 +47,7 @@ test('a closed election connection means an exit only for a zkcluster member', (
 
 test('a member is cut off if it hears only members that have no leader either', () => {
   for (const state of ['looking', 'following'] as const) {
-    const contacts = new Contacts()
+    const contacts = new PeerContacts()
     for (let i = 0; i < 3; i++) contacts.onVoteRepeated()
     contacts.hear(2, voteFor(3, state))
     assert.equal(contacts.isCutOff, state === 'looking')

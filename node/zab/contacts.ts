@@ -22,7 +22,7 @@ interface Contact {
   readonly heardAtTurn: number
 }
 
-export class Contacts {
+export class PeerContacts {
   readonly #contacts = new Map<PeerId, Contact>()
   /** How many times this process has resent its vote. */
   #turns = 0
@@ -87,7 +87,7 @@ export class Contacts {
 
   /**
    * Whether the member runs Apache or a zkcluster version before 0.5.0. Such a member sends no
-   * `Stance`, so it can't tell other voters whether it still hears from its leader.
+   * `LeaderContactReport`, so it can't tell other voters whether it still hears from its leader.
    */
   givesNoStance(id: PeerId): boolean {
     return this.#withoutStance.has(id)

@@ -5,43 +5,43 @@
  * effects, such as packets to send.
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
-import type { DiskReport, Recovery } from '../../lib/wire/disk-report.ts'
+import type { DiskReport, RecoveryDecision } from '../../lib/wire/disk-report.ts'
 import { counterOf, makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import {
-  NO_STANCE,
+  type LeaderContactReport,
+  NO_LEADER_CONTACT_REPORT,
   NO_VOTE,
   NOTIFICATION_VERSION,
   type Notification,
   type SenderState,
-  type Stance,
 } from '../../lib/wire/notification.ts'
 import {
-  Feature,
   PacketType,
+  ProtocolFeature,
   type QuorumPacket,
   UNUSED_ZXID,
 } from '../../lib/wire/records/quorum.ts'
-import { Contacts } from './contacts.ts'
-import { questionText } from './disks/disk-text.ts'
-import { isForeign } from './disks/ensemble-id.ts'
+import { PeerContacts } from './contacts.ts'
+import { adminQuestionText } from './disks/disk-text.ts'
+import { isForeignEnsemble } from './disks/ensemble-id.ts'
 import { OtherVoters } from './disks/other-voters.ts'
 import { OwnDisk } from './disks/own-disk.ts'
-import { withRoles } from './disks/recovery.ts'
+import { configWithChosenRoles } from './disks/recovery.ts'
 import { type AdminQuestion, DiskSurvey } from './disks/survey.ts'
-import { type Disks, judgeDisks, judgeRecovery, type Verdict } from './disks/verdict.ts'
-import type { Effect, Envelope, Facts, Step } from './effects.ts'
+import { type DiskReports, type DiskVerdict, judgeDisks, judgeRecovery } from './disks/verdict.ts'
+import type { AddressedPacket, DiskStep, Effect, LogFacts } from './effects.ts'
 import { FailedLeaders } from './failed-leaders.ts'
-import { History } from './history.ts'
-import type { AlarmName, DurableState, Entry, LinkId, TreeFacts } from './inputs.ts'
-import { MasterChoice } from './master-choice.ts'
-import { configOfTxn, Members } from './members.ts'
+import { LogHistory } from './history.ts'
+import type { AlarmName, DurableState, LinkId, TreeFacts, TxnEntry } from './inputs.ts'
+import { ObserverMasterChoice } from './master-choice.ts'
+import { configOfTxn, MembershipTracker } from './members.ts'
 import type { ZabOptions } from './options.ts'
 import { QuorumWait } from './quorum-wait.ts'
-import type { Decision, Vote } from './vote.ts'
-import { Voting } from './voting.ts'
+import type { ElectionResult, Vote } from './vote.ts'
+import { VotingState } from './voting.ts'
 
 /** Why this member's role ends, and what must happen next. */
-export interface Departure {
+export interface RoleExit {
   readonly reason: string
   /** The next leader if it is appointed (reconfig, hand-over) instead of elected. */
   readonly next: PeerId | undefined
@@ -49,20 +49,20 @@ export interface Departure {
   readonly reload: boolean
 }
 
-export class Core {
+export class PeerCore {
   readonly options: ZabOptions
-  readonly members: Members
-  readonly history: History
+  readonly members: MembershipTracker
+  readonly history: LogHistory
   readonly disk: OwnDisk
   readonly survey: DiskSurvey
   readonly otherVoters: OtherVoters
-  readonly contacts: Contacts = new Contacts()
-  readonly voting: Voting = new Voting()
+  readonly contacts: PeerContacts = new PeerContacts()
+  readonly voting: VotingState = new VotingState()
   readonly quorumWait: QuorumWait
   readonly failedLeaders: FailedLeaders
-  readonly masters: MasterChoice
+  readonly masters: ObserverMasterChoice
   readonly #readTree: () => TreeFacts
-  #departure: Departure | undefined = undefined
+  #departure: RoleExit | undefined = undefined
   /**
    * A counter for numbers that must be unique in this process, such as the ids of connection
    * attempts and of the disk writes that `persist` starts.
@@ -77,7 +77,7 @@ export class Core {
    * new effects.
    */
   #sent: QuorumPacket[] = []
-  #appended: Entry[] = []
+  #appended: TxnEntry[] = []
 
   /**
    * `readTree` returns facts about the tree, such as its number of znodes, for this member's disk
@@ -91,9 +91,9 @@ export class Core {
     readTree?: () => TreeFacts,
   ) {
     this.options = options
-    this.members = new Members(committed, lastSeen, options.isReconfigEnabled)
+    this.members = new MembershipTracker(committed, lastSeen, options.isReconfigEnabled)
     const { historyCount: count, historyMaxBytes: maxBytes, historyMostBytes: mostBytes } = options
-    this.history = new History({ count, maxBytes, mostBytes }, state.lastLogged)
+    this.history = new LogHistory({ count, maxBytes, mostBytes }, state.lastLogged)
     this.disk = new OwnDisk(this.history, options.isEmptyTrusted)
     this.survey = new DiskSurvey(this.members)
     this.otherVoters = new OtherVoters(this.members)
@@ -105,7 +105,7 @@ export class Core {
       options.leaderTimeoutMs,
     )
     this.failedLeaders = new FailedLeaders(options, this.members)
-    this.masters = new MasterChoice(me, connectRetryMs.length)
+    this.masters = new ObserverMasterChoice(me, connectRetryMs.length)
     this.#readTree = readTree ?? (() => factsOf(this.history))
     this.#configText = printMembership(this.#announced(committed))
     this.#configOf = committed
@@ -139,12 +139,12 @@ export class Core {
     this.#out.push(effect)
   }
 
-  note(event: string, facts: Facts): void {
+  note(event: string, facts: LogFacts): void {
     this.#out.push({ do: 'note', event, facts })
   }
 
   /** Logs an event that an administrator must look at. */
-  warn(event: string, facts: Facts): void {
+  warn(event: string, facts: LogFacts): void {
     this.#out.push({ do: 'note', event, facts, isWarning: true })
   }
 
@@ -164,7 +164,7 @@ export class Core {
    * Requests that a proposal be appended to the transaction log and then acknowledged. Consecutive
    * proposals are combined into one `append` effect.
    */
-  appendAndAck(entry: Entry, ackTo: LinkId, isRun: boolean): void {
+  appendAndAck(entry: TxnEntry, ackTo: LinkId, isRun: boolean): void {
     const last = this.#out.at(-1)
     if (last?.do === 'append' && last.entries === this.#appended && last.ackTo === ackTo) {
       this.#appended.push(entry)
@@ -191,7 +191,7 @@ export class Core {
     return mostMs <= 0 ? 0 : mixed % mostMs
   }
 
-  persist(steps: readonly Step[], thenSend: readonly Envelope[]): number {
+  persist(steps: readonly DiskStep[], thenSend: readonly AddressedPacket[]): number {
     const token = this.nextNumber()
     this.#out.push({ do: 'persist', token, steps, thenSend })
     return token
@@ -224,7 +224,7 @@ export class Core {
     this.voting.establish(epoch)
   }
 
-  takeDeparture(): Departure | undefined {
+  takeDeparture(): RoleExit | undefined {
     const departure = this.#departure
     this.#departure = undefined
     return departure
@@ -249,7 +249,7 @@ export class Core {
   /**
    * Returns this member's own disk report, and the reports that it has received from other members.
    */
-  disks(): Disks {
+  disks(): DiskReports {
     return new Map([[this.me, this.report()], ...this.survey.reports])
   }
 
@@ -262,11 +262,11 @@ export class Core {
    * other members of this ensemble are therefore ignored, and the voter with the later epoch wins
    * the election.
    */
-  judge(): Verdict {
+  judge(): DiskVerdict {
     const { disk, me, members, options } = this
     const counts = ([id, { ensembleId }]: readonly [PeerId, DiskReport]): boolean => {
       if (id === me) return true
-      if (options.hasOracle && !isForeign(ensembleId, disk.ensembleId)) return false
+      if (options.hasOracle && !isForeignEnsemble(ensembleId, disk.ensembleId)) return false
       // If the administrator has marked this empty member as new with an `initialize` file, the
       // voters are meant to start from scratch. So ignore any data that observers still have.
       if (options.isEmptyTrusted && this.history.last === 0n) return members.isVoter(id)
@@ -294,11 +294,14 @@ export class Core {
    * Refuses to follow the leader that an election has chosen (`decision`). The refusal lasts until
    * that leader's epoch or history changes.
    */
-  stayOut(decision: Decision, what: string, isDifferent: boolean): void {
+  stayOut(decision: ElectionResult, what: string, isDifferent: boolean): void {
     this.survey.refuse(decision, isDifferent)
     const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
     if (isLeftOut && this.disk.isChosen) this.disk.suspendRecovery()
-    this.ask('stays out', questionText(`${what} (leader: member ${decision.leader})`, this.disks()))
+    this.ask(
+      'stays out',
+      adminQuestionText(`${what} (leader: member ${decision.leader})`, this.disks()),
+    )
   }
 
   /**
@@ -325,9 +328,9 @@ export class Core {
    * the roles in zoo.cfg. This is done only if reconfig is disabled. Returns whether a role
    * changed.
    */
-  useRoles(recovery: Recovery | undefined): boolean {
+  useRoles(recovery: RecoveryDecision | undefined): boolean {
     const { filed, isReconfigEnabled } = this.members
-    return !isReconfigEnabled && this.impose(withRoles(filed, recovery))
+    return !isReconfigEnabled && this.impose(configWithChosenRoles(filed, recovery))
   }
 
   /**
@@ -378,13 +381,22 @@ export class Core {
     return { leader, zxid: disk.statedLast, round, peerEpoch: BigInt(disk.statedEpoch) }
   }
 
-  notify(to: readonly PeerId[], vote: Vote, state: SenderState, stance: Stance = NO_STANCE): void {
+  notify(
+    to: readonly PeerId[],
+    vote: Vote,
+    state: SenderState,
+    stance: LeaderContactReport = NO_LEADER_CONTACT_REPORT,
+  ): void {
     if (to.length === 0) return
     const notification = this.notification(vote, state, stance)
     this.emit({ do: 'notify', to, notification, heard: this.survey.reports })
   }
 
-  notification(vote: Vote, state: SenderState, stance: Stance = NO_STANCE): Notification {
+  notification(
+    vote: Vote,
+    state: SenderState,
+    stance: LeaderContactReport = NO_LEADER_CONTACT_REPORT,
+  ): Notification {
     // Announce the newest configuration that was committed in this member's own history. If the
     // member has merely heard of a newer configuration from another member, it doesn't pass that
     // one on.
@@ -414,7 +426,7 @@ export class Core {
 
   /** Whether this member tells others about its disk. Apache's members do not. */
   get isReporting(): boolean {
-    return (this.options.features & Feature.ancestry) !== 0
+    return (this.options.features & ProtocolFeature.ancestry) !== 0
   }
 
   /** Puts a committed configuration into force. */
@@ -447,7 +459,7 @@ export class Core {
   }
 }
 
-function factsOf({ delivered }: History): TreeFacts {
+function factsOf({ delivered }: LogHistory): TreeFacts {
   return {
     lastZxid: delivered,
     lastWrite: delivered,
@@ -456,7 +468,7 @@ function factsOf({ delivered }: History): TreeFacts {
   }
 }
 
-export function packet(
+export function quorumPacket(
   type: PacketType,
   zxid: Zxid = UNUSED_ZXID,
   data: Uint8Array | null = null,
@@ -465,7 +477,7 @@ export function packet(
 }
 
 export function ackPacket(zxid: Zxid): QuorumPacket {
-  return packet(PacketType.ack, zxid)
+  return quorumPacket(PacketType.ack, zxid)
 }
 
 /**

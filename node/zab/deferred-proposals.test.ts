@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type PeerId, zxid } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
-import { Core } from './core.ts'
+import { PeerCore } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
@@ -13,7 +13,7 @@ import { sentDuring } from './testing/sent.ts'
 
 /** Member 1 leads members 2 and 3. Link numbers equal member ids, and all disks are fast. */
 class Stage {
-  readonly core: Core
+  readonly core: PeerCore
   readonly broadcast: Broadcast
   readonly handles: Map<PeerId, LearnerHandle> = new Map()
   isDiskQuick = true
@@ -25,7 +25,7 @@ class Stage {
     const config = membership(3, 0)
     const state = { lastLogged: zxid(0n), delivered: zxid(0n), ...epochs, recent }
     const options = { ...DEFAULT_ZAB_OPTIONS, me: 1, isReconfigEnabled: true }
-    this.core = new Core(options, state, config, config)
+    this.core = new PeerCore(options, state, config, config)
     for (const id of [2, 3]) this.join(id)
     const syncs = new SyncRequests(this.core, this.handles)
     this.broadcast = new Broadcast(this.core, this.handles, syncs, 1)

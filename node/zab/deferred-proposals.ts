@@ -7,8 +7,8 @@
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
-import { type Core, packet } from './core.ts'
-import { AlarmName, type Entry, type LinkId } from './inputs.ts'
+import { type PeerCore, quorumPacket } from './core.ts'
+import { AlarmName, type LinkId, type TxnEntry } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
@@ -40,7 +40,7 @@ interface Follower {
 }
 
 export class DeferredProposals {
-  readonly #core: Core
+  readonly #core: PeerCore
   #followers: readonly Follower[] = []
   /** The links that get a proposal at once. The other links get it together with its commit. */
   #asked: readonly LinkId[] = []
@@ -66,7 +66,7 @@ export class DeferredProposals {
    */
   #left: number
 
-  constructor(core: Core, lastProposed: Zxid) {
+  constructor(core: PeerCore, lastProposed: Zxid) {
     this.#core = core
     this.#sentTo = lastProposed
     this.#left = core.options.deferAfterCommits
@@ -100,7 +100,7 @@ export class DeferredProposals {
     for (const each of this.#followers) each.commitsInTime = 0
   }
 
-  propose(entry: Entry): void {
+  propose(entry: TxnEntry): void {
     this.#send(this.#asked, entry)
     if (this.#spared.length === 0) return
     if (this.#core.history.undelivered >= BUSY_IN_FLIGHT) this.askAll()
@@ -111,7 +111,7 @@ export class DeferredProposals {
    * Sends the PROPOSAL for `entry` to the followers from which it was held back. Call this before
    * the entry's COMMIT is sent.
    */
-  beforeCommit(entry: Entry): void {
+  beforeCommit(entry: TxnEntry): void {
     if (this.#spared.length === 0 || entry.zxid <= this.#sentTo) return
     this.#send(this.#spared, entry)
     this.#sentTo = entry.zxid
@@ -187,8 +187,8 @@ export class DeferredProposals {
     }
   }
 
-  #send(to: readonly LinkId[], { zxid, bytes }: Entry): void {
-    this.#core.send(to, packet(PacketType.proposal, zxid, bytes))
+  #send(to: readonly LinkId[], { zxid, bytes }: TxnEntry): void {
+    this.#core.send(to, quorumPacket(PacketType.proposal, zxid, bytes))
   }
 }
 

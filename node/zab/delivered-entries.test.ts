@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { makeZxid } from '../../lib/wire/ids.ts'
 import { DeliveredEntries } from './delivered-entries.ts'
-import type { Entry } from './inputs.ts'
+import type { TxnEntry } from './inputs.ts'
 
-function entry(counter: number, sizeBytes: number): Entry {
+function entry(counter: number, sizeBytes: number): TxnEntry {
   const bytes = new Uint8Array(sizeBytes).fill(counter)
   return { zxid: makeZxid(1, counter), bytes }
 }
@@ -22,7 +22,7 @@ test('entries equal those of a plain list after any changes at both ends', () =>
   fc.assert(
     fc.property(fc.array(command, { maxLength: 300, size: 'max' }), commands => {
       const entries = new DeliveredEntries(1024)
-      let model: Entry[] = []
+      let model: TxnEntry[] = []
       let counter = 0
       for (const each of commands) {
         if (each.do === 'push') {

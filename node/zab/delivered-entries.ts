@@ -1,7 +1,7 @@
 import { failInvariant } from '../../lib/base/invariant.ts'
-import { copyOf } from '../../lib/wire/byte-pool.ts'
+import { pooledCopyOf } from '../../lib/wire/byte-pool.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import type { Entry } from './inputs.ts'
+import type { TxnEntry } from './inputs.ts'
 
 const CHUNK_BYTES: number = 256 << 10
 /**
@@ -63,14 +63,14 @@ export class DeliveredEntries {
   /**
    * Returns the entry at `index`, where 0 is the oldest. The result has its own copy of the bytes.
    */
-  at(index: number): Entry {
+  at(index: number): TxnEntry {
     const slot = this.#slot(index)
     const zxid = this.#zxids[slot]! as Zxid
     const length = this.#lengths[slot]!
     let chunk = this.#chunkOf[slot]! - this.#firstChunk
     let offset = this.#offsets[slot]!
     if (offset + length <= this.#chunkBytes) {
-      return { zxid, bytes: copyOf(this.#chunks[chunk]!, offset, offset + length) }
+      return { zxid, bytes: pooledCopyOf(this.#chunks[chunk]!, offset, offset + length) }
     }
     const bytes = new Uint8Array(length)
     for (let done = 0; done < length; offset = 0) {
@@ -81,7 +81,7 @@ export class DeliveredEntries {
     return { zxid, bytes }
   }
 
-  push({ zxid, bytes }: Entry): void {
+  push({ zxid, bytes }: TxnEntry): void {
     if (this.#count === this.#zxids.length) this.#grow()
     const { length } = bytes
     if (this.#chunks.length === 0 || this.#end === this.#chunkBytes) this.#openChunk()
@@ -108,7 +108,7 @@ export class DeliveredEntries {
   }
 
   /** Removes the newest entry and returns it. */
-  pop(): Entry {
+  pop(): TxnEntry {
     const newest = this.at(this.#count - 1)
     const slot = this.#slot(this.#count - 1)
     this.#count--

@@ -7,18 +7,18 @@ import {
   PacketType,
   type QuorumPacket,
 } from '../../lib/wire/records/quorum.ts'
-import { Core, epochZxid, packet } from './core.ts'
+import { epochZxid, PeerCore, quorumPacket } from './core.ts'
 import { isHistoryWhole } from './delivery.ts'
 import type { Effect } from './effects.ts'
-import { History } from './history.ts'
+import { LogHistory } from './history.ts'
 import { AlarmName, type RoleInput } from './inputs.ts'
 import { Learner } from './learner.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { membership } from './testing/configs.ts'
 
 /** Two entries of epoch 1 and two of epoch 2. The first `delivered` of them are delivered. */
-function history(delivered: number): History {
-  const made = new History({ count: 10, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 1))
+function history(delivered: number): LogHistory {
+  const made = new LogHistory({ count: 10, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 1))
   for (const zxid of [makeZxid(1, 2), makeZxid(1, 3), makeZxid(2, 1), makeZxid(2, 2)]) {
     made.append({ zxid, bytes: new Uint8Array(1) })
   }
@@ -44,7 +44,7 @@ const SLICE = 2
 
 /** A learner that has acknowledged NEWLEADER after `count` entries, and records its effects. */
 class Stage {
-  readonly core: Core
+  readonly core: PeerCore
   readonly learner: Learner
   readonly did: string[] = []
 
@@ -54,18 +54,18 @@ class Stage {
     const config = membership(3, 1)
     const recent = { base, entries: [] }
     const options = { ...DEFAULT_ZAB_OPTIONS, me, sliceCount: SLICE }
-    this.core = new Core(options, { ...state, recent }, config, config)
+    this.core = new PeerCore(options, { ...state, recent }, config, config)
     const vote = { leader: BigInt(LEADER), zxid: base, round: 1n, peerEpoch: 0n }
     this.learner = new Learner(this.core, { ...vote, isEstablished: false, ensembleId: 0n })
     this.#run(() => this.learner.start())
     this.input({ on: 'connected', attempt: 1, link: LINK })
-    this.packet(packet(PacketType.leaderInfo, epochZxid(EPOCH), encodeLeaderInfo(0)))
-    this.packet(packet(PacketType.diff, at(count)))
+    this.packet(quorumPacket(PacketType.leaderInfo, epochZxid(EPOCH), encodeLeaderInfo(0)))
+    this.packet(quorumPacket(PacketType.diff, at(count)))
     for (let i = 1; i <= count; i++) {
-      this.packet(packet(PacketType.proposal, at(i), new Uint8Array(10)))
-      this.packet(packet(PacketType.commit, at(i)))
+      this.packet(quorumPacket(PacketType.proposal, at(i), new Uint8Array(10)))
+      this.packet(quorumPacket(PacketType.commit, at(i)))
     }
-    this.packet(packet(PacketType.newLeader, epochZxid(EPOCH)))
+    this.packet(quorumPacket(PacketType.newLeader, epochZxid(EPOCH)))
     this.did.length = 0
   }
 
@@ -110,17 +110,17 @@ function textOf(effect: Effect): string | undefined {
 
 test('a long history is delivered in slices, and the learner answers pings but no clients meanwhile', () => {
   const stage = new Stage(1, 10)
-  stage.packet(packet(PacketType.upToDate))
-  stage.packet(packet(PacketType.ping, at(10)))
+  stage.packet(quorumPacket(PacketType.upToDate))
+  stage.packet(quorumPacket(PacketType.ping, at(10)))
   assert.equal(stage.learner.phase, 'delivering')
   // Proposals and commits that arrive in between are acknowledged and delivered in order.
-  stage.packet(packet(PacketType.proposal, at(11), new Uint8Array(10)))
-  stage.packet(packet(PacketType.commit, at(11)))
+  stage.packet(quorumPacket(PacketType.proposal, at(11), new Uint8Array(10)))
+  stage.packet(quorumPacket(PacketType.commit, at(11)))
   stage.proceed()
-  stage.packet(packet(PacketType.proposal, at(12), new Uint8Array(10)))
+  stage.packet(quorumPacket(PacketType.proposal, at(12), new Uint8Array(10)))
   stage.proceed()
   assert.equal(stage.learner.phase, 'serving')
-  stage.packet(packet(PacketType.commit, at(12)))
+  stage.packet(quorumPacket(PacketType.commit, at(12)))
   assert.deepEqual(stage.did, [
     'deliver 1 2 3 4',
     'later',
@@ -138,7 +138,7 @@ test('a long history is delivered in slices, and the learner answers pings but n
 test('a short history is delivered in the same turn as UPTODATE', () => {
   for (const count of [0, 1, SLICE * 2]) {
     const stage = new Stage(1, count)
-    stage.packet(packet(PacketType.upToDate))
+    stage.packet(quorumPacket(PacketType.upToDate))
     assert.deepEqual(stage.did.slice(-1), ['serve'])
     assert.ok(!stage.did.includes('later'))
     assert.equal(stage.core.history.delivered, count === 0 ? 0n : at(count))
@@ -147,10 +147,10 @@ test('a short history is delivered in the same turn as UPTODATE', () => {
 
 test('an observer delivers INFORM packets that arrive in between in order', () => {
   const stage = new Stage(4, 6)
-  stage.packet(packet(PacketType.upToDate))
-  stage.packet(packet(PacketType.inform, at(7), new Uint8Array(10)))
+  stage.packet(quorumPacket(PacketType.upToDate))
+  stage.packet(quorumPacket(PacketType.inform, at(7), new Uint8Array(10)))
   const data = encodeDesignatedLeader(LEADER, new Uint8Array(10))
-  stage.packet(packet(PacketType.informAndActivate, at(8), data))
+  stage.packet(quorumPacket(PacketType.informAndActivate, at(8), data))
   stage.proceed()
   assert.deepEqual(stage.did, [
     'deliver 1 2 3 4',
@@ -164,11 +164,11 @@ test('an observer delivers INFORM packets that arrive in between in order', () =
 
 test('the learner leaves a leader that hands over, or that commits an unknown proposal, at once', () => {
   for (const sent of [
-    packet(PacketType.handOver, zxid(-1n), encodeDesignatedLeader(2, undefined)),
-    packet(PacketType.commit, at(99)),
+    quorumPacket(PacketType.handOver, zxid(-1n), encodeDesignatedLeader(2, undefined)),
+    quorumPacket(PacketType.commit, at(99)),
   ]) {
     const stage = new Stage(1, 10)
-    stage.packet(packet(PacketType.upToDate))
+    stage.packet(quorumPacket(PacketType.upToDate))
     stage.packet(sent)
     assert.ok(stage.core.isLeaving)
     assert.equal(stage.core.history.delivered, at(4))

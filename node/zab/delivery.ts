@@ -7,10 +7,10 @@
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, type Zxid } from '../../lib/wire/ids.ts'
-import type { Core } from './core.ts'
-import type { History } from './history.ts'
-import { AlarmName, type Entry } from './inputs.ts'
-import { SLICE_BYTES } from './leader-sync.ts'
+import type { PeerCore } from './core.ts'
+import type { LogHistory } from './history.ts'
+import { AlarmName, type TxnEntry } from './inputs.ts'
+import { SYNC_SLICE_BYTES } from './leader-sync.ts'
 import { configOfTxn, isOpenReconfig } from './members.ts'
 
 /**
@@ -20,12 +20,12 @@ import { configOfTxn, isOpenReconfig } from './members.ts'
  */
 const SLICES_AT_A_TIME = 2
 
-export class Delivery {
-  readonly #core: Core
+export class BacklogDelivery {
+  readonly #core: PeerCore
   /** The newest configuration that was delivered. */
   #config: Membership | undefined = undefined
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
   }
 
@@ -36,9 +36,9 @@ export class Delivery {
    */
   proceed(upTo: Zxid): boolean {
     const { history, options } = this.#core
-    const entries: Entry[] = []
+    const entries: TxnEntry[] = []
     const countMax = options.sliceCount * SLICES_AT_A_TIME
-    let bytesLeft = SLICE_BYTES * SLICES_AT_A_TIME
+    let bytesLeft = SYNC_SLICE_BYTES * SLICES_AT_A_TIME
     for (let next = history.nextToDeliver; next !== undefined && next.zxid <= upTo; ) {
       if (entries.length === countMax || bytesLeft <= 0) {
         this.#core.emit({ do: 'deliver', entries })
@@ -80,7 +80,7 @@ function newer(one: Membership | undefined, other: Membership | undefined): Memb
  * starts serving before it has applied all the older transactions itself. This member then knows
  * that it has them all only after it has applied a transaction of `epoch`.
  */
-export function isHistoryWhole(history: History, epoch: number, isMasterSlow: boolean): boolean {
+export function isHistoryWhole(history: LogHistory, epoch: number, isMasterSlow: boolean): boolean {
   const { delivered, nextToDeliver } = history
   if (nextToDeliver !== undefined && epochOf(nextToDeliver.zxid) < epoch) return false
   return !isMasterSlow || epochOf(delivered) === epoch

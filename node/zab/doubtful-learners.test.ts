@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type Zxid } from '../../lib/wire/ids.ts'
-import { Feature, packetName } from '../../lib/wire/records/quorum.ts'
-import { Core } from './core.ts'
+import { ProtocolFeature, packetName } from '../../lib/wire/records/quorum.ts'
+import { PeerCore } from './core.ts'
 import { LearnerSync } from './leader-sync.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
@@ -16,14 +16,14 @@ const LAST = makeZxid(1, 20)
 
 /** A leader in epoch 2, whose history ends with `LAST`. */
 class LeaderStub {
-  readonly core: Core
+  readonly core: PeerCore
   readonly warnings: string[] = []
   readonly #sync: LearnerSync
   #links = 0
 
   constructor() {
     const config = membership(3, 0)
-    this.core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
+    this.core = new PeerCore({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
     for (let i = 1; i <= 20; i++) {
       this.core.history.append({ zxid: makeZxid(1, i), bytes: new Uint8Array(10) })
       this.core.history.deliverNext()
@@ -74,7 +74,7 @@ test("a restarted Apache learner gets a SNAP even if its last zxid equals the le
 
 test('learners that can prove their history, and empty ones, get a DIFF', () => {
   const leader = new LeaderStub()
-  assert.equal(leader.firstSent(LAST, Feature.ancestry)[0], 'ANCESTRY, DIFF')
+  assert.equal(leader.firstSent(LAST, ProtocolFeature.ancestry)[0], 'ANCESTRY, DIFF')
   assert.match(leader.firstSent(makeZxid(0, 0))[0], /^DIFF/)
 })
 

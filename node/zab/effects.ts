@@ -9,23 +9,23 @@ import type { Lineage } from '../../lib/wire/disk-report.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import type { Disks } from './disks/verdict.ts'
-import type { AlarmName, Entry, LinkId } from './inputs.ts'
+import type { DiskReports } from './disks/verdict.ts'
+import type { AlarmName, LinkId, TxnEntry } from './inputs.ts'
 
 export type Role = 'looking' | 'leading' | 'following' | 'observing'
 
-export interface Envelope {
+export interface AddressedPacket {
   readonly link: LinkId
   readonly packet: QuorumPacket
 }
 
-export type Facts = Readonly<Record<string, string | number | bigint | undefined>>
+export type LogFacts = Readonly<Record<string, string | number | bigint | undefined>>
 
 /**
  * One change to the disk, in a sequence where each change must be durable before the next one
  * begins.
  */
-export type Step =
+export type DiskStep =
   /**
    * Truncate the transaction log after the zxid `log`. The field `tree` is a second zxid, which is
    * never greater than `log`. Delete every snapshot that is newer than `tree` (ZOOKEEPER-4837). If
@@ -41,7 +41,7 @@ export type Step =
   | { readonly step: 'install'; readonly zxid: Zxid }
   /** Reset disk and memory to those of an empty member. */
   | { readonly step: 'reset' }
-  | { readonly step: 'append'; readonly entries: readonly Entry[] }
+  | { readonly step: 'append'; readonly entries: readonly TxnEntry[] }
   | { readonly step: 'acceptedEpoch'; readonly epoch: number }
   | { readonly step: 'currentEpoch'; readonly epoch: number }
   /** Records the ensemble that the data belongs to. */
@@ -62,7 +62,7 @@ export type Step =
   | { readonly step: 'nextConfig'; readonly membership: Membership }
 
 /** A connection to the port where a member accepts learners. */
-export interface Call {
+export interface QuorumPortCall {
   readonly to: PeerId
   /** The number of the attempt, which comes back with `connected` or `connectFailed`. */
   readonly attempt: number
@@ -81,15 +81,15 @@ export type Effect =
       readonly notification: Notification
       /**
        * The disk reports that this member has received from the other members. `notification`
-       * contains this member's own disk report. `reportFor` adapts that report for each recipient,
-       * based on the recipient's entry in `heard`.
+       * contains this member's own disk report. `diskReportForPeer` adapts that report for each
+       * recipient, based on the recipient's entry in `heard`.
        */
-      readonly heard: Disks
+      readonly heard: DiskReports
     }
   /**
    * Open a connection to the quorum port of the elected leader, or to an observer master's port.
    */
-  | ({ readonly do: 'connect' } & Call)
+  | ({ readonly do: 'connect' } & QuorumPortCall)
   | {
       readonly do: 'send'
       readonly to: readonly LinkId[]
@@ -99,7 +99,7 @@ export type Effect =
    * Send a PROPOSAL and a COMMIT for each entry to a zkcluster learner that accepts compression.
    * The link compresses them if that saves time. Later sends are queued behind them.
    */
-  | { readonly do: 'sendHistory'; readonly to: LinkId; readonly entries: readonly Entry[] }
+  | { readonly do: 'sendHistory'; readonly to: LinkId; readonly entries: readonly TxnEntry[] }
   /**
    * Send SNAP with this zxid, then a fuzzy snapshot of the tree, and then the signature string that
    * ends a snapshot. Anything that is sent later is queued behind the snapshot.
@@ -152,7 +152,7 @@ export type Effect =
    */
   | {
       readonly do: 'append'
-      readonly entries: readonly Entry[]
+      readonly entries: readonly TxnEntry[]
       readonly ackTo: LinkId | undefined
       readonly isRun: boolean
     }
@@ -163,8 +163,8 @@ export type Effect =
   | {
       readonly do: 'persist'
       readonly token: number
-      readonly steps: readonly Step[]
-      readonly thenSend: readonly Envelope[]
+      readonly steps: readonly DiskStep[]
+      readonly thenSend: readonly AddressedPacket[]
     }
   /**
    * Record on disk that all transactions up to `committed` were committed. Wait until those
@@ -175,12 +175,12 @@ export type Effect =
   /**
    * Apply committed transactions to the tree, in order. They may not be on this member's disk yet.
    */
-  | { readonly do: 'deliver'; readonly entries: readonly Entry[] }
+  | { readonly do: 'deliver'; readonly entries: readonly TxnEntry[] }
   /**
    * Apply uncommitted transactions to the tree, in order. No client may get an answer that is based
    * on them.
    */
-  | { readonly do: 'deliverEarly'; readonly entries: readonly Entry[] }
+  | { readonly do: 'deliverEarly'; readonly entries: readonly TxnEntry[] }
   /**
    * This member's role has ended. Let the running disk writes finish, begin no new ones, and
    * release the log. Drop any snapshot that was received but not applied. If `reload` is set, or
@@ -277,7 +277,7 @@ export type Effect =
    * Tell the metrics that a member, possibly this one, has acknowledged a proposal before its
    * commit.
    */
-  | { readonly do: 'acked'; readonly by: PeerId; readonly entry: Entry }
+  | { readonly do: 'acked'; readonly by: PeerId; readonly entry: TxnEntry }
   /**
    * Write a line to the member's log. `event` is a constant name, and `facts` holds the values that
    * vary.
@@ -285,7 +285,7 @@ export type Effect =
   | {
       readonly do: 'note'
       readonly event: string
-      readonly facts: Facts
+      readonly facts: LogFacts
       /** True if something is wrong that an administrator must decide about. */
       readonly isWarning?: boolean
     }

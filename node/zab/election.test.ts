@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { printMembership } from '../../lib/wire/config-string.ts'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
-import { NO_STANCE, NO_VOTE } from '../../lib/wire/notification.ts'
-import { Feature } from '../../lib/wire/records/quorum.ts'
+import { NO_LEADER_CONTACT_REPORT, NO_VOTE } from '../../lib/wire/notification.ts'
+import { ProtocolFeature } from '../../lib/wire/records/quorum.ts'
 import { Election } from './election.ts'
 import { AlarmName } from './inputs.ts'
 import { parseConfig } from './members.ts'
@@ -16,8 +16,8 @@ import { coreOf, Driver, voteFor } from './testing/driver.ts'
 import { emptyState } from './testing/state.ts'
 
 const LOST = { zxid: zxid(-1n) }
-const REPORTING = { features: Feature.ancestry }
-const SERVED = { ...NO_STANCE, isServed: true }
+const REPORTING = { features: ProtocolFeature.ancestry }
+const SERVED = { ...NO_LEADER_CONTACT_REPORT, isServed: true }
 const RECOVERY = { epoch: 20, timeMs: 9, replaced: [], voters: [], observers: [] }
 
 /** Member 1, in round 1. */
@@ -397,7 +397,7 @@ test('a peer in a crash loop restarts the timer of an election only once', () =>
 
 test("a member votes for no candidate that it can't reach, unless it has to follow Apache's vote", () => {
   for (const [stance, leader] of [
-    [NO_STANCE, 1n],
+    [NO_LEADER_CONTACT_REPORT, 1n],
     [undefined, 3n],
   ] as const) {
     const core = coreOf()
@@ -440,7 +440,7 @@ test('a member drops a candidate that has no quorum without the voters that pass
   const { alarm, hear, vote } = looking(coreOf({}, membership(5, 0)))
   hear(5, voteFor(5))
   for (const id of [2, 3])
-    hear(id, voteFor(3, 'looking', { stance: { ...NO_STANCE, passesOver: 16 } }))
+    hear(id, voteFor(3, 'looking', { stance: { ...NO_LEADER_CONTACT_REPORT, passesOver: 16 } }))
   equal(vote().leader, 5n, 'member 4 may still vote')
   alarm('notify', 2)
   equal(vote().leader, 3n)
@@ -448,7 +448,7 @@ test('a member drops a candidate that has no quorum without the voters that pass
 
 test('objections are ignored if their sender has other voters', () => {
   const { alarm, hear, vote } = looking(coreOf({}, membership(5, 0)))
-  const stance = { ...NO_STANCE, passesOver: 16 }
+  const stance = { ...NO_LEADER_CONTACT_REPORT, passesOver: 16 }
   hear(5, voteFor(5))
   for (const id of [2, 3])
     hear(id, voteFor(3, 'looking', { stance, config: printMembership(membership(6, 0)) }))
@@ -458,7 +458,7 @@ test('objections are ignored if their sender has other voters', () => {
 
 test('a member tells the others when it drops a candidate that it cannot hear', () => {
   const { alarm, hear, vote } = looking(coreOf(REPORTING, membership(4, 0)))
-  hear(2, voteFor(2, 'looking', { stance: { ...NO_STANCE, passesOver: 8 } }))
+  hear(2, voteFor(2, 'looking', { stance: { ...NO_LEADER_CONTACT_REPORT, passesOver: 8 } }))
   hear(3, voteFor(3))
   alarm('notify', 3)
   equal(vote().stance?.passesOver, 8)

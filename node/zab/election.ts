@@ -5,28 +5,28 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import {
-  NO_STANCE,
+  type LeaderContactReport,
+  NO_LEADER_CONTACT_REPORT,
   NO_VOTE,
   type Notification,
   SenderState,
-  type Stance,
 } from '../../lib/wire/notification.ts'
-import { Candidates } from './candidates.ts'
-import type { Core } from './core.ts'
+import { CandidateFilter } from './candidates.ts'
+import type { PeerCore } from './core.ts'
 import { DiskRules } from './disks/disk-rules.ts'
-import { confirmedId, isSameEnsemble, NO_ID } from './disks/ensemble-id.ts'
+import { confirmedEnsembleId, isSameEnsemble, NO_ENSEMBLE_ID } from './disks/ensemble-id.ts'
 import { AlarmName } from './inputs.ts'
-import { type ElectionStatus, questionOf, statusFacts } from './no-leader.ts'
+import { adminQuestionOf, type ElectionStatus, statusFacts } from './no-leader.ts'
 import { Oracle } from './oracle.ts'
-import { isQuorum, isQuorumOfAll, withoutOther } from './quorum.ts'
-import type { Decision, Vote } from './vote.ts'
+import { isQuorum, isQuorumOfAll, loneVoterRule } from './quorum.ts'
+import type { ElectionResult, Vote } from './vote.ts'
 
 /** The last notification of a member. */
 interface Ballot extends Vote {
   readonly state: SenderState
   readonly version: number
   readonly ensembleId: bigint
-  readonly stance?: Stance | undefined
+  readonly stance?: LeaderContactReport | undefined
 }
 
 /** Compares two votes by epoch, then by zxid, and then by id. Weights are ignored. */
@@ -69,7 +69,7 @@ const QUESTION_TURN = 3
 const HEARD_TURN = 2
 
 export class Election {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #unreachable: ReadonlySet<PeerId>
   readonly #received = new Map<PeerId, Ballot>()
   /**
@@ -90,22 +90,22 @@ export class Election {
   #isWaiting = false
   /** How long this election has been running. It is updated each time the `notify` timer fires. */
   #elapsedMs = 0
-  readonly #candidates: Candidates
-  #decided: Decision | undefined = undefined
+  readonly #candidates: CandidateFilter
+  #decided: ElectionResult | undefined = undefined
   readonly #oracle: Oracle
 
-  constructor(core: Core, unreachable: ReadonlySet<PeerId>) {
+  constructor(core: PeerCore, unreachable: ReadonlySet<PeerId>) {
     this.#core = core
     this.#unreachable = unreachable
     this.#disks = new DiskRules(core)
-    this.#candidates = new Candidates(core)
+    this.#candidates = new CandidateFilter(core)
     this.#proposal = core.ownVote()
     this.#intervalMs = core.options.minNotificationMs
     this.#oracle = new Oracle(core)
   }
 
   /** The outcome, once there is one. */
-  get decided(): Decision | undefined {
+  get decided(): ElectionResult | undefined {
     return this.#decided
   }
 
@@ -171,8 +171,8 @@ export class Election {
   }
 
   /**
-   * Recomputes which members this election skips as candidates (see `Candidates`). Returns true if
-   * that list has changed.
+   * Recomputes which members this election skips as candidates (see `CandidateFilter`). Returns
+   * true if that list has changed.
    */
   #reviewCandidates(): boolean {
     return this.#candidates.review(id => {
@@ -228,7 +228,10 @@ export class Election {
       const isLeader = ballot.state === SenderState.leading && Number(ballot.leader) === id
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
       // This member's id may still be provisional, if it crashed just after the id was chosen.
-      const isOurs = isSameEnsemble(confirmedId(ballot.ensembleId), confirmedId(ensembleId))
+      const isOurs = isSameEnsemble(
+        confirmedEnsembleId(ballot.ensembleId),
+        confirmedEnsembleId(ensembleId),
+      )
       if (!isLeader || !(isElected || isOurs)) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
       if (!this.#disks.isFit(ballot) || this.#candidates.isDispensable(id)) continue
@@ -466,7 +469,7 @@ export class Election {
     const { members, options } = this.#core
     const needsProof = this.#candidates.isDispensable(Number(ballot.leader))
     return members.rulesOfOthers.some(rule =>
-      isQuorum(options.hasOracle ? withoutOther(rule, Number(ballot.leader)) : rule, id => {
+      isQuorum(options.hasOracle ? loneVoterRule(rule, Number(ballot.leader)) : rule, id => {
         const other = this.#established.get(id)
         if (other === undefined) return wouldFollow(id)
         return agrees(other, ballot) && (!needsProof || isContent(other))
@@ -512,7 +515,7 @@ export class Election {
 
   #sendVote(to: readonly PeerId[]): void {
     if (to.length === 0) return
-    const stance = { ...NO_STANCE, passesOver: this.#candidates.ownObjections }
+    const stance = { ...NO_LEADER_CONTACT_REPORT, passesOver: this.#candidates.ownObjections }
     this.#core.notify(to, this.#proposal, SenderState.looking, stance)
   }
 
@@ -525,7 +528,7 @@ export class Election {
     const isEarly = this.#turns < FIRST_REMINDER_TURN
     const question = isOut
       ? undefined
-      : questionOf(this.#core, this.#disks.verdict, statuses, {
+      : adminQuestionOf(this.#core, this.#disks.verdict, statuses, {
           isLed,
           isEarly,
           confirming: this.#disks.confirming,
@@ -604,10 +607,10 @@ export class Election {
   }
 
   #elect(): void {
-    this.#decide({ ...this.#proposal, ensembleId: NO_ID }, false)
+    this.#decide({ ...this.#proposal, ensembleId: NO_ENSEMBLE_ID }, false)
   }
 
-  #decide(vote: Omit<Decision, 'isEstablished'>, isEstablished: boolean): void {
+  #decide(vote: Omit<ElectionResult, 'isEstablished'>, isEstablished: boolean): void {
     const { leader, zxid, round, peerEpoch, ensembleId } = vote
     invariant(this.#decided === undefined, 'an election is decided once')
     this.#decided = { leader, zxid, round, peerEpoch, ensembleId, isEstablished }

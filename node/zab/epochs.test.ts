@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { makeZxid } from '../../lib/wire/ids.ts'
-import { answerEpoch, EpochProposal, isAhead, loneEpoch } from './epochs.ts'
+import { answerEpoch, EpochProposal, epochForLoneLeader, isAhead } from './epochs.ts'
 import { quorumRule } from './quorum.ts'
 
 const FIVE = quorumRule(
@@ -58,9 +58,9 @@ test('a vote with a newer epoch wins against one with a longer log', () => {
 test('with an oracle, two voters that continue alone never begin the same epoch', () => {
   fc.assert(
     fc.property(fc.nat(100_000), fc.nat(100_000), (one, other) => {
-      assert.notEqual(loneEpoch(one, 0), loneEpoch(other, 1))
+      assert.notEqual(epochForLoneLeader(one, 0), epochForLoneLeader(other, 1))
       // Apache's voters increase the last epoch that they know by one.
-      assert.ok(loneEpoch(one, 0) > one + 15)
+      assert.ok(epochForLoneLeader(one, 0) > one + 15)
     }),
   )
 })

@@ -6,13 +6,13 @@ import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { isQuorumOfAll, type QuorumRule } from './quorum.ts'
 
 /** The current epoch and the last zxid of a member, which show how up to date its history is. */
-export interface Summary {
+export interface StateSummary {
   readonly currentEpoch: number
   readonly lastZxid: Zxid
 }
 
 /** Whether `peer` may have committed history that `own` lacks. */
-export function isAhead(peer: Summary, own: Summary): boolean {
+export function isAhead(peer: StateSummary, own: StateSummary): boolean {
   if (peer.currentEpoch !== own.currentEpoch) return peer.currentEpoch > own.currentEpoch
   return peer.lastZxid > own.lastZxid
 }
@@ -83,7 +83,7 @@ const LONE_STRIDE = 16
  * voter would mistake the other's transactions for its own, and their trees would differ forever.
  * That is what happens in Apache ZooKeeper.
  */
-export function loneEpoch(next: number, place: number): number {
+export function epochForLoneLeader(next: number, place: number): number {
   return (Math.floor(next / LONE_STRIDE) + 2) * LONE_STRIDE + place
 }
 

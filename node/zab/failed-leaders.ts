@@ -7,16 +7,16 @@
  * history contains every committed transaction.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Members } from './members.ts'
+import type { MembershipTracker } from './members.ts'
 import type { ZabOptions } from './options.ts'
 
 export class FailedLeaders {
   readonly #options: ZabOptions
-  readonly #members: Members
+  readonly #members: MembershipTracker
   #ids: readonly PeerId[] = []
   #failures = 0
 
-  constructor(options: ZabOptions, members: Members) {
+  constructor(options: ZabOptions, members: MembershipTracker) {
     this.#options = options
     this.#members = members
   }

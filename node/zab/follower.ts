@@ -7,20 +7,20 @@ import {
   type QuorumPacket,
   readDesignatedLeader,
 } from '../../lib/wire/records/quorum.ts'
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 import { isSuccessor } from './history.ts'
 import type { LinkId } from './inputs.ts'
 import { configOfTxn } from './members.ts'
 import type { ObserverMaster } from './observer-master.ts'
 
 export class Follower {
-  readonly #core: Core
+  readonly #core: PeerCore
   /** Passes delivered transactions on to observers, if this member is an observer master. */
   relay: ObserverMaster | undefined = undefined
   /** True if a COMMIT from the leader also commits all earlier proposals. */
   takesRuns = false
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
   }
 
@@ -42,7 +42,7 @@ export class Follower {
   #onProposal({ zxid, data }: QuorumPacket, link: LinkId): void {
     const { history, members } = this.#core
     // Check here that the proposal's zxid follows our last one. Otherwise a gap would fail an
-    // assertion in `History.append`, which would stop this member.
+    // assertion in `LogHistory.append`, which would stop this member.
     if (zxid <= history.last) return
     if (data === null || !isSuccessor(history.last, zxid)) {
       this.#core.leave(`proposal ${hex(zxid)} after ${hex(history.last)}: something is missing`)
@@ -94,7 +94,7 @@ export class Follower {
  * changes the leader or this member's role, the member ends its current role. It then connects to
  * the designated leader without an election.
  */
-export function activateConfig(core: Core, txn: Uint8Array, designated: PeerId): void {
+export function activateConfig(core: PeerCore, txn: Uint8Array, designated: PeerId): void {
   const config = configOfTxn(txn)
   if (config === undefined) return
   const wasObserver = core.isObserver

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
-import { Core } from './core.ts'
+import { PeerCore } from './core.ts'
 import { HandOver } from './hand-over.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
@@ -28,7 +28,7 @@ function successor({
   to,
 }: Scenario): PeerId | undefined {
   const config = membership(3, 0)
-  const core = new Core({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
+  const core = new PeerCore({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
   core.history.append({ zxid: makeZxid(1, 1), bytes: new Uint8Array(0) })
   core.history.deliverNext()
   const handles = [2, 3].map((id): [PeerId, LearnerHandle] => {

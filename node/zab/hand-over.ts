@@ -11,8 +11,12 @@
  * if it is shutting down.
  */
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
-import { encodeDesignatedLeader, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
-import { type Core, packet } from './core.ts'
+import {
+  encodeDesignatedLeader,
+  PacketType,
+  ProtocolFeature,
+} from '../../lib/wire/records/quorum.ts'
+import { type PeerCore, quorumPacket } from './core.ts'
 import { AlarmName, type HandOverRequest } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
@@ -20,13 +24,13 @@ import type { LearnerHandle } from './learner-handle.ts'
 const SUCCESSOR_WAIT_MS = 1000
 
 function understands(handle: LearnerHandle): boolean {
-  return (handle.features & Feature.handOver) !== 0 && handle.phase === 'upToDate'
+  return (handle.features & ProtocolFeature.handOver) !== 0 && handle.phase === 'upToDate'
 }
 
 export class HandOver {
   /** The requested successor. */
   readonly to: PeerId | undefined
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #round: number
   readonly #preferred: readonly PeerId[]
@@ -39,7 +43,7 @@ export class HandOver {
    * requested. A member must answer that ping before it can become the successor.
    */
   constructor(
-    core: Core,
+    core: PeerCore,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
     { extraWaitMs, preferred = [], to }: HandOverRequest,
     round: number,
@@ -100,7 +104,7 @@ export class HandOver {
     if (next === undefined) return
     const recipients = [...this.#handles.values()].filter(understands).map(({ link }) => link)
     const data = encodeDesignatedLeader(next.id, undefined)
-    core.send(recipients, packet(PacketType.handOver, history.last, data))
+    core.send(recipients, quorumPacket(PacketType.handOver, history.last, data))
     core.leave(`hands over to ${next.id} at ${hex(history.last)}`, next.id)
   }
 

@@ -5,9 +5,9 @@
  * would stay with a stuck leader until syncLimit has passed.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
-import { withNotes } from '../../lib/wire/records/ping-notes.ts'
+import { withPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
@@ -24,7 +24,7 @@ const PINGS_IN_TIMEOUT = 4
 const STUCK_HALF_TICKS = 2
 
 export class Heartbeat {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   #isStuck = false
   /**
@@ -34,7 +34,7 @@ export class Heartbeat {
    */
   #waitingAt: Zxid | undefined = undefined
 
-  constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>) {
+  constructor(core: PeerCore, handles: ReadonlyMap<PeerId, LearnerHandle>) {
     this.#core = core
     this.#handles = handles
   }
@@ -86,6 +86,6 @@ export class Heartbeat {
     const { isReporting, options } = this.#core
     if (!isReporting || options.leaderTimeoutMs === 0) return packet
     const stated = { 'leader-timeout': options.leaderTimeoutMs }
-    return withNotes(packet, this.#isStuck ? { ...stated, stuck: 1 } : stated)
+    return withPingNotes(packet, this.#isStuck ? { ...stated, stuck: 1 } : stated)
   }
 }

@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { makeZxid, type Zxid } from '../../lib/wire/ids.ts'
-import { History, isSuccessor } from './history.ts'
-import type { Entry } from './inputs.ts'
+import { isSuccessor, LogHistory } from './history.ts'
+import type { TxnEntry } from './inputs.ts'
 
 const KEEP = 5
 /** Memory that a kept entry takes in addition to its bytes. */
 const SLOT_BYTES = 20
 
-function entry(zxid: Zxid): Entry {
+function entry(zxid: Zxid): TxnEntry {
   return { zxid, bytes: new Uint8Array(0) }
 }
 
@@ -20,7 +20,7 @@ interface Model {
   delivered: Zxid
 }
 
-function check(history: History, model: Model): void {
+function check(history: LogHistory, model: Model): void {
   const last = model.all.at(-1) ?? model.base
   assert.equal(history.last, last)
   assert.equal(history.delivered, model.delivered)
@@ -54,7 +54,10 @@ test('the history equals a plain list after any appends, deliveries and truncati
   let cuts = 0
   fc.assert(
     fc.property(fc.array(command, { maxLength: 300 }), fc.nat(), (commands, chance) => {
-      const history = new History({ count: KEEP, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 3))
+      const history = new LogHistory(
+        { count: KEEP, maxBytes: 0, mostBytes: 64 << 20 },
+        makeZxid(1, 3),
+      )
       const model: Model = { base: makeZxid(1, 3), all: [], delivered: makeZxid(1, 3) }
       let number = chance
       for (const each of commands) {
@@ -87,7 +90,7 @@ test('the history equals a plain list after any appends, deliveries and truncati
 })
 
 test('an entry behind a gap is refused', () => {
-  const history = new History({ count: KEEP, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 3))
+  const history = new LogHistory({ count: KEEP, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 3))
   assert.throws(() => history.append(entry(makeZxid(1, 5))), /no holes/)
   assert.throws(() => history.append(entry(makeZxid(1, 3))), /no holes/)
   assert.throws(() => history.append(entry(makeZxid(2, 2))), /no holes/)
@@ -96,7 +99,7 @@ test('an entry behind a gap is refused', () => {
 })
 
 test('entries that recovery has read before a gap are not sent to learners', () => {
-  const history = new History({ count: 100, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
+  const history = new LogHistory({ count: 100, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
   const read = [1, 2, 5, 6].map(counter => entry(makeZxid(1, counter)))
   history.load(makeZxid(1, 0), read, makeZxid(1, 6))
   assert.equal(history.count, 2)
@@ -105,7 +108,7 @@ test('entries that recovery has read before a gap are not sent to learners', () 
 })
 
 test('truncating delivered entries resets the delivered position, or clears the history', () => {
-  const history = new History({ count: 100, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
+  const history = new LogHistory({ count: 100, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
   for (let i = 1; i <= 6; i++) history.append(entry(makeZxid(1, i)))
   history.deliverTo(makeZxid(1, 5))
   history.truncate(makeZxid(1, 4), makeZxid(1, 2))
@@ -118,7 +121,7 @@ test('truncating delivered entries resets the delivered position, or clears the 
 })
 
 test('more entries than `count` are kept if they fit into memory, without the data of their request', () => {
-  const history = new History(
+  const history = new LogHistory(
     { count: 2, maxBytes: 10 * (100 + SLOT_BYTES), mostBytes: 64 << 20 },
     makeZxid(1, 0),
   )
@@ -143,7 +146,7 @@ test('more entries than `count` are kept if they fit into memory, without the da
 })
 
 test('fewer large transactions are kept, because a learner would get all of them at once', () => {
-  const history = new History({ count: 500, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
+  const history = new LogHistory({ count: 500, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(1, 0))
   const bytes = new Uint8Array(1 << 20)
   for (let i = 1; i <= 100; i++) {
     history.append({ zxid: makeZxid(1, i), bytes })

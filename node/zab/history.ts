@@ -12,11 +12,11 @@
  * (ZOOKEEPER-4925).
  */
 import { failInvariant, invariant } from '../../lib/base/invariant.ts'
-import { Ring } from '../../lib/base/ring.ts'
+import { RingQueue } from '../../lib/base/ring.ts'
 import { counterOf, epochOf, hex, type Zxid } from '../../lib/wire/ids.ts'
 import { DeliveredEntries } from './delivered-entries.ts'
-import { endingAt, type Terms, withPast, withTerm } from './disks/terms.ts'
-import type { Entry } from './inputs.ts'
+import { type Terms, truncateTerms, withNewTerm, withOlderTerms } from './disks/terms.ts'
+import type { TxnEntry } from './inputs.ts'
 
 /** Whether `next` may follow `last` in a history without gaps. */
 export function isSuccessor(last: Zxid, next: Zxid): boolean {
@@ -38,14 +38,14 @@ export interface HistoryLimits {
   readonly mostBytes: number
 }
 
-export class History {
+export class LogHistory {
   readonly #limits: HistoryLimits
   readonly #past = new DeliveredEntries()
   /**
    * The entries that are logged but not yet applied to the tree. They are kept as the original
    * objects, because the request pipeline stores its own fields in them.
    */
-  readonly #open = new Ring<Entry>()
+  readonly #open = new RingQueue<TxnEntry>()
   #base: Zxid
   #last: Zxid
   #delivered: Zxid
@@ -81,7 +81,7 @@ export class History {
    * terms reach further back than the entries in memory.
    */
   get terms(): Terms {
-    return endingAt(this.#terms, this.#last)
+    return truncateTerms(this.#terms, this.#last)
   }
 
   get count(): number {
@@ -94,7 +94,7 @@ export class History {
   }
 
   /** The index-th oldest entry. */
-  at(index: number): Entry {
+  at(index: number): TxnEntry {
     if (index < this.#past.count) return this.#past.at(index)
     return this.#open.at(index - this.#past.count) ?? failInvariant('no such entry', { index })
   }
@@ -104,15 +104,15 @@ export class History {
   }
 
   /** The oldest entry that is not delivered. */
-  get nextToDeliver(): Entry | undefined {
+  get nextToDeliver(): TxnEntry | undefined {
     return this.#open.peek()
   }
 
-  append(entry: Entry): void {
+  append(entry: TxnEntry): void {
     if (!isSuccessor(this.#last, entry.zxid)) {
       failInvariant('the log has no holes', { last: this.#last, next: entry.zxid })
     }
-    if (counterOf(entry.zxid) === 1) this.#terms = withTerm(this.#terms, this.#last, entry)
+    if (counterOf(entry.zxid) === 1) this.#terms = withNewTerm(this.#terms, this.#last, entry)
     this.#open.push(entry)
     this.#last = entry.zxid
   }
@@ -120,22 +120,22 @@ export class History {
   /**
    * Adds older epochs to `terms`, which lists the range of transactions in each epoch. `record` is
    * another such list for this history, from the disk or from the leader. It may reach further back
-   * than `terms` does (see `withPast`).
+   * than `terms` does (see `withOlderTerms`).
    */
   learnPast(record: Terms): void {
-    this.#terms = withPast(this.terms, record)
+    this.#terms = withOlderTerms(this.terms, record)
   }
 
   /** Marks the oldest undelivered entry as delivered and returns it. */
-  deliverNext(): Entry {
+  deliverNext(): TxnEntry {
     const entry = this.#deliverOne()
     this.#trim()
     return entry
   }
 
   /** Marks everything up to `upTo` as delivered and returns it. */
-  deliverTo(upTo: Zxid): Entry[] {
-    const entries: Entry[] = []
+  deliverTo(upTo: Zxid): TxnEntry[] {
+    const entries: TxnEntry[] = []
     for (let next = this.nextToDeliver; next !== undefined && next.zxid <= upTo; ) {
       entries.push(this.#deliverOne())
       next = this.nextToDeliver
@@ -214,7 +214,7 @@ export class History {
   }
 
   /** Replaces the history with the entries that recovery has read. */
-  load(base: Zxid, entries: readonly Entry[], delivered: Zxid): void {
+  load(base: Zxid, entries: readonly TxnEntry[], delivered: Zxid): void {
     this.reset(base)
     for (const entry of entries) {
       // The log of an older release may have a gap. Drop the entries before the gap, so that they
@@ -230,7 +230,7 @@ export class History {
    * Marks the next entry as delivered. From then on, the history keeps only its zxid and its bytes,
    * not the original object.
    */
-  #deliverOne(): Entry {
+  #deliverOne(): TxnEntry {
     const entry = this.#open.shift()
     if (entry === undefined) failInvariant('there is something to deliver')
     this.#past.push(entry)
@@ -247,7 +247,7 @@ export class History {
     while (this.#past.count < count) this.#deliverOne()
     if (this.#past.count > count) {
       const open = takeAll(this.#open)
-      const again: Entry[] = []
+      const again: TxnEntry[] = []
       while (this.#past.count > count) again.push(this.#past.pop())
       for (const entry of [...again.reverse(), ...open]) this.#open.push(entry)
     }
@@ -271,8 +271,8 @@ export class History {
   }
 }
 
-function takeAll(ring: Ring<Entry>): Entry[] {
-  const all: Entry[] = []
+function takeAll(ring: RingQueue<TxnEntry>): TxnEntry[] {
+  const all: TxnEntry[] = []
   for (let next = ring.shift(); next !== undefined; next = ring.shift()) all.push(next)
   return all
 }

@@ -20,7 +20,7 @@ export type LinkId = number
  * treats as opaque. The effect `deliver` passes back the same object that was given to `propose`,
  * so the request pipeline may attach its own fields to it.
  */
-export interface Entry {
+export interface TxnEntry {
   readonly zxid: Zxid
   readonly bytes: Uint8Array
 }
@@ -35,7 +35,7 @@ export interface LogSlice {
    */
   readonly baseEntry?: Uint8Array | undefined
   /** The entries after `base`. There is always at least one. */
-  readonly entries: readonly Entry[]
+  readonly entries: readonly TxnEntry[]
 }
 
 /**
@@ -82,7 +82,7 @@ export interface DurableState {
    * after `delivered`. The field is undefined if the consensus protocol already has the correct
    * entries up to `lastLogged` in memory.
    */
-  readonly recent: { readonly base: Zxid; readonly entries: readonly Entry[] } | undefined
+  readonly recent: { readonly base: Zxid; readonly entries: readonly TxnEntry[] } | undefined
 }
 
 /** What the tree in memory holds. */
@@ -159,7 +159,7 @@ export const AlarmName = {
 /** The name of an alarm. Setting an alarm again or clearing it cancels its earlier deadline. */
 export type AlarmName = (typeof AlarmName)[keyof typeof AlarmName]
 
-export type Input =
+export type PeerInput =
   /** The member starts taking part. This input comes only once. */
   | { readonly on: 'start' }
   /** The process will exit soon, so this member must not be elected any more. */
@@ -250,7 +250,7 @@ export type Input =
    * On the leader, the next transactions to propose. A reconfig must be the only entry, and
    * `config` is then the configuration that it proposes.
    */
-  | { readonly on: 'propose'; readonly entries: readonly Entry[]; readonly config?: Membership }
+  | { readonly on: 'propose'; readonly entries: readonly TxnEntry[]; readonly config?: Membership }
   /**
    * On a learner, REQUESTs or REVALIDATEs for the leader. They are dropped if there is no leader.
    */
@@ -272,7 +272,7 @@ export type Input =
 
 /** The inputs that `Peer` passes to the current role. It handles the others itself. */
 export type RoleInput = Exclude<
-  Input,
+  PeerInput,
   {
     on:
       | 'start'

@@ -24,6 +24,6 @@ const ORDER: readonly LeaderPhase[] = [
   'handingOver',
 ]
 
-export function follows(next: LeaderPhase, former: LeaderPhase): boolean {
+export function isLaterPhase(next: LeaderPhase, former: LeaderPhase): boolean {
   return ORDER.indexOf(next) === ORDER.indexOf(former) + 1
 }

@@ -1,11 +1,16 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { Feature, PacketType, packetName, readAncestry } from '../../lib/wire/records/quorum.ts'
-import { checksumOf } from '../../lib/wire/records/txn-identity.ts'
-import { Core } from './core.ts'
+import {
+  PacketType,
+  ProtocolFeature,
+  packetName,
+  readAncestry,
+} from '../../lib/wire/records/quorum.ts'
+import { txnChecksumOf } from '../../lib/wire/records/txn-identity.ts'
+import { PeerCore } from './core.ts'
 import type { Effect } from './effects.ts'
-import type { Entry } from './inputs.ts'
+import type { TxnEntry } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './options.ts'
@@ -16,13 +21,13 @@ import { emptyState } from './testing/state.ts'
 const BASE = zxid(0n)
 const EPOCH = 2
 
-function entry(counter: number): Entry {
+function entry(counter: number): TxnEntry {
   return { zxid: makeZxid(1, counter), bytes: new Uint8Array(10) }
 }
 
 /** A leader's history of `count` transactions, of which the last `open` are not committed. */
 class Source {
-  readonly core: Core
+  readonly core: PeerCore
   readonly handles = new Map<number, LearnerHandle>()
   readonly sync: LearnerSync
   readonly closed: string[] = []
@@ -34,7 +39,7 @@ class Source {
   constructor(count: number, open: number, options: Partial<ZabOptions>) {
     const all = { ...DEFAULT_ZAB_OPTIONS, features: 0, historyMaxBytes: 0, ...options, me: 1 }
     const config = membership(3, 0)
-    this.core = new Core(all, emptyState(1), config, config)
+    this.core = new PeerCore(all, emptyState(1), config, config)
     for (let i = 1; i <= count; i++) {
       this.core.history.append(entry(i))
       if (i <= count - open) this.core.history.deliverNext()
@@ -177,16 +182,16 @@ test('a learner that missed more than the leader keeps in memory gets the log on
 })
 
 test('a DIFF from the log on disk begins with the checksum of the common transaction', () => {
-  const source = new Source(100, 2, { historyCount: 20, features: Feature.ancestry })
+  const source = new Source(100, 2, { historyCount: 20, features: ProtocolFeature.ancestry })
   const base = makeZxid(1, 60)
-  const handle = source.learner(7, base, false, Feature.ancestry)
+  const handle = source.learner(7, base, false, ProtocolFeature.ancestry)
   const [request] = source.effects(() => source.sync.begin(handle))
   assert.ok(request?.do === 'readLog')
   const slice = { base, baseEntry: entry(60).bytes, entries: [entry(61)] }
   const [first] = source.effects(() => source.sync.onLogRead(request.token, slice))
   assert.ok(first?.do === 'send')
   const { zxid, data } = first.packets[0]!
-  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, checksumOf(entry(60).bytes)])
+  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, txnChecksumOf(entry(60).bytes)])
 })
 
 test('if the log cannot be read, the learner gets a SNAP, or must reconnect if the DIFF has begun', () => {

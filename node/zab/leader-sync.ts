@@ -7,13 +7,13 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { printMembership } from '../../lib/wire/config-string.ts'
 import { counterOf, hex, NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import { encodeAncestry, Feature, PacketType } from '../../lib/wire/records/quorum.ts'
+import { encodeAncestry, PacketType, ProtocolFeature } from '../../lib/wire/records/quorum.ts'
 import { ancestryChecksum } from '../../lib/wire/records/txn-identity.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
-import { type Core, epochZxid, packet } from './core.ts'
+import { epochZxid, type PeerCore, quorumPacket } from './core.ts'
 import { type CommonPoint, commonPoint, NO_COMMON_POINT } from './disks/ancestry.ts'
-import { reportFor } from './disks/terms.ts'
-import { AlarmName, type Entry, type LinkId, type LogSlice } from './inputs.ts'
+import { diskReportForPeer } from './disks/terms.ts'
+import { AlarmName, type LinkId, type LogSlice, type TxnEntry } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isOpenReconfig } from './members.ts'
 import { planSync } from './sync-plan.ts'
@@ -22,7 +22,7 @@ import { planSync } from './sync-plan.ts'
  * The size limit of one slice of the history that is sent to a learner. The entry that crosses the
  * limit is still included.
  */
-export const SLICE_BYTES: number = 256 * 1024
+export const SYNC_SLICE_BYTES: number = 256 * 1024
 /** Smaller slices are not worth compressing. */
 const COMPRESSED_MIN_BYTES: number = 16 * 1024
 
@@ -70,7 +70,7 @@ class Transfer {
 }
 
 export class LearnerSync {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<LinkId, LearnerHandle>
   readonly #source: SyncSource
   /**
@@ -88,7 +88,7 @@ export class LearnerSync {
    */
   readonly #truncated = new Set<PeerId>()
 
-  constructor(core: Core, handles: ReadonlyMap<LinkId, LearnerHandle>, source: SyncSource) {
+  constructor(core: PeerCore, handles: ReadonlyMap<LinkId, LearnerHandle>, source: SyncSource) {
     this.#core = core
     this.#handles = handles
     this.#source = source
@@ -107,7 +107,7 @@ export class LearnerSync {
     const isSnapshotOnly =
       this.#stranded.delete(handle.id) ||
       options.isSnapshotForced ||
-      (handle.features & Feature.snapshotOnly) !== 0
+      (handle.features & ProtocolFeature.snapshotOnly) !== 0
     const max = this.#source.committedTo()
     const common = commonPoint(history, peer, max)
     if (isSnapshotOnly) {
@@ -150,10 +150,10 @@ export class LearnerSync {
    */
   #isDoubtful({ features, id, lastLogged }: LearnerHandle): boolean {
     const { options, survey } = this.#core
-    // Only a learner with `Feature.ancestry` can check that its history matches ours, so we don't
-    // trust the zxid of any other learner. If that feature is turned off on this leader, we trust
-    // every learner's zxid, as an Apache leader does.
-    const isProofExpected = (options.features & ~features & Feature.ancestry) !== 0
+    // Only a learner with `ProtocolFeature.ancestry` can check that its history matches ours, so we
+    // don't trust the zxid of any other learner. If that feature is turned off on this leader, we
+    // trust every learner's zxid, as an Apache leader does.
+    const isProofExpected = (options.features & ~features & ProtocolFeature.ancestry) !== 0
     return isProofExpected && lastLogged > 0n && !survey.hasSameDisk(id)
   }
 
@@ -179,7 +179,7 @@ export class LearnerSync {
       end: hex(lastLogged),
       why: 'the ensemble does not have these transactions',
     })
-    this.#core.send([link], packet(PacketType.trunc, max))
+    this.#core.send([link], quorumPacket(PacketType.trunc, max))
     this.#note(handle, 'trunc')
     this.#source.close(handle, 'gets a snapshot when it returns')
     return true
@@ -238,7 +238,7 @@ export class LearnerSync {
     if (!this.#mayBegin(handle, 'diff')) return false
     this.#sendAncestry(handle, common)
     const type = kind === 'diff' ? PacketType.diff : PacketType.trunc
-    this.#core.send([handle.link], packet(type, zxid))
+    this.#core.send([handle.link], quorumPacket(type, zxid))
     this.#transferTo(handle).sentTo = sentTo
     this.#note(handle, kind)
     return true
@@ -251,15 +251,15 @@ export class LearnerSync {
   #sendAncestry(handle: LearnerHandle, { zxid, entry }: CommonPoint): void {
     const { disk, options, survey } = this.#core
     const features = handle.features & options.features
-    if ((features & Feature.ancestry) === 0) return
+    if ((features & ProtocolFeature.ancestry) === 0) return
     const report = this.#core.report()
-    const isOlder = (features & Feature.headerChecksum) === 0
+    const isOlder = (features & ProtocolFeature.headerChecksum) === 0
     const data = encodeAncestry({
       ensembleId: disk.ensembleId,
       checksum: ancestryChecksum(entry, features),
-      disk: isOlder ? reportFor(report, survey.reports.get(handle.id)) : report,
+      disk: isOlder ? diskReportForPeer(report, survey.reports.get(handle.id)) : report,
     })
-    this.#core.send([handle.link], packet(PacketType.ancestry, zxid, data))
+    this.#core.send([handle.link], quorumPacket(PacketType.ancestry, zxid, data))
   }
 
   #sendSnapshot(handle: LearnerHandle, common: CommonPoint): void {
@@ -276,7 +276,7 @@ export class LearnerSync {
     const tail = history.deliverTo(max)
     if (tail.length > 0) this.#core.emit({ do: 'deliverEarly', entries: tail })
     invariant(history.delivered === max, 'a snapshot is of all that is committed')
-    const isCompressed = (handle.features & options.features & Feature.compressedSnap) !== 0
+    const isCompressed = (handle.features & options.features & ProtocolFeature.compressedSnap) !== 0
     this.#core.emit({ do: 'sendSnapshot', to: handle.link, zxid: max, isCompressed })
     this.#transferTo(handle).sentTo = max
     this.#note(handle, 'snap')
@@ -328,11 +328,11 @@ export class LearnerSync {
       // to a snapshot.
       isLimited: transfer.means === undefined,
       maxEntries: this.#core.options.sliceCount,
-      maxBytes: SLICE_BYTES,
+      maxBytes: SYNC_SLICE_BYTES,
     })
   }
 
-  #sendCommitted(handle: LearnerHandle, entries: readonly Entry[]): void {
+  #sendCommitted(handle: LearnerHandle, entries: readonly TxnEntry[]): void {
     const last = entries.at(-1)
     if (last === undefined) return
     const transfer = this.#transferTo(handle)
@@ -340,14 +340,14 @@ export class LearnerSync {
     const bytes = entries.reduce((sum, entry) => sum + entry.bytes.length, 0)
     transfer.sentBytes += bytes
     const { features } = this.#core.options
-    const isCompressed = (handle.features & features & Feature.compressedDiff) !== 0
+    const isCompressed = (handle.features & features & ProtocolFeature.compressedDiff) !== 0
     if (isCompressed && bytes >= COMPRESSED_MIN_BYTES) {
       this.#core.emit({ do: 'sendHistory', to: handle.link, entries })
       return
     }
     for (const { zxid, bytes } of entries) {
-      this.#core.send([handle.link], packet(PacketType.proposal, zxid, bytes))
-      this.#core.send([handle.link], packet(PacketType.commit, zxid))
+      this.#core.send([handle.link], quorumPacket(PacketType.proposal, zxid, bytes))
+      this.#core.send([handle.link], quorumPacket(PacketType.commit, zxid))
     }
   }
 
@@ -368,9 +368,9 @@ export class LearnerSync {
       return
     }
     const max = this.#source.committedTo()
-    let bytesLeft = SLICE_BYTES
+    let bytesLeft = SYNC_SLICE_BYTES
     let index = history.indexAfter(transfer.sentTo)
-    const entries: Entry[] = []
+    const entries: TxnEntry[] = []
     for (; index < history.count && history.zxidAt(index) <= max; index++) {
       if (entries.length === options.sliceCount || bytesLeft <= 0) {
         this.#sendCommitted(handle, entries)
@@ -390,7 +390,7 @@ export class LearnerSync {
     const to = [handle.link]
     for (let index = from; index < history.count && !handle.isObserver; index++) {
       const { zxid, bytes } = history.at(index)
-      this.#core.send(to, packet(PacketType.proposal, zxid, bytes))
+      this.#core.send(to, quorumPacket(PacketType.proposal, zxid, bytes))
     }
     const syncedTo = this.#source.committedTo()
     // Allow extra time for a long history, because the learner sends nothing until it has received
@@ -403,7 +403,7 @@ export class LearnerSync {
     const isOpen = isOpenReconfig(members.lastSeen, syncedTo)
     const named = handle.isObserver && isOpen ? members.committed : members.lastSeen
     const config = utf8Bytes(printMembership(named))
-    this.#core.send(to, packet(PacketType.newLeader, epochZxid(this.#source.epoch()), config))
+    this.#core.send(to, quorumPacket(PacketType.newLeader, epochZxid(this.#source.epoch()), config))
     this.#source.onSyncing()
   }
 }

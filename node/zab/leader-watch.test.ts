@@ -1,25 +1,27 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid } from '../../lib/wire/ids.ts'
-import { NO_STANCE } from '../../lib/wire/notification.ts'
-import { withNotes } from '../../lib/wire/records/ping-notes.ts'
-import { Feature, PacketType } from '../../lib/wire/records/quorum.ts'
-import { packet } from './core.ts'
+import { NO_LEADER_CONTACT_REPORT } from '../../lib/wire/notification.ts'
+import { withPingNotes } from '../../lib/wire/records/ping-notes.ts'
+import { PacketType, ProtocolFeature } from '../../lib/wire/records/quorum.ts'
+import { quorumPacket } from './core.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import { membership } from './testing/configs.ts'
 import { coreOf, Driver, TXN, voteFor } from './testing/driver.ts'
 
 const LEADER = 2
-const PING = withNotes(packet(PacketType.ping), { 'leader-timeout': 4000 })
-const STUCK = withNotes(PING, { stuck: 1 })
-const stance = (doubts: boolean) => ({ stance: { ...NO_STANCE, isServed: true, doubts } })
+const PING = withPingNotes(quorumPacket(PacketType.ping), { 'leader-timeout': 4000 })
+const STUCK = withPingNotes(PING, { stuck: 1 })
+const stance = (doubts: boolean) => ({
+  stance: { ...NO_LEADER_CONTACT_REPORT, isServed: true, doubts },
+})
 const TRUSTS = voteFor(LEADER, 'following', stance(false))
 const DOUBTS = voteFor(LEADER, 'following', stance(true))
 const LOOKS = voteFor(3, 'looking', stance(false))
 
 /** Member 1 follows member 2, and has just had a ping. */
 function watching({ ping = PING, voters = 3, options = {} } = {}) {
-  const core = coreOf({ features: Feature.ancestry, ...options }, membership(voters, 0))
+  const core = coreOf({ features: ProtocolFeature.ancestry, ...options }, membership(voters, 0))
   const driver = new Driver(core, { on: () => {} })
   const no = (): boolean => false
   const learner = { isBusy: no, isConnecting: no, hasMaster: no, probe: () => {} }
@@ -125,7 +127,7 @@ test('the pings of a stuck leader count only if it commits, or waits for this di
 
 test('an Apache leader is kept for as long as its machine accepts connections', () => {
   const after = (isReachable: boolean) => {
-    const { learner, leavesAfterMs, watch } = watching({ ping: packet(PacketType.ping) })
+    const { learner, leavesAfterMs, watch } = watching({ ping: quorumPacket(PacketType.ping) })
     let isProbed = false
     learner.probe = () => {
       isProbed = true
@@ -140,7 +142,7 @@ test('an Apache leader is kept for as long as its machine accepts connections', 
 })
 
 test('an Apache leader that pings but commits nothing is given up after syncLimit', () => {
-  const ping = packet(PacketType.ping)
+  const ping = quorumPacket(PacketType.ping)
   const { core, leavesAfterMs, watch } = watching({ ping, options: { syncLimitTicks: 10 } })
   core.history.append({ zxid: makeZxid(1, 3), bytes: TXN })
   watch.onDurable(makeZxid(1, 3))

@@ -11,12 +11,16 @@
  * own process doesn't count as silence of the leader.
  */
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
-import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
+import {
+  NO_LEADER_CONTACT_REPORT,
+  type Notification,
+  SenderState,
+} from '../../lib/wire/notification.ts'
 import { readPingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 import { AlarmName } from './inputs.ts'
-import { isQuorumOfAll, withoutOther } from './quorum.ts'
+import { isQuorumOfAll, loneVoterRule } from './quorum.ts'
 
 /**
  * The learner checks periodically whether it has heard from its leader. This many checks fit into
@@ -65,7 +69,7 @@ interface Watched {
 }
 
 export class LeaderWatch {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #leader: PeerId
   readonly #learner: Watched
   readonly #opinions = new Map<PeerId, Opinion>()
@@ -102,7 +106,7 @@ export class LeaderWatch {
   #last: Zxid
   #delivered: Zxid
 
-  constructor(core: Core, leader: PeerId, learner: Watched) {
+  constructor(core: PeerCore, leader: PeerId, learner: Watched) {
     this.#core = core
     this.#leader = leader
     this.#learner = learner
@@ -264,7 +268,12 @@ export class LeaderWatch {
     // sign of life.
     const isProbed = this.#isUnstated && this.#quietChecks >= QUIET_CHECKS
     if (isProbed && this.#silentChecks % DOUBT_CHECKS === 0) this.#learner.probe()
-    const stance = { ...NO_STANCE, isServed: this.#isServed, doubts: true, asks: true }
+    const stance = {
+      ...NO_LEADER_CONTACT_REPORT,
+      isServed: this.#isServed,
+      doubts: true,
+      asks: true,
+    }
     if (isObserver) {
       // To find out which leader the voters follow, an observer sends them a vote in the state
       // LOOKING. Both Apache and zkcluster voters answer such a vote from an observer.
@@ -319,7 +328,7 @@ export class LeaderWatch {
    */
   #isQuorum(has: (id: PeerId) => boolean): boolean {
     const { me, members, options } = this.#core
-    const rules = members.rules.map(rule => (options.hasOracle ? withoutOther(rule, me) : rule))
+    const rules = members.rules.map(rule => (options.hasOracle ? loneVoterRule(rule, me) : rule))
     return isQuorumOfAll(rules, id => id === me || has(id))
   }
 }

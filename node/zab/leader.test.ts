@@ -4,13 +4,13 @@ import { printMembership } from '../../lib/wire/config-string.ts'
 import { makeZxid, NO_ZXID, zxid } from '../../lib/wire/ids.ts'
 import {
   encodeAckEpoch,
-  Feature,
   LOW_DISK_SPACE,
   PacketType,
+  ProtocolFeature,
   packetName,
   readLeaderInfo,
 } from '../../lib/wire/records/quorum.ts'
-import { packet } from './core.ts'
+import { quorumPacket } from './core.ts'
 import { EPOCH_MAX } from './epochs.ts'
 import { Leader } from './leader.ts'
 import { parseConfig } from './members.ts'
@@ -176,7 +176,7 @@ test('requests, session reports and acks of a learner count once it is synchroni
   deepEqual([...send(), leader.from(3, 'ack', FIRST)], ['', '', '', ''])
   equal(leader.from(3, 'ack', EPOCH), 'UPTODATE to 3, COMMIT 2:1 to 2 3, deliver 2:1')
   deepEqual(send(), ['forwarded 3', 'forwarded 3', 'touch 3'])
-  const answer = { on: 'answer', link: 3, packet: packet(PacketType.revalidate) } as const
+  const answer = { on: 'answer', link: 3, packet: quorumPacket(PacketType.revalidate) } as const
   equal(leader.on(answer), 'REVALIDATE to 3')
   leader.on({ on: 'linkDown', link: 3 })
   equal(leader.on(answer), '')
@@ -283,7 +283,7 @@ test('a hand-over waits for open proposals, and for a preferred voter', () => {
   const leader = new TestLeader().establish(2, 3, 4)
   leader.write()
   leader.on({ on: 'handOver', to: undefined, preferred: [2] })
-  const packets = [{ ...packet(PacketType.ping), authinfo: LOW_DISK_SPACE }]
+  const packets = [{ ...quorumPacket(PacketType.ping), authinfo: LOW_DISK_SPACE }]
   equal(leader.on({ on: 'packets', link: 3, packets }), '')
   equal(leader.from(2, 'ping'), 'stopProposing')
   equal(leader.on({ on: 'propose', entries: [{ zxid: makeZxid(2, 2), bytes: TXN }] }), '')
@@ -293,11 +293,11 @@ test('a hand-over waits for open proposals, and for a preferred voter', () => {
 
 test('a new ensemble gets an identity only if its whole quorum can store it', () => {
   for (const [features, expected] of [
-    [Feature.ancestry, 0xaan],
+    [ProtocolFeature.ancestry, 0xaan],
     [0, 0n],
   ] as const) {
     const leader = new TestLeader(coreOf({ freshId: 0xabn }, membership(5, 0)))
-    leader.introduce(2, 1, infoOf(2, { features: Feature.ancestry }))
+    leader.introduce(2, 1, infoOf(2, { features: ProtocolFeature.ancestry }))
     leader.introduce(3, 1, infoOf(3, { features }))
     leader.persisted()
     for (const id of [2, 3]) leader.promise(id)
@@ -363,7 +363,7 @@ test('neither a voter of weight 0 nor an Apache member is named as successor', (
     leader.promise(id)
     leader.from(id, 'ack', EPOCH)
   }
-  for (const id of [2, 3, 4]) join(id, id === 4 ? 0 : Feature.handOver)
+  for (const id of [2, 3, 4]) join(id, id === 4 ? 0 : ProtocolFeature.handOver)
   leader.on({ on: 'handOver', to: undefined })
   deepEqual([leader.from(3, 'ping'), leader.from(4, 'ping')], ['', ''])
   match(leader.from(2, 'ping'), /to 2 3, leave for 2$/)
@@ -406,7 +406,7 @@ test('a joining voter learns of an open reconfig, and an observer only of its co
 })
 
 test('the means of a synchronisation depend on what both sides can do', () => {
-  const { ancestry, compressedDiff, snapshotOnly } = Feature
+  const { ancestry, compressedDiff, snapshotOnly } = ProtocolFeature
   for (const [own, features, expected] of [
     [compressedDiff, compressedDiff, /^DIFF.*sendHistory/],
     [compressedDiff, 0, /^DIFF.*PROPOSAL/],

@@ -6,39 +6,54 @@
  */
 import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import { epochOf, isPlausibleEpoch, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import { NO_STANCE, type Notification, type Stance } from '../../lib/wire/notification.ts'
+import {
+  type LeaderContactReport,
+  NO_LEADER_CONTACT_REPORT,
+  type Notification,
+} from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeLeaderInfo,
-  Feature,
   isLowOnSpace,
   PacketType,
+  ProtocolFeature,
   packetName,
   type QuorumPacket,
   readAckEpoch,
 } from '../../lib/wire/records/quorum.ts'
 import { Broadcast } from './broadcast.ts'
-import { type Core, epochZxid, packet } from './core.ts'
-import { areDifferentIds, isConfirmed, NO_ID, proposedId } from './disks/ensemble-id.ts'
-import type { Step } from './effects.ts'
-import { EPOCH_MAX, EpochProposal, isAhead, loneEpoch, type Summary } from './epochs.ts'
+import { epochZxid, type PeerCore, quorumPacket } from './core.ts'
+import {
+  areDifferentIds,
+  isConfirmedId,
+  NO_ENSEMBLE_ID,
+  proposedEnsembleId,
+} from './disks/ensemble-id.ts'
+import type { DiskStep } from './effects.ts'
+import {
+  EPOCH_MAX,
+  EpochProposal,
+  epochForLoneLeader,
+  isAhead,
+  type StateSummary,
+} from './epochs.ts'
 import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
 import { AlarmName, type HandOverRequest, type LinkId, type RoleInput } from './inputs.ts'
-import { follows, type LeaderPhase } from './leader-phase.ts'
+import { isLaterPhase, type LeaderPhase } from './leader-phase.ts'
 import { LearnerSync } from './leader-sync.ts'
 import { Leadership } from './leadership.ts'
-import { ID_IS_CONNECTED, LearnerHandle, readIntroduction } from './learner-handle.ts'
+import { ID_IS_CONNECTED, LearnerHandle, readLearnerIntroduction } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncRequests } from './sync-requests.ts'
 
 export class Leader {
-  readonly #core: Core
+  readonly #core: PeerCore
   /** `#links` has every open link to a learner. `#handles` has the current link of each member. */
   readonly #links = new Map<LinkId, LearnerHandle>()
   readonly #handles = new Map<PeerId, LearnerHandle>()
   readonly #proposal: EpochProposal
-  readonly #summary: Summary
+  readonly #summary: StateSummary
   readonly #promises: Set<PeerId>
   readonly #leadership: Leadership
   readonly #heartbeat: Heartbeat
@@ -49,12 +64,12 @@ export class Leader {
   #epoch = -1
   #token = -1
   /** The ensemble id that this leader gives to its learners. */
-  #ensembleId = NO_ID
+  #ensembleId = NO_ENSEMBLE_ID
   #handOver: HandOver | undefined = undefined
   /** A voter that was turned away because its history is newer than this leader's. */
   #aheadVoter: PeerId | undefined = undefined
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
     const { acceptedEpoch, isBlank, statedEpoch } = core.disk
     invariant(!isBlank, 'a member without a vote does not lead')
@@ -99,8 +114,12 @@ export class Leader {
     return this.#links.values()
   }
 
-  get stance(): Stance {
-    return { ...NO_STANCE, isServed: this.isEstablished, doubts: this.#heartbeat.isStuck }
+  get stance(): LeaderContactReport {
+    return {
+      ...NO_LEADER_CONTACT_REPORT,
+      isServed: this.isEstablished,
+      doubts: this.#heartbeat.isStuck,
+    }
   }
 
   start(): void {
@@ -264,7 +283,7 @@ export class Leader {
       this.#close(handle, 'introduced itself twice')
       return
     }
-    const introduction = readIntroduction(handle.link, received)
+    const introduction = readLearnerIntroduction(handle.link, received)
     handle.register(introduction)
     const { me, members } = this.#core
     if (members.isReconfigEnabled && introduction.configVersion > members.committed.version) {
@@ -283,7 +302,8 @@ export class Leader {
     }
     const former = this.#handles.get(handle.id)
     if (former !== undefined && handle.mayBeDuplicateOf(former)) {
-      if (former.isAliveBeside(handle)) this.#core.send([handle.link], packet(PacketType.idInUse))
+      if (former.isAliveBeside(handle))
+        this.#core.send([handle.link], quorumPacket(PacketType.idInUse))
       this.#close(handle, ID_IS_CONNECTED)
       return
     }
@@ -338,7 +358,7 @@ export class Leader {
     const { me, members } = this.#core
     const epoch = this.#proposal.decided
     invariant(epoch !== undefined, 'a quorum has offered its epochs')
-    this.#epoch = members.isAlone ? loneEpoch(epoch, members.voters.indexOf(me)) : epoch
+    this.#epoch = members.isAlone ? epochForLoneLeader(epoch, members.voters.indexOf(me)) : epoch
     this.#enterPhase('accepting')
     this.#token = this.#core.persist([{ step: 'acceptedEpoch', epoch: this.#epoch }], [])
   }
@@ -347,7 +367,10 @@ export class Leader {
     handle.leaderInfoSent()
     const features = handle.features === 0 ? 0 : this.#core.options.features
     const info = encodeLeaderInfo(features)
-    this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), info))
+    this.#core.send(
+      [handle.link],
+      quorumPacket(PacketType.leaderInfo, epochZxid(this.#epoch), info),
+    )
   }
 
   #onAckEpoch(handle: LearnerHandle, received: QuorumPacket): void {
@@ -377,7 +400,7 @@ export class Leader {
   #countPromises(): void {
     if (!isQuorumOfAll(this.#core.members.rules, id => this.#promises.has(id))) return
     this.#enterPhase('entering')
-    const steps: Step[] = [{ step: 'currentEpoch', epoch: this.#epoch }]
+    const steps: DiskStep[] = [{ step: 'currentEpoch', epoch: this.#epoch }]
     const id = this.#chooseIdentity()
     if (id !== this.#core.disk.ensembleId) steps.unshift({ step: 'ensembleId', id })
     this.#ensembleId = id
@@ -397,11 +420,13 @@ export class Leader {
   #chooseIdentity(): bigint {
     const { disk, me, options } = this.#core
     const followers = [...this.#promises].filter(id => id !== me).map(id => this.#handles.get(id))
-    const known = [disk.ensembleId, ...followers.map(each => each?.ensembleId ?? NO_ID)]
-    const candidates = known.filter(id => id !== NO_ID && !areDifferentIds(id, disk.ensembleId))
-    const canKeep = followers.every(each => (each?.features ?? 0) & Feature.ancestry)
-    const fresh = canKeep ? proposedId(options.freshId) : NO_ID
-    return candidates.find(isConfirmed) ?? candidates[0] ?? fresh
+    const known = [disk.ensembleId, ...followers.map(each => each?.ensembleId ?? NO_ENSEMBLE_ID)]
+    const candidates = known.filter(
+      id => id !== NO_ENSEMBLE_ID && !areDifferentIds(id, disk.ensembleId),
+    )
+    const canKeep = followers.every(each => (each?.features ?? 0) & ProtocolFeature.ancestry)
+    const fresh = canKeep ? proposedEnsembleId(options.freshId) : NO_ENSEMBLE_ID
+    return candidates.find(isConfirmedId) ?? candidates[0] ?? fresh
   }
 
   #onPersisted(): void {
@@ -498,7 +523,7 @@ export class Leader {
 
   #upToDate(handle: LearnerHandle): void {
     handle.upToDateSent(this.#core.options.syncLimitTicks)
-    this.#core.send([handle.link], this.#heartbeat.noted(packet(PacketType.upToDate)))
+    this.#core.send([handle.link], this.#heartbeat.noted(quorumPacket(PacketType.upToDate)))
   }
 
   #onDurable(upTo: Zxid, isQuick: boolean): void {
@@ -612,7 +637,7 @@ export class Leader {
 
   #enterPhase(phase: LeaderPhase): void {
     const former = this.#phase
-    invariant(follows(phase, former), 'a leader takes its phases in order', () => ({
+    invariant(isLaterPhase(phase, former), 'a leader takes its phases in order', () => ({
       former,
       phase,
     }))

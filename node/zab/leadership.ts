@@ -4,8 +4,12 @@
  * continue alone (oracle.ts).
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { NO_STANCE, type Notification, SenderState } from '../../lib/wire/notification.ts'
-import type { Core } from './core.ts'
+import {
+  NO_LEADER_CONTACT_REPORT,
+  type Notification,
+  SenderState,
+} from '../../lib/wire/notification.ts'
+import type { PeerCore } from './core.ts'
 import { AlarmName } from './inputs.ts'
 import type { LeaderPhase } from './leader-phase.ts'
 import type { LearnerHandle } from './learner-handle.ts'
@@ -31,7 +35,7 @@ interface LeaderState {
 }
 
 export class Leadership {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #leader: LeaderState
   /**
@@ -57,7 +61,7 @@ export class Leadership {
   #halfTicks = 0
   #phaseHalfTicks = 0
 
-  constructor(core: Core, handles: ReadonlyMap<PeerId, LearnerHandle>, leader: LeaderState) {
+  constructor(core: PeerCore, handles: ReadonlyMap<PeerId, LearnerHandle>, leader: LeaderState) {
     this.#core = core
     this.#handles = handles
     this.#leader = leader
@@ -154,8 +158,8 @@ export class Leadership {
       }
     } else if (!wasAlone && (phase === 'accepting' || phase === 'promises')) {
       // Step down, so that this member can begin an epoch that is reserved for leading alone (see
-      // `loneEpoch`). The current epoch isn't safe. The other voter hasn't accepted it, and so
-      // could later begin its own epoch with the same number.
+      // `epochForLoneLeader`). The current epoch isn't safe. The other voter hasn't accepted it,
+      // and so could later begin its own epoch with the same number.
       this.#core.leave('an epoch without the other voter is needed', me)
     } else {
       if (!wasAlone) this.#core.note('leads without the other voter', { why: 'the oracle says 1' })
@@ -224,7 +228,10 @@ export class Leadership {
     if (this.#leader.isEstablished() || isLeaving || !isReporting) return
     const isAbsent = (id: PeerId): boolean => id !== me && !this.#handles.has(id)
     const to = members.voters.filter(id => isAbsent(id) && !contacts.givesNoStance(id))
-    this.#core.notify(to, voting.vote, SenderState.leading, { ...NO_STANCE, asks: true })
+    this.#core.notify(to, voting.vote, SenderState.leading, {
+      ...NO_LEADER_CONTACT_REPORT,
+      asks: true,
+    })
   }
 
   #checkQuorum(): void {

@@ -3,9 +3,9 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../lib/wire/records/quorum.ts'
 import type { LinkId } from './inputs.ts'
-import { Silence } from './liveness.ts'
+import { SilenceCounter } from './liveness.ts'
 
-export type HandlePhase =
+export type LearnerHandlePhase =
   /** The learner has connected, but sent nothing. */
   | 'connected'
   /**
@@ -26,7 +26,7 @@ export type HandlePhase =
   /** UPTODATE is sent. */
   | 'upToDate'
 
-const ORDER: readonly HandlePhase[] = [
+const ORDER: readonly LearnerHandlePhase[] = [
   'connected',
   'registered',
   'offered',
@@ -38,7 +38,7 @@ const ORDER: readonly HandlePhase[] = [
 ]
 
 /** What a learner says about itself in FOLLOWERINFO or OBSERVERINFO. */
-export interface Introduction {
+export interface LearnerIntroduction {
   readonly id: PeerId
   readonly isObserver: boolean
   readonly features: number
@@ -50,7 +50,7 @@ export interface Introduction {
   readonly configVersion: bigint
 }
 
-const UNKNOWN: Introduction = {
+const UNKNOWN: LearnerIntroduction = {
   id: -1,
   isObserver: false,
   features: 0,
@@ -60,7 +60,10 @@ const UNKNOWN: Introduction = {
 }
 
 /** Reads a learner's first packet. Throws JuteError if it is malformed. */
-export function readIntroduction(link: LinkId, { type, data }: QuorumPacket): Introduction {
+export function readLearnerIntroduction(
+  link: LinkId,
+  { type, data }: QuorumPacket,
+): LearnerIntroduction {
   const info = data === null ? undefined : readLearnerInfo(data)
   const id = Number(info?.serverId ?? -1n)
   return {
@@ -91,8 +94,8 @@ const PINGS_MAX = 1024
  */
 export class LearnerHandle {
   readonly link: LinkId
-  readonly silence: Silence
-  #phase: HandlePhase = 'connected'
+  readonly silence: SilenceCounter
+  #phase: LearnerHandlePhase = 'connected'
   #introduction = UNKNOWN
   #lastLogged: Zxid = NO_ZXID
   /**
@@ -130,10 +133,10 @@ export class LearnerHandle {
 
   constructor(link: LinkId, limitTicks: number) {
     this.link = link
-    this.silence = new Silence(limitTicks)
+    this.silence = new SilenceCounter(limitTicks)
   }
 
-  get phase(): HandlePhase {
+  get phase(): LearnerHandlePhase {
     return this.#phase
   }
 
@@ -182,7 +185,7 @@ export class LearnerHandle {
     return this.#confirmedRound
   }
 
-  register(introduction: Introduction): void {
+  register(introduction: LearnerIntroduction): void {
     this.#enter('registered')
     this.#introduction = introduction
   }
@@ -258,7 +261,7 @@ export class LearnerHandle {
     return answered > this.#rival.pingsSent
   }
 
-  isAtLeast(phase: HandlePhase): boolean {
+  isAtLeast(phase: LearnerHandlePhase): boolean {
     return ORDER.indexOf(this.phase) >= ORDER.indexOf(phase)
   }
 
@@ -311,7 +314,7 @@ export class LearnerHandle {
     else if (this.#furtherPings > 0) this.#furtherPings--
   }
 
-  #enter(phase: HandlePhase): void {
+  #enter(phase: LearnerHandlePhase): void {
     const former = this.#phase
     const isNext = ORDER.indexOf(phase) === ORDER.indexOf(former) + 1
     invariant(isNext, 'a learner takes its phases in order', () => ({ former, phase }))

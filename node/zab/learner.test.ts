@@ -15,15 +15,15 @@ import {
   encodeDesignatedLeader,
   encodeLeaderInfo,
   encodeRevalidate,
-  Feature,
   PacketType,
+  ProtocolFeature,
   readAckEpoch,
   readDesignatedLeader,
   readLearnerInfo,
 } from '../../lib/wire/records/quorum.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { packet } from './core.ts'
+import { quorumPacket } from './core.ts'
 import { Learner } from './learner.ts'
 import type { LearnerPhase } from './learner-phase.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
@@ -62,7 +62,7 @@ class TestLearner extends Driver<Learner> {
     return this.on({ on: 'connectFailed', attempt: this.last('connect').attempt })
   }
 
-  offered(features: number = Feature.handOver): string {
+  offered(features: number = ProtocolFeature.handOver): string {
     return this.from(LEADER, 'leaderInfo', EPOCH, encodeLeaderInfo(features))
   }
 
@@ -126,7 +126,7 @@ test('an early UPTODATE waits for the disk, and open proposals are acknowledged 
   )
   equal(learner.from(LEADER, 'upToDate'), '')
   equal(learner.on({ on: 'persisted', token: 999 }), '')
-  equal(learner.on({ on: 'forward', packets: [packet(PacketType.request)] }), '')
+  equal(learner.on({ on: 'forward', packets: [quorumPacket(PacketType.request)] }), '')
   equal(learner.persisted(), 'ACK 2:0 to 2, deliver 2:1, serve')
   deepEqual(
     [learner.from(LEADER, 'proposal', SECOND, TXN), learner.from(LEADER, 'commit', FIRST)],
@@ -187,7 +187,7 @@ test('a link that breaks before the first answer is opened again, a limited numb
 })
 
 test('a learner tells a zkcluster leader that it is writing, as long as its disk makes progress', () => {
-  for (const features of [0, Feature.handOver]) {
+  for (const features of [0, ProtocolFeature.handOver]) {
     const learner = new TestLearner().reach('registered')
     learner.offered(features)
     learner.reach('logging').on({ on: 'persisting' })
@@ -201,7 +201,10 @@ test('after a failed truncation, a learner accepts only a snapshot or an empty h
     const first = new TestLearner().reach('logging')
     equal(first.on({ on: 'notTruncated', token: first.last('persist').token }), 'reload, leave')
     const learner = new TestLearner(first.core).reach('registered')
-    ok(readLearnerInfo(learner.last('send').packets[0]!.data!).features & Feature.snapshotOnly)
+    ok(
+      readLearnerInfo(learner.last('send').packets[0]!.data!).features &
+        ProtocolFeature.snapshotOnly,
+    )
     equal(learner.offered(), 'ACKEPOCH 0:0 to 2')
     return learner
   }
@@ -269,9 +272,13 @@ test('an observer skips a repeated transaction, and leaves at a gap', () => {
 
 /** A follower that serves the observers 4 and 5. */
 function master(): TestLearner {
-  const options = { hasObserverMasters: true, isReconfigEnabled: true, features: Feature.runs }
+  const options = {
+    hasObserverMasters: true,
+    isReconfigEnabled: true,
+    features: ProtocolFeature.runs,
+  }
   const learner = new TestLearner(coreOf(options)).reach('registered')
-  learner.offered(Feature.runs)
+  learner.offered(ProtocolFeature.runs)
   learner.reach('serving')
   for (const link of [4, 5]) {
     learner.introduce(link)
@@ -312,7 +319,10 @@ test('an observer master passes on every commit of a run, and reconfigs with the
 test('an observer master returns each answer to the member that asked', () => {
   const learner = master()
   learner.from(5, 'request', LAST, request(OpCode.sync))
-  learner.on({ on: 'forward', packets: [packet(PacketType.request, LAST, request(OpCode.sync))] })
+  learner.on({
+    on: 'forward',
+    packets: [quorumPacket(PacketType.request, LAST, request(OpCode.sync))],
+  })
   learner.from(4, 'request', LAST, request(OpCode.sync))
   learner.from(4, 'revalidate', LAST, revalidate(true))
   learner.on({ on: 'linkDown', link: 5 })
@@ -422,7 +432,7 @@ test('a learner takes identity, terms and recovered roles from its leader', () =
 test('a learner states the configuration that it has proof of, and no epoch during a trial', () => {
   for (const isOnTrial of [true, false]) {
     const core = coreOf(
-      { isReconfigEnabled: true, features: Feature.ancestry, freshId: 9n },
+      { isReconfigEnabled: true, features: ProtocolFeature.ancestry, freshId: 9n },
       undefined,
       { ensembleId: 7n },
     )

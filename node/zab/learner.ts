@@ -8,43 +8,43 @@ import { invariant, unreachable } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, NO_ZXID, type PeerId } from '../../lib/wire/ids.ts'
 import {
-  NO_STANCE,
+  type LeaderContactReport,
+  NO_LEADER_CONTACT_REPORT,
   NO_VOTE,
   type Notification,
   SenderState,
-  type Stance,
 } from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
   encodeLearnerInfo,
-  Feature,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  ProtocolFeature,
   packetName,
   type QuorumPacket,
   readDesignatedLeader,
   readLeaderInfo,
 } from '../../lib/wire/records/quorum.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { ackPacket, type Core, epochZxid, packet } from './core.ts'
-import { Delivery, isHistoryWhole } from './delivery.ts'
+import { ackPacket, epochZxid, type PeerCore, quorumPacket } from './core.ts'
+import { BacklogDelivery, isHistoryWhole } from './delivery.ts'
 import { DiskAdmission } from './disks/admission.ts'
 import { duplicateIdText } from './disks/disk-text.ts'
-import type { Step } from './effects.ts'
+import type { DiskStep } from './effects.ts'
 import { answerEpoch } from './epochs.ts'
 import { Follower } from './follower.ts'
-import { AlarmName, type Input, type LinkId, type RoleInput } from './inputs.ts'
+import { AlarmName, type LinkId, type PeerInput, type RoleInput } from './inputs.ts'
 import { LeaderWatch } from './leader-watch.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import type { LearnerPhase } from './learner-phase.ts'
-import { Silence } from './liveness.ts'
+import { SilenceCounter } from './liveness.ts'
 import { parseConfig } from './members.ts'
 import { Observer } from './observer.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { isQuorumOfAll } from './quorum.ts'
 import { SyncBuffer } from './sync-buffer.ts'
-import { APPOINTED_ROUND, type Decision } from './vote.ts'
+import { APPOINTED_ROUND, type ElectionResult } from './vote.ts'
 
 /**
  * The time that is allowed for one message to cross an open connection. `expectSignOfLife` uses it
@@ -57,9 +57,9 @@ export class Learner {
   /** True if this member receives committed transactions, but its acks do not count. */
   readonly isObserving: boolean
   readonly leader: PeerId
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #admission: DiskAdmission
-  readonly #silence: Silence
+  readonly #silence: SilenceCounter
   readonly #watch: LeaderWatch
   readonly #stream: Follower | Observer
   /** Serves observers while this member follows. */
@@ -84,20 +84,22 @@ export class Learner {
   #token = -1
   #epoch = -1
   #buffer: SyncBuffer
-  readonly #delivery: Delivery
+  readonly #delivery: BacklogDelivery
   #isUpToDate = false
   #expectsSignOfLife = false
   /** The configuration that NEWLEADER named. */
   #config: Membership | undefined = undefined
 
-  constructor(core: Core, decision: Decision) {
+  constructor(core: PeerCore, decision: ElectionResult) {
     const leader = Number(decision.leader)
     this.#core = core
     this.leader = leader
     this.#admission = new DiskAdmission(core, decision)
     this.isObserving =
       core.isObserver || (decision.isEstablished && core.disk.observedEpoch !== undefined)
-    this.#silence = new Silence(core.options.connectLimitTicks || core.options.initLimitTicks)
+    this.#silence = new SilenceCounter(
+      core.options.connectLimitTicks || core.options.initLimitTicks,
+    )
     this.#watch = new LeaderWatch(core, leader, {
       isBusy: () => this.#phase === 'promising' || this.#phase === 'logging',
       isConnecting: () => this.#phase === 'connecting',
@@ -106,7 +108,7 @@ export class Learner {
     })
     this.#stream = this.isObserving ? new Observer(core) : new Follower(core)
     this.#buffer = new SyncBuffer('diff', core.history.last)
-    this.#delivery = new Delivery(core)
+    this.#delivery = new BacklogDelivery(core)
   }
 
   get phase(): LearnerPhase {
@@ -133,8 +135,12 @@ export class Learner {
     return master === undefined ? `leader ${this.leader}` : `observer master ${master}`
   }
 
-  get stance(): Stance {
-    return { ...NO_STANCE, isServed: this.#watch.isServed, doubts: this.#watch.doubts }
+  get stance(): LeaderContactReport {
+    return {
+      ...NO_LEADER_CONTACT_REPORT,
+      isServed: this.#watch.isServed,
+      doubts: this.#watch.doubts,
+    }
   }
 
   start(): void {
@@ -367,12 +373,12 @@ export class Learner {
       serverId: BigInt(me),
       protocolVersion: LEARNER_PROTOCOL_VERSION,
       configVersion: members.proven.version,
-      features: options.features | (resync === undefined ? 0 : Feature.snapshotOnly),
+      features: options.features | (resync === undefined ? 0 : ProtocolFeature.snapshotOnly),
       ensembleId,
       processId: this.#core.isReporting ? options.freshId : 0n,
     })
     const type = this.isObserving ? PacketType.observerInfo : PacketType.followerInfo
-    this.#core.send([link], packet(type, epochZxid(acceptedEpoch), info))
+    this.#core.send([link], quorumPacket(type, epochZxid(acceptedEpoch), info))
   }
 
   #onAlarm(name: AlarmName): void {
@@ -400,7 +406,7 @@ export class Learner {
     // as that write makes progress, to keep the leader from dropping this member. If the disk
     // hangs, no ping is sent.
     if (this.#hasPersisted && this.#takesEarlyPings && this.#phase === 'logging') {
-      this.#core.send([this.#link], packet(PacketType.ping))
+      this.#core.send([this.#link], quorumPacket(PacketType.ping))
     }
     this.#hasPersisted = false
     if (this.#phase === 'serving') this.#core.rememberCommitted()
@@ -517,11 +523,12 @@ export class Learner {
     this.#takesEarlyPings = features !== 0
     const both = features & this.#core.options.features
     this.#admission.onLeaderInfo(epoch, both)
-    if (this.#stream instanceof Follower) this.#stream.takesRuns = (both & Feature.runs) !== 0
+    if (this.#stream instanceof Follower)
+      this.#stream.takesRuns = (both & ProtocolFeature.runs) !== 0
     const last = resync === undefined ? disk.statedLast : NO_ZXID
     const statedEpoch = resync?.isOnTrial === true ? 0 : disk.statedEpoch
     const known = answer !== 'accept'
-    const ack = packet(PacketType.ackEpoch, last, encodeAckEpoch(known ? -1 : statedEpoch))
+    const ack = quorumPacket(PacketType.ackEpoch, last, encodeAckEpoch(known ? -1 : statedEpoch))
     if (known) {
       this.#phase = 'promised'
       this.#core.send([this.#link], ack)
@@ -559,7 +566,7 @@ export class Learner {
     }
   }
 
-  #onSnapshot({ zxid, continues }: Extract<Input, { on: 'snapshot' }>): void {
+  #onSnapshot({ zxid, continues }: Extract<PeerInput, { on: 'snapshot' }>): void {
     this.#onProgress()
     if (this.#phase !== 'promised') {
       this.#core.leave(`unexpected SNAP (${this.#phase})`)
@@ -618,10 +625,10 @@ export class Learner {
    * older than ours, it is saved afterwards, once our newer reconfig has been truncated from the
    * log.
    */
-  #takeConfig(config: Membership | undefined, steps: Step[]): void {
+  #takeConfig(config: Membership | undefined, steps: DiskStep[]): void {
     if (config === undefined) return
     const change = this.#core.members.seeLeaders(config)
-    const step: Step = { step: 'nextConfig', membership: config }
+    const step: DiskStep = { step: 'nextConfig', membership: config }
     if (change === 'newer') steps.unshift(step)
     else if (change === 'older') steps.push(step)
   }

@@ -3,7 +3,7 @@
  * has fired. If the member's own process is paused, the timer fires only once afterwards. So such a
  * pause doesn't make the link look dead (quorum.md "Liveness").
  */
-export class Silence {
+export class SilenceCounter {
   /** The number of times that something was received. */
   resets = 0
   #halfTicks = 0

@@ -1,7 +1,7 @@
 /** Chooses the follower to which an observer connects (quorum.md "Observer masters"). */
 import type { PeerId } from '../../lib/wire/ids.ts'
 
-export class MasterChoice {
+export class ObserverMasterChoice {
   readonly #failuresMax: number
   #attempts: number
   /**

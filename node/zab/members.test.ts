@@ -5,7 +5,7 @@ import { parseMembership } from '../../lib/wire/config-string.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { PacketStream } from '../../lib/wire/packet-stream.ts'
 import { PacketType } from '../../lib/wire/records/quorum.ts'
-import { configOfTxn, Members, parseConfig } from './members.ts'
+import { configOfTxn, MembershipTracker, parseConfig } from './members.ts'
 import { membership } from './testing/configs.ts'
 
 const THREE = parseMembership(
@@ -48,7 +48,7 @@ test('invalid configurations are ignored', () => {
 })
 
 test('while a newer configuration is proposed, decisions need a quorum of both, and all their voters vote', () => {
-  const members = new Members(THREE, THREE, true)
+  const members = new MembershipTracker(THREE, THREE, true)
   assert.equal(members.rules.length, 1)
   assert.ok(members.see(FOUR))
   assert.equal(members.rules.length, 2)
@@ -66,21 +66,21 @@ test('while a newer configuration is proposed, decisions need a quorum of both, 
 // In ZOOKEEPER-3829, 3814, 3830 and 3842, configurations from other members or from an old file
 // were used although reconfig was disabled.
 test('with reconfig disabled, configurations from other members are ignored (3829)', () => {
-  const members = new Members(THREE, THREE, false)
+  const members = new MembershipTracker(THREE, THREE, false)
   assert.ok(!members.see(FOUR))
   assert.equal(members.activate(FOUR), false)
   assert.deepEqual(members.voters, [1, 2, 3])
 })
 
 test('with reconfig disabled, a proposal that was left behind in a file is ignored', () => {
-  const members = new Members(THREE, FOUR, false)
+  const members = new MembershipTracker(THREE, FOUR, false)
   assert.equal(members.rules.length, 1, 'no second quorum is needed')
   assert.deepEqual(members.voters, [1, 2, 3])
   assert.equal(members.lastSeen, THREE)
 })
 
 test('a configuration learned from another member applies until a leader confirms or replaces it', () => {
-  const members = new Members(THREE, THREE, true)
+  const members = new MembershipTracker(THREE, THREE, true)
   assert.equal(members.hear(FOUR), 'members')
   assert.deepEqual([members.committed, members.lastSeen, members.proven], [FOUR, FOUR, THREE])
   assert.equal(
@@ -100,7 +100,7 @@ test('a configuration learned from another member applies until a leader confirm
 })
 
 test("a proposal in the member's own log stays when a learned configuration is replaced", () => {
-  const members = new Members(THREE, FOUR, true)
+  const members = new MembershipTracker(THREE, FOUR, true)
   members.hear({ ...THREE, version: FOUR.version + 1n })
   assert.equal(members.rules.length, 1)
   assert.equal(members.activate(THREE), true)
@@ -113,7 +113,7 @@ test('an older configuration changes nothing, wherever it comes from', () => {
     { ...membership(5, 0), version: 3n },
     { ...membership(3, 0), version: 5n },
   ]
-  const members = new Members(present, present, true)
+  const members = new MembershipTracker(present, present, true)
   assert.deepEqual(
     [members.seeLeaders(older), members.hear(older), members.see(older), members.activate(older)],
     ['nothing', 'nothing', false, false],
@@ -124,7 +124,7 @@ test('an older configuration changes nothing, wherever it comes from', () => {
 })
 
 test('members stay known while their removal is hearsay, and a recovery ends all that is open', () => {
-  const members = new Members(membership(3, 0), membership(3, 0), true)
+  const members = new MembershipTracker(membership(3, 0), membership(3, 0), true)
   members.hear({ ...membership(2, 0), version: 5n })
   assert.deepEqual(
     [members.isListed(3), members.isVoter(3), members.mayLead(3), members.hasUnprovenVoters],

@@ -4,10 +4,10 @@
  */
 import {
   ConfigStringError,
+  findMember,
   hasSameMembers,
   isSameMembership,
   type Membership,
-  memberOf,
   parseMembership,
   votersOf,
 } from '../../lib/wire/config-string.ts'
@@ -16,7 +16,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../lib/wire/reader.ts'
 import { readTxn } from '../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
-import { type QuorumRule, quorumRule, weightIn, withoutOther } from './quorum.ts'
+import { loneVoterRule, type QuorumRule, quorumRule, voterWeight } from './quorum.ts'
 
 /** Offset of `type` in TxnHeader: clientId 8, cxid 4, zxid 8, time 8. */
 export const TXN_TYPE_OFFSET = 28
@@ -64,7 +64,7 @@ export function hasSameVoters(a: Membership, b: Membership): boolean {
   return ours.length === theirs.length && ours.every(({ id }) => theirs.some(it => it.id === id))
 }
 
-export class Members {
+export class MembershipTracker {
   readonly isReconfigEnabled: boolean
   /** The configuration that was read from the member's files when the process started. */
   readonly filed: Membership
@@ -125,7 +125,9 @@ export class Members {
    */
   get known(): Membership {
     const { committed } = this
-    const former = this.#committed.members.filter(({ id }) => memberOf(committed, id) === undefined)
+    const former = this.#committed.members.filter(
+      ({ id }) => findMember(committed, id) === undefined,
+    )
     return { ...committed, members: [...committed.members, ...former] }
   }
 
@@ -162,7 +164,7 @@ export class Members {
    * Whether `id` is one of exactly two voters, in the committed configuration or in a proposed one.
    */
   isOneOfTwo(id: PeerId): boolean {
-    return this.#rules.some(rule => withoutOther(rule, id) !== rule)
+    return this.#rules.some(rule => loneVoterRule(rule, id) !== rule)
   }
 
   /**
@@ -171,7 +173,7 @@ export class Members {
    */
   standAlone(id: PeerId): void {
     this.#isAlone = this.isOneOfTwo(id)
-    this.#rules = this.#rules.map(rule => withoutOther(rule, id))
+    this.#rules = this.#rules.map(rule => loneVoterRule(rule, id))
   }
 
   standTogether(): void {
@@ -195,7 +197,7 @@ export class Members {
    * for `id`.
    */
   isListed(id: PeerId): boolean {
-    return (memberOf(this.known, id) ?? memberOf(this.lastSeen, id)) !== undefined
+    return (findMember(this.known, id) ?? findMember(this.lastSeen, id)) !== undefined
   }
 
   isVoter(id: PeerId): boolean {
@@ -209,7 +211,7 @@ export class Members {
 
   /** Whether `id` may lead: members of weight 0 may not. */
   mayLead(id: PeerId): boolean {
-    return this.#rules.some(rule => weightIn(rule, id) > 0)
+    return this.#rules.some(rule => voterWeight(rule, id) > 0)
   }
 
   /**
@@ -292,7 +294,7 @@ export class Members {
    * `id`.
    */
   isObserver(id: PeerId): boolean | undefined {
-    const member = memberOf(this.committed, id)
+    const member = findMember(this.committed, id)
     return member === undefined ? undefined : member.role === 'observer'
   }
 

@@ -1,10 +1,15 @@
 /** Explains to the administrator why an election finds no leader. */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Core } from './core.ts'
-import { duplicateIdText, named, otherVotersText, questionText } from './disks/disk-text.ts'
+import type { PeerCore } from './core.ts'
+import {
+  adminQuestionText,
+  duplicateIdText,
+  memberListText,
+  otherVotersText,
+} from './disks/disk-text.ts'
 import type { AdminQuestion } from './disks/survey.ts'
-import type { Verdict } from './disks/verdict.ts'
-import type { Facts } from './effects.ts'
+import type { DiskVerdict } from './disks/verdict.ts'
+import type { LogFacts } from './effects.ts'
 import { isQuorumOfAll } from './quorum.ts'
 
 /**
@@ -32,7 +37,7 @@ export type ElectionStatuses = ReadonlyMap<PeerId, ElectionStatus>
  * Lists the members by status for the log. `agree`, `withoutVote` and `notHeard` are always
  * included.
  */
-export function statusFacts({ me, members }: Core, statuses: ElectionStatuses): Facts {
+export function statusFacts({ me, members }: PeerCore, statuses: ElectionStatuses): LogFacts {
   const facts: Record<string, string> = { agree: 'none', withoutVote: 'none', notHeard: 'none' }
   for (const [status, members] of Map.groupBy(statuses, ([, each]) => each)) {
     facts[status] = members.map(([id]) => id).join(' ')
@@ -63,7 +68,7 @@ interface ElectionContext {
   readonly isEarly: boolean
   /**
    * The members that have sent a new disk report since this member last changed its decision on
-   * which members may lead (`Verdict`).
+   * which members may lead (`DiskVerdict`).
    */
   readonly confirming: ReadonlySet<PeerId>
 }
@@ -72,16 +77,16 @@ interface ElectionContext {
  * Returns the problem that only an administrator can resolve. Returns undefined if there is no such
  * problem, and the members just need to reach each other.
  */
-export function questionOf(
-  core: Core,
-  { inConflict, unfit }: Verdict,
+export function adminQuestionOf(
+  core: PeerCore,
+  { inConflict, unfit }: DiskVerdict,
   statuses: ElectionStatuses,
   { isLed, isEarly, confirming }: ElectionContext,
 ): AdminQuestion | undefined {
   const areQuorum = (has: (id: PeerId) => boolean): boolean =>
     isQuorumOfAll(core.members.rules, has)
   const ask = (kind: AdminQuestion['kind'], what: string): AdminQuestion => {
-    return { kind, text: questionText(what, core.disks()) }
+    return { kind, text: adminQuestionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
   // Report a conflict between histories only if one of the members involved blocks the election.
@@ -103,7 +108,7 @@ export function questionOf(
   const isStillUnfit = (id: PeerId): boolean =>
     unfit.has(id) && (id === core.me || confirming.has(id))
   if (areQuorum(isStillUnfit) && ![core.me, ...fit].some(stands)) {
-    const what = `the newest data is that of ${named(fit)}, and no voter in this election has it`
+    const what = `the newest data is that of ${memberListText(fit)}, and no voter in this election has it`
     // A voter that no longer answers may have received the newest data after it sent its last disk
     // report. So tell the administrator to start such voters first.
     const silent = core.members.voters.filter(
@@ -113,7 +118,10 @@ export function questionOf(
     // If this member's own network is bad, the others may be serving, and we have heard only their
     // delayed votes from an earlier election. Newer messages need some time to arrive.
     if (isEarly) return undefined
-    return ask('data is lost', `no leader is elected: ${what}. Start ${named(silent)} first`)
+    return ask(
+      'data is lost',
+      `no leader is elected: ${what}. Start ${memberListText(silent)} first`,
+    )
   }
   if (isEarly) return undefined
   const { ignored } = core.otherVoters
@@ -124,8 +132,8 @@ export function questionOf(
   const lost = [...statuses].filter(([, status]) => status === 'withoutVote').map(([id]) => id)
   if (!areQuorum(isHere) || areQuorum(id => isHere(id) && !lost.includes(id))) return undefined
   const holder =
-    away.length === 0 ? '' : `, and ${named(away)} may hold newer data but cannot be heard`
-  const what = `the data of ${named(lost)} is missing or incomplete${holder}`
+    away.length === 0 ? '' : `, and ${memberListText(away)} may hold newer data but cannot be heard`
+  const what = `the data of ${memberListText(lost)} is missing or incomplete${holder}`
   if (core.disk.hasHoleBeyond([...core.disks().values()].map(({ last }) => last))) {
     return ask('data is lost', `no leader is elected: ${what}. ${MISSING_LOG}`)
   }

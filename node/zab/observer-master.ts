@@ -3,7 +3,7 @@
  * "Observer masters"). It synchronises the observers from its own history, sends them each
  * committed transaction, and forwards their requests to the leader.
  *
- * The master takes the transactions from the member's `History`, which also holds the proposals
+ * The master takes the transactions from the member's `LogHistory`, which also holds the proposals
  * from before the member began to serve observers. So an observer doesn't miss a proposal that was
  * still uncommitted at that time (ZOOKEEPER-5088).
  */
@@ -19,11 +19,11 @@ import {
   readForwardedRequest,
   readRevalidate,
 } from '../../lib/wire/records/quorum.ts'
-import { type Core, epochZxid, packet } from './core.ts'
-import type { Entry, LinkId, LogSlice } from './inputs.ts'
+import { epochZxid, type PeerCore, quorumPacket } from './core.ts'
+import type { LinkId, LogSlice, TxnEntry } from './inputs.ts'
 import { LearnerSync } from './leader-sync.ts'
-import { ID_IS_CONNECTED, LearnerHandle, readIntroduction } from './learner-handle.ts'
-import { type Route, SessionRoutes } from './session-routes.ts'
+import { ID_IS_CONNECTED, LearnerHandle, readLearnerIntroduction } from './learner-handle.ts'
+import { type SessionRoute, SessionRoutes } from './session-routes.ts'
 
 /**
  * Packets that are held back from an Apache observer until its pending sync requests are answered.
@@ -34,7 +34,7 @@ interface Held {
 }
 
 export class ObserverMaster {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #epoch: number
   readonly #leaderLink: LinkId
   readonly #handles = new Map<LinkId, LearnerHandle>()
@@ -43,8 +43,8 @@ export class ObserverMaster {
    * Who sent each forwarded request that the leader hasn't answered yet, oldest first. An entry is
    * the link of an observer, or undefined for one of this member's own clients.
    */
-  readonly #syncs: Route[] = []
-  readonly #revalidations: Route[] = []
+  readonly #syncs: SessionRoute[] = []
+  readonly #revalidations: SessionRoute[] = []
   /**
    * The packets that are held back from each observer that runs Apache ZooKeeper. If such an
    * observer has sent a sync, it must get the answer before the commit of any later write (see
@@ -54,7 +54,7 @@ export class ObserverMaster {
   readonly #held = new Map<LinkId, Held>()
   readonly #routes = new SessionRoutes()
 
-  constructor(core: Core, epoch: number, leaderLink: LinkId) {
+  constructor(core: PeerCore, epoch: number, leaderLink: LinkId) {
     this.#core = core
     this.#epoch = epoch
     this.#leaderLink = leaderLink
@@ -138,7 +138,7 @@ export class ObserverMaster {
   }
 
   /** Sends a request of this member or of an observer to the leader. */
-  forward(request: QuorumPacket, origin: Route): void {
+  forward(request: QuorumPacket, origin: SessionRoute): void {
     const data = request.data ?? new Uint8Array(0)
     if (request.type === PacketType.revalidate) {
       this.#revalidations.push(origin)
@@ -171,13 +171,17 @@ export class ObserverMaster {
    * Sends a committed transaction to the observers. If the transaction is a reconfig, `designated`
    * is the leader of the new configuration.
    */
-  inform(entry: Entry, designated: PeerId | undefined): void {
+  inform(entry: TxnEntry, designated: PeerId | undefined): void {
     const { zxid, bytes } = entry
     this.#routes.delivered(bytes)
     const inform =
       designated === undefined
-        ? packet(PacketType.inform, zxid, bytes)
-        : packet(PacketType.informAndActivate, zxid, encodeDesignatedLeader(designated, bytes))
+        ? quorumPacket(PacketType.inform, zxid, bytes)
+        : quorumPacket(
+            PacketType.informAndActivate,
+            zxid,
+            encodeDesignatedLeader(designated, bytes),
+          )
     const to: LinkId[] = []
     for (const handle of this.#handles.values()) {
       if (!handle.isAtLeast('syncing')) continue
@@ -195,7 +199,7 @@ export class ObserverMaster {
       if (handle.silence.tick()) this.#close(handle, `silent too long (${handle.phase})`)
       else if (handle.isAtLeast('syncing')) to.push(handle.link)
     }
-    this.#core.send(to, packet(PacketType.ping, this.#core.history.last))
+    this.#core.send(to, quorumPacket(PacketType.ping, this.#core.history.last))
   }
 
   /** Sends the next batch of missed transactions to each observer that is catching up. */
@@ -230,7 +234,7 @@ export class ObserverMaster {
         handle.newLeaderAcked()
         this.#learnerSync.onSynced(handle)
         handle.upToDateSent(options.syncLimitTicks)
-        this.#core.send([handle.link], packet(PacketType.upToDate))
+        this.#core.send([handle.link], quorumPacket(PacketType.upToDate))
         return
       case PacketType.ping:
         if (received.data !== null && received.data.length > 0) {
@@ -252,7 +256,7 @@ export class ObserverMaster {
   }
 
   #onInfo(handle: LearnerHandle, received: QuorumPacket): void {
-    const introduction = readIntroduction(handle.link, received)
+    const introduction = readLearnerIntroduction(handle.link, received)
     const { members, options } = this.#core
     if (handle.phase !== 'connected') {
       this.#close(handle, 'introduced itself twice')
@@ -267,7 +271,8 @@ export class ObserverMaster {
         each => each !== handle && each.id === handle.id,
       )
       if (former !== undefined && handle.mayBeDuplicateOf(former)) {
-        if (former.isAliveBeside(handle)) this.#core.send([handle.link], packet(PacketType.idInUse))
+        if (former.isAliveBeside(handle))
+          this.#core.send([handle.link], quorumPacket(PacketType.idInUse))
         this.#close(handle, ID_IS_CONNECTED)
         return
       }
@@ -278,7 +283,10 @@ export class ObserverMaster {
       // applied all transactions of earlier epochs before it began to serve.
       const features = handle.features === 0 ? 0 : options.features
       const data = encodeLeaderInfo(features)
-      this.#core.send([handle.link], packet(PacketType.leaderInfo, epochZxid(this.#epoch), data))
+      this.#core.send(
+        [handle.link],
+        quorumPacket(PacketType.leaderInfo, epochZxid(this.#epoch), data),
+      )
     }
   }
 

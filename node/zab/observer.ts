@@ -5,15 +5,15 @@ import {
   type QuorumPacket,
   readDesignatedLeader,
 } from '../../lib/wire/records/quorum.ts'
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 import { activateConfig } from './follower.ts'
 import { isSuccessor } from './history.ts'
 import type { LinkId } from './inputs.ts'
 
 export class Observer {
-  readonly #core: Core
+  readonly #core: PeerCore
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
   }
 

@@ -1,6 +1,6 @@
 /** The settings of consensus. */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { Feature } from '../../lib/wire/records/quorum.ts'
+import { ProtocolFeature } from '../../lib/wire/records/quorum.ts'
 
 /**
  * The settings of consensus, with all defaults filled in by node/config. A tick lasts tickTimeMs.
@@ -86,7 +86,7 @@ export interface ZabOptions {
    * limit, the leader ends its epoch instead.
    */
   readonly lastCounter: number
-  /** The `Feature` bits that this member offers to other zkcluster members. */
+  /** The `ProtocolFeature` bits that this member offers to other zkcluster members. */
   readonly features: number
   /**
    * Whether the leader answers `sync` only after a quorum has answered a ping. Without this, a
@@ -166,12 +166,12 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
   sliceCount: 500,
   lastCounter: 0xffff_ffff,
   features:
-    Feature.handOver |
-    Feature.compressedSnap |
-    Feature.compressedDiff |
-    Feature.runs |
-    Feature.headerChecksum |
-    Feature.ancestry,
+    ProtocolFeature.handOver |
+    ProtocolFeature.compressedSnap |
+    ProtocolFeature.compressedDiff |
+    ProtocolFeature.runs |
+    ProtocolFeature.headerChecksum |
+    ProtocolFeature.ancestry,
   isSyncConfirmed: true,
   isEmptyTrusted: false,
   isPinnedObserver: false,

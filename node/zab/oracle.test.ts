@@ -4,7 +4,7 @@ import { makeZxid, type PeerId, zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { encodeLearnerInfo, PacketType } from '../../lib/wire/records/quorum.ts'
 import type { Effect } from './effects.ts'
-import { AlarmName, type Input } from './inputs.ts'
+import { AlarmName, type PeerInput } from './inputs.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './options.ts'
 import { Peer } from './peer.ts'
 import { membership } from './testing/configs.ts'
@@ -29,7 +29,7 @@ class Member {
     this.step({ on: 'start' })
   }
 
-  step(input: Input): void {
+  step(input: PeerInput): void {
     this.effects = this.peer.step(input)
   }
 

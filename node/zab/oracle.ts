@@ -2,21 +2,21 @@
  * Implements oracle quorums (`oraclePath`, quorum.md "Quorums"). When one of two voters is
  * unavailable, an external oracle decides whether the other may continue. The oracle is asked again
  * each time this member would need the missing voter for a quorum. If the oracle agrees, this
- * member alone counts as a quorum (`withoutOther`), but only during the call of `Peer.step` that
+ * member alone counts as a quorum (`loneVoterRule`), but only during the call of `Peer.step` that
  * handles the answer.
  *
  * No oracle can prove that a member with an empty disk has the ensemble's history. Such a member
  * therefore waits for the other voter, unless the administrator has marked it as new with an
  * `initialize` file.
  */
-import type { Core } from './core.ts'
+import type { PeerCore } from './core.ts'
 
 export class Oracle {
-  readonly #core: Core
+  readonly #core: PeerCore
   /** The number that identifies the unanswered request to the oracle, or -1 if there is none. */
   #token = -1
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
   }
 

@@ -12,7 +12,7 @@ import {
   type QuorumPacket,
 } from '../../lib/wire/records/quorum.ts'
 import type { Effect } from './effects.ts'
-import { AlarmName, type DurableState, type Input } from './inputs.ts'
+import { AlarmName, type DurableState, type PeerInput } from './inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { Peer } from './peer.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
@@ -190,7 +190,7 @@ class Shell {
     this.#state = { ...this.#state, lastLogged }
   }
 
-  #step(input: Input): void {
+  #step(input: PeerInput): void {
     for (const effect of this.peer.step(input)) {
       if (effect.do === 'append' || effect.do === 'persist') this.jobs.push(effect)
       else if (effect.do === 'settle') this.jobs.push(effect)

@@ -13,26 +13,26 @@ import { invariant } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
-import { Core, type Departure } from './core.ts'
+import { PeerCore, type RoleExit } from './core.ts'
 import { foreignMemberText } from './disks/disk-text.ts'
-import { confirmedId } from './disks/ensemble-id.ts'
+import { confirmedEnsembleId } from './disks/ensemble-id.ts'
 import {
   apacheRefusal,
   mustEndSessions,
   planRecovery,
+  type RecoverySituation,
   recoveryRefusal,
-  type Situation,
 } from './disks/recovery.ts'
-import { isQuestion, SplitWatch } from './disks/split-watch.ts'
+import { isQuestionVote, SplitBrainWatch } from './disks/split-watch.ts'
 import type { AdminQuestion } from './disks/survey.ts'
-import { type Disks, replaces } from './disks/verdict.ts'
-import type { Effect, Role, Step } from './effects.ts'
+import { type DiskReports, replacesByRecovery } from './disks/verdict.ts'
+import type { DiskStep, Effect, Role } from './effects.ts'
 import { Election } from './election.ts'
 import {
   AlarmName,
   type DurableState,
-  type Input,
   type LinkId,
+  type PeerInput,
   type RecoveryOrder,
   type RoleInput,
   type TreeFacts,
@@ -44,7 +44,7 @@ import type { LearnerPhase } from './learner-phase.ts'
 import { parseConfig } from './members.ts'
 import type { ZabOptions } from './options.ts'
 import { isQuorumOfAll } from './quorum.ts'
-import { APPOINTED_ROUND, type Decision } from './vote.ts'
+import { APPOINTED_ROUND, type ElectionResult } from './vote.ts'
 
 /** A description of the member's state, for example for four-letter words, metrics and tests. */
 export interface PeerDescription {
@@ -69,7 +69,7 @@ export interface PeerDescription {
   readonly lastSeenConfig: Membership
   /**
    * True if another member has reported a change of the voters, but this member's own transactions
-   * don't confirm that change yet (see the class `Members`).
+   * don't confirm that change yet (see the class `MembershipTracker`).
    */
   readonly hasUnprovenVoters: boolean
   /** The id of the ensemble that the data belongs to, or 0 if none is known. */
@@ -130,7 +130,7 @@ interface Appointment {
 const WAITING_MAX = 1024
 
 export class Peer {
-  readonly #core: Core
+  readonly #core: PeerCore
   /**
    * The newest vote from each member for an election that this member hasn't begun yet. A vote is
    * kept if it arrives while this member's role is ending, or up to one tick earlier. The kept
@@ -144,7 +144,7 @@ export class Peer {
    */
   #formerlyWaiting = new Map<PeerId, Notification>()
   #active: Election | Leader | Learner | undefined = undefined
-  #splitWatch: SplitWatch | undefined = undefined
+  #splitWatch: SplitBrainWatch | undefined = undefined
   #role: Role = 'looking'
   #generation = 0
   #isSettling = false
@@ -153,7 +153,7 @@ export class Peer {
   #wasObserving = false
   #appointment: Appointment | undefined = undefined
   /** A pending `zk recover` request. It is carried out after the current role has ended. */
-  #order: (RecoveryOrder & Situation) | undefined = undefined
+  #order: (RecoveryOrder & RecoverySituation) | undefined = undefined
   #isRecovering = false
   /**
    * True once `#noteEpoch` has recorded on disk that a transaction of the current epoch was
@@ -173,7 +173,7 @@ export class Peer {
     lastSeen: Membership = committed,
     readTree?: () => TreeFacts,
   ) {
-    this.#core = new Core(options, state, committed, lastSeen, readTree)
+    this.#core = new PeerCore(options, state, committed, lastSeen, readTree)
   }
 
   /** Zxid of the next proposal; only an established leader may use it. */
@@ -235,7 +235,7 @@ export class Peer {
   }
 
   /** Returns all effects of `input`, in order. */
-  step(input: Input): Effect[] {
+  step(input: PeerInput): Effect[] {
     const effects = this.#core.beginStep()
     this.#dispatch(input)
     this.#afterInput()
@@ -247,7 +247,7 @@ export class Peer {
    * member's own report. While this member is serving, the result leaves out the other members that
    * serve under the same leader.
    */
-  disks(): Disks {
+  disks(): DiskReports {
     const all = [...this.#core.disks()]
     const shown = [this.#core.me, ...(this.#splitWatch?.rivals ?? [])]
     return new Map(
@@ -309,7 +309,7 @@ export class Peer {
     return active instanceof Leader || active instanceof Learner ? active.phase : 'looking'
   }
 
-  #dispatch(input: Input): void {
+  #dispatch(input: PeerInput): void {
     switch (input.on) {
       case 'start':
         invariant(!this.#isStarted, 'a member starts once')
@@ -373,7 +373,7 @@ export class Peer {
    * Applies the oracle's answer on whether this member may lead without the other voter. The answer
    * is valid for the current step only, so the oracle is asked again for the next decision.
    */
-  #onVerdict(verdict: Extract<Input, { on: 'oracle' }>): void {
+  #onVerdict(verdict: Extract<PeerInput, { on: 'oracle' }>): void {
     const { me, members } = this.#core
     if (verdict.mayLeadAlone) members.standAlone(me)
     this.#toRole(verdict)
@@ -449,7 +449,7 @@ export class Peer {
       this.#isServing && state === SenderState.leading && round === APPOINTED_ROUND
     if (state === SenderState.looking || isSuccessor) this.#waiting.set(from, notification)
     if (state === SenderState.looking || stance?.asks === true) this.#answer(from)
-    if (active instanceof Leader || !isQuestion(notification)) {
+    if (active instanceof Leader || !isQuestionVote(notification)) {
       active?.onNotification(from, notification)
     }
   }
@@ -485,7 +485,7 @@ export class Peer {
     const active = this.#active
     if (disk === undefined || !this.#core.members.isListed(from)) return
     if (this.#isServing) {
-      if (!replaces(disk, this.#core.report())) return
+      if (!replacesByRecovery(disk, this.#core.report())) return
       // Keep this notification for the coming election, even if the sender isn't a voter in our
       // configuration. The election needs it, because it names the voters that were chosen with `zk
       // recover`.
@@ -507,9 +507,9 @@ export class Peer {
   #adopt(from: PeerId, { config: text, disk }: Notification): boolean {
     if (!this.#core.members.isReconfigEnabled) {
       if (disk === undefined || !this.#core.members.isListed(from)) return false
-      if (!replaces(disk, this.#core.report())) return false
+      if (!replacesByRecovery(disk, this.#core.report())) return false
       const isNewest = [...this.#core.survey.reports.values()].every(
-        other => !replaces(other, disk),
+        other => !replacesByRecovery(other, disk),
       )
       return isNewest && this.#core.useRoles(disk.recovery)
     }
@@ -530,7 +530,7 @@ export class Peer {
    * Captures the state that a recovery needs. Call this before the current role ends. The recovery
    * depends on whether this member was the leader, and that information is lost when the role ends.
    */
-  #situation(): Situation {
+  #situation(): RecoverySituation {
     const { contacts, survey } = this.#core
     const isCutOff = this.#active instanceof Election && contacts.isCutOff
     return { heard: [...survey.reports.values()], isLeading: this.canPropose, isCutOff }
@@ -542,12 +542,12 @@ export class Peer {
    * doesn't wait for the writes. The next `settle` effect does, and then reads the member's state
    * back from disk.
    */
-  #recover(order: RecoveryOrder & Situation): void {
+  #recover(order: RecoveryOrder & RecoverySituation): void {
     const { disk, history, members, survey } = this.#core
     const { recovery, membership } = planRecovery(order, this.#core.report(), members)
     const { epoch } = recovery
-    const id = confirmedId(order.id)
-    const steps: Step[] = [
+    const id = confirmedEnsembleId(order.id)
+    const steps: DiskStep[] = [
       { step: 'acceptedEpoch', epoch },
       { step: 'lineage', lineage: { terms: history.terms, recovery } },
       { step: 'currentEpoch', epoch },
@@ -598,14 +598,14 @@ export class Peer {
   }
 
   /** Begins a role, after an election was decided or a leader was appointed. */
-  #begin(decision: Decision, appointment?: Appointment): void {
+  #begin(decision: ElectionResult, appointment?: Appointment): void {
     const { me } = this.#core
     const leader = Number(decision.leader)
     this.#core.voting.decide(decision)
     this.#isEpochNoted = false
     const active = leader === me ? new Leader(this.#core) : new Learner(this.#core, decision)
     this.#active = active
-    this.#splitWatch = new SplitWatch(this.#core, leader)
+    this.#splitWatch = new SplitBrainWatch(this.#core, leader)
     if (active instanceof Leader) this.#role = 'leading'
     else this.#role = active.isObserving ? 'observing' : 'following'
     const reason = `round ${decision.round}`
@@ -629,7 +629,7 @@ export class Peer {
     if (isReporting && to.length > 0) this.#core.notify(to, voting.vote, SenderState.leading)
   }
 
-  #depart({ next, reload, reason }: Departure): void {
+  #depart({ next, reload, reason }: RoleExit): void {
     const active = this.#active
     if (this.#isServing) this.#core.survey.forgetFollowers(this.#core.report())
     if (active instanceof Leader || active instanceof Learner) active.stop()

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { encodeAckEpoch, encodeLearnerInfo, PacketType } from '../../lib/wire/records/quorum.ts'
-import { AlarmName, type Input } from './inputs.ts'
+import { AlarmName, type PeerInput } from './inputs.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './options.ts'
 import { Peer } from './peer.ts'
 import { QuorumWait } from './quorum-wait.ts'
@@ -20,13 +20,13 @@ function looking(leader: PeerId): Notification {
 }
 
 interface Introduction {
-  readonly take: (peer: Peer, input: Input) => unknown
+  readonly take: (peer: Peer, input: PeerInput) => unknown
   readonly link: number
   readonly accepted: number
 }
 
 function introduce(peer: Peer, id: PeerId, how: Partial<Introduction> = {}): void {
-  const { take = (to: Peer, input: Input) => to.step(input), link = id, accepted = 0 } = how
+  const { take = (to: Peer, input: PeerInput) => to.step(input), link = id, accepted = 0 } = how
   const info = {
     serverId: BigInt(id),
     protocolVersion: 0x10000,
@@ -53,7 +53,7 @@ function elected(comes: readonly PeerId[], options: Partial<ZabOptions> = {}): P
 }
 
 function tick(peer: Peer, halfTicks: number): void {
-  const alarm: Input = { on: 'alarm', name: AlarmName.tick }
+  const alarm: PeerInput = { on: 'alarm', name: AlarmName.tick }
   for (let i = 0; i < halfTicks; i++) peer.step(alarm)
 }
 
@@ -165,7 +165,7 @@ test('a leader waits for a quorum that receives a long snapshot, as long as the 
 })
 
 /** Executes the disk effects of the leader at once, and answers LEADERINFO with ACKEPOCH. */
-function step(peer: Peer, input: Input): void {
+function step(peer: Peer, input: PeerInput): void {
   for (const effect of peer.step(input)) {
     if (effect.do === 'settle') {
       const state = { ...STATE, acceptedEpoch: peer.describe().acceptedEpoch }
@@ -182,7 +182,7 @@ function acknowledge(peer: Peer, link: number, type: PacketType, last: Zxid): vo
   step(peer, { on: 'packets', link, packets: [{ type, zxid: last, data, authinfo: null }] })
 }
 
-const MOVES: Readonly<Record<string, Input>> = {
+const MOVES: Readonly<Record<string, PeerInput>> = {
   snapshot: { on: 'progress', link: 3 },
   log: { on: 'logRead', token: 1, slice: undefined },
 }

@@ -5,10 +5,10 @@ import { parseMembership } from '../../lib/wire/config-string.ts'
 import {
   isQuorum,
   isQuorumOfAll,
+  loneVoterRule,
   type QuorumRule,
   quorumRule,
-  weightIn,
-  withoutOther,
+  voterWeight,
 } from './quorum.ts'
 
 function ruleOf(text: string): QuorumRule {
@@ -88,7 +88,7 @@ test('hierarchical quorums equal those of the simple rule', () => {
           isQuorum(rule, id => acks.has(id)),
           isQuorumSlow(ids, groups, weights, acks),
         )
-        for (const id of ids) assert.equal(weightIn(rule, id), weights.get(id))
+        for (const id of ids) assert.equal(voterWeight(rule, id), weights.get(id))
       },
     ),
     { numRuns: 1000 },
@@ -117,11 +117,11 @@ test('during a reconfig both configurations need a quorum', () => {
 test('without the other voter, only the rule for two voters changes', () => {
   const pair = ruleOf(lines(2, 1))
   assert.ok(!isQuorum(pair, id => id === 1))
-  assert.ok(isQuorum(withoutOther(pair, 1), id => id === 1))
-  assert.ok(!isQuorum(withoutOther(pair, 1), id => id === 2))
+  assert.ok(isQuorum(loneVoterRule(pair, 1), id => id === 1))
+  assert.ok(!isQuorum(loneVoterRule(pair, 1), id => id === 2))
   const grouped = ruleOf(`${lines(2, 0)}\ngroup.1=1:2`)
   for (const rule of [ruleOf(lines(1, 0)), ruleOf(lines(3, 0)), grouped]) {
-    assert.equal(withoutOther(rule, 1), rule)
+    assert.equal(loneVoterRule(rule, 1), rule)
   }
-  assert.equal(withoutOther(pair, 3), pair, 'an observer')
+  assert.equal(loneVoterRule(pair, 3), pair, 'an observer')
 })

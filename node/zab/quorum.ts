@@ -28,7 +28,7 @@ export function quorumRule(membership: Membership): QuorumRule {
 }
 
 /** Weight of a voter, 0 for every other member. Members of weight 0 cannot lead. */
-export function weightIn(rule: QuorumRule, id: PeerId): number {
+export function voterWeight(rule: QuorumRule, id: PeerId): number {
   return rule.weights.get(id) ?? 0
 }
 
@@ -45,7 +45,7 @@ export function isQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): boolea
  * voters. Otherwise returns `rule` unchanged. This is for ensembles with an oracle (`oraclePath`,
  * see quorum.md "Quorums").
  */
-export function withoutOther(rule: QuorumRule, id: PeerId): QuorumRule {
+export function loneVoterRule(rule: QuorumRule, id: PeerId): QuorumRule {
   const isPair = rule.voters.length === 2 && !rule.isHierarchical && rule.voters.includes(id)
   return isPair ? { ...rule, voters: [id] } : rule
 }
@@ -60,7 +60,7 @@ function isHierarchicalQuorum(rule: QuorumRule, has: (id: PeerId) => boolean): b
     let total = 0
     let weight = 0
     for (const id of group) {
-      const own = weightIn(rule, id)
+      const own = voterWeight(rule, id)
       total += own
       if (has(id)) weight += own
     }

@@ -10,7 +10,7 @@ import {
   encodeDesignatedLeader,
   PacketType,
 } from '../../lib/wire/records/quorum.ts'
-import { packet } from './core.ts'
+import { quorumPacket } from './core.ts'
 import type { Effect } from './effects.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { Peer } from './peer.ts'
@@ -30,7 +30,7 @@ function following(config = membership(3, 1)) {
   const hear = (from: number, notification: Notification) =>
     peer.step({ on: 'vote', from, notification })
   const receive = (type: PacketType, at?: Zxid, data?: Uint8Array, link = 2) =>
-    peer.step({ on: 'packets', link, packets: [packet(type, at, data)] })
+    peer.step({ on: 'packets', link, packets: [quorumPacket(type, at, data)] })
   const write = (effects: Effect[]) =>
     peer.step({ on: 'persisted', token: effects.find(each => each.do === 'persist')!.token })
   const settled = (state = emptyState(1)) => peer.step({ on: 'settled', generation: 1, state })

@@ -13,18 +13,18 @@ import { TXN_TYPE_OFFSET } from './members.ts'
 const CLOSE_SESSION_BYTE: number = OpCode.closeSession & 0xff
 
 /** The link of an observer, or undefined for this member itself. */
-export type Route = LinkId | undefined
+export type SessionRoute = LinkId | undefined
 
 export class SessionRoutes {
-  readonly #routes = new Map<SessionId, Route>()
+  readonly #routes = new Map<SessionId, SessionRoute>()
 
   /** Records that a client has begun or resumed the session through this route. */
-  attached(session: SessionId, route: Route): void {
+  attached(session: SessionId, route: SessionRoute): void {
     this.#routes.set(session, route)
   }
 
   /** Whether the session's client is now connected through a different route than `route`. */
-  hasMoved(session: SessionId, route: Route): boolean {
+  hasMoved(session: SessionId, route: SessionRoute): boolean {
     return this.#routes.has(session) && this.#routes.get(session) !== route
   }
 

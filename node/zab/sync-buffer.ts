@@ -7,9 +7,9 @@
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import { isSameTxn } from '../../lib/wire/records/txn-identity.ts'
-import type { Step } from './effects.ts'
-import { type History, isSuccessor } from './history.ts'
-import type { Entry } from './inputs.ts'
+import type { DiskStep } from './effects.ts'
+import { isSuccessor, type LogHistory } from './history.ts'
+import type { TxnEntry } from './inputs.ts'
 
 /**
  * How a synchronisation starts. `reset` means that this member must discard its data and the
@@ -21,7 +21,7 @@ export class SyncBuffer {
   readonly kind: SyncKind
   /** The zxid of the transaction just before the first one that the leader sends. */
   readonly start: Zxid
-  readonly #entries: Entry[] = []
+  readonly #entries: TxnEntry[] = []
   #last: Zxid
   #committed: Zxid
 
@@ -80,8 +80,8 @@ export class SyncBuffer {
    * entries stay in the log, and must not be missing even for a moment. The reason is that this
    * member may have acknowledged them earlier, and an Apache leader still counts those acks.
    */
-  steps(history: History): Step[] {
-    const steps: Step[] = []
+  steps(history: LogHistory): DiskStep[] {
+    const steps: DiskStep[] = []
     let entries = this.#entries
     switch (this.kind) {
       case 'diff':
@@ -111,7 +111,7 @@ export class SyncBuffer {
    * Counts the received entries that `history` already has. The comparison begins after `start`,
    * and stops at the first difference.
    */
-  #commonWith(history: History): number {
+  #commonWith(history: LogHistory): number {
     if (!history.has(this.start)) return 0
     const from = history.indexAfter(this.start)
     let kept = 0

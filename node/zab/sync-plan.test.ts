@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { counterOf, epochOf, hex, makeZxid, type Zxid } from '../../lib/wire/ids.ts'
-import { History } from './history.ts'
+import { LogHistory } from './history.ts'
 import { planSync } from './sync-plan.ts'
 
 /** Number of entries in each epoch of a leader's history, from epoch 1 on. */
@@ -12,11 +12,11 @@ function historyOf(
   counts: readonly number[],
   keep: number,
   undelivered: number,
-): [History, Zxid[]] {
+): [LogHistory, Zxid[]] {
   const all = counts.flatMap((count, i) =>
     Array.from({ length: count }, (_, k) => makeZxid(i + 1, k + 1)),
   )
-  const history = new History({ count: keep, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(0, 0))
+  const history = new LogHistory({ count: keep, maxBytes: 0, mostBytes: 64 << 20 }, makeZxid(0, 0))
   const committed = all.slice(0, Math.max(0, all.length - undelivered))
   for (const zxid of all) {
     history.append({ zxid, bytes: new Uint8Array(0) })
@@ -26,7 +26,7 @@ function historyOf(
 }
 
 /** The log of a learner after it has followed the plan. Undefined for SNAP. */
-function outcome(peerLog: Zxid[], history: History, max: Zxid): Zxid[] | undefined {
+function outcome(peerLog: Zxid[], history: LogHistory, max: Zxid): Zxid[] | undefined {
   const plan = planSync(peerLog.at(-1) ?? makeZxid(0, 0), history, max)
   if (plan.kind === 'snap') return undefined
   const kept = plan.kind === 'diff' ? peerLog : peerLog.filter(zxid => zxid <= plan.zxid)

@@ -1,6 +1,6 @@
 /** Chooses between DIFF, TRUNC and SNAP (quorum.md "DIFF, TRUNC or SNAP"), as one pure function. */
 import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
-import type { History } from './history.ts'
+import type { LogHistory } from './history.ts'
 
 export type SyncPlan =
   /**
@@ -21,7 +21,7 @@ export type SyncPlan =
  * The plan never leaves a gap in the learner's log, for two reasons. `history` itself has no gaps,
  * and a learner that needs older transactions gets a snapshot (ZOOKEEPER-2846, 4352, 3526, 4925).
  */
-export function planSync(peer: Zxid, history: History, max: Zxid): SyncPlan {
+export function planSync(peer: Zxid, history: LogHistory, max: Zxid): SyncPlan {
   if (peer === max) return { kind: 'diff', zxid: peer, from: history.indexAfter(peer) }
   // No transaction has a zxid with the counter 0. An Apache learner reports such a zxid if it has
   // entered an epoch, but has no transaction from that epoch.

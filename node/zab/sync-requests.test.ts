@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { makeZxid, type PeerId } from '../../lib/wire/ids.ts'
 import { Broadcast } from './broadcast.ts'
-import { Core } from './core.ts'
+import { PeerCore } from './core.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
@@ -16,7 +16,7 @@ const OURS = 8
 
 /** An established leader with an Apache learner on link 7 and a zkcluster learner on link 8. */
 class Stage {
-  readonly core: Core
+  readonly core: PeerCore
   readonly syncs: SyncRequests
   readonly broadcast: Broadcast
   readonly #handles: Map<PeerId, LearnerHandle>
@@ -25,7 +25,7 @@ class Stage {
   constructor() {
     const options = { ...DEFAULT_ZAB_OPTIONS, me: 1 }
     const config = membership(3, 0)
-    this.core = new Core(options, emptyState(1), config, config)
+    this.core = new PeerCore(options, emptyState(1), config, config)
     this.#handles = new Map()
     for (const [id, link, features] of [
       [2, APACHE, 0],

@@ -11,7 +11,7 @@
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import { type Core, packet } from './core.ts'
+import { type PeerCore, quorumPacket } from './core.ts'
 import type { LinkId } from './inputs.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import { isQuorumOfAll } from './quorum.ts'
@@ -30,7 +30,7 @@ interface OpenSync {
 }
 
 export class SyncRequests {
-  readonly #core: Core
+  readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #noted: (ping: QuorumPacket) => QuorumPacket
   readonly #open: OpenSync[] = []
@@ -51,7 +51,7 @@ export class SyncRequests {
    * leader's timeout, and whether the leader has stopped making progress.
    */
   constructor(
-    core: Core,
+    core: PeerCore,
     handles: ReadonlyMap<PeerId, LearnerHandle>,
     noted: (ping: QuorumPacket) => QuorumPacket = ping => ping,
   ) {
@@ -90,7 +90,7 @@ export class SyncRequests {
     for (let first = this.#plain[0]; first !== undefined; first = this.#plain[0]) {
       if (first.zxid > zxid) return
       this.#plain.shift()
-      this.#core.send([first.link], packet(PacketType.sync, NO_ZXID))
+      this.#core.send([first.link], quorumPacket(PacketType.sync, NO_ZXID))
     }
   }
 
@@ -111,7 +111,7 @@ export class SyncRequests {
       if (sync.zxid > delivered || sync.round > this.#confirmed) break
       count++
       if (sync.link === undefined) this.#core.emit({ do: 'synced', token: sync.token })
-      else this.#core.send([sync.link], packet(PacketType.sync, sync.zxid))
+      else this.#core.send([sync.link], quorumPacket(PacketType.sync, sync.zxid))
     }
     if (count > 0) this.#open.splice(0, count)
   }
@@ -124,7 +124,7 @@ export class SyncRequests {
       handle.pingSent(this.#round)
       to.push(handle.link)
     }
-    this.#core.send(to, this.#noted(packet(PacketType.ping, lastProposed)))
+    this.#core.send(to, this.#noted(quorumPacket(PacketType.ping, lastProposed)))
   }
 
   forget(link: LinkId): void {

@@ -10,7 +10,7 @@ export interface Vote {
 }
 
 /** The outcome of an election. */
-export interface Decision extends Vote {
+export interface ElectionResult extends Vote {
   /**
    * True if the leader already has a quorum without this member. False if this member's vote was
    * counted towards the quorum that elected the leader.

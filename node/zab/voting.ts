@@ -2,9 +2,9 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import { NO_VOTE } from '../../lib/wire/notification.ts'
-import type { Decision, Vote } from './vote.ts'
+import type { ElectionResult, Vote } from './vote.ts'
 
-export class Voting {
+export class VotingState {
   #round = 0n
   #vote: Vote = { leader: NO_VOTE, zxid: zxid(NO_VOTE), round: 0n, peerEpoch: NO_VOTE }
   #elected: Vote | undefined = undefined
@@ -70,7 +70,7 @@ export class Voting {
     this.#vote = own
   }
 
-  decide({ leader, zxid, round, peerEpoch, isEstablished }: Decision): void {
+  decide({ leader, zxid, round, peerEpoch, isEstablished }: ElectionResult): void {
     invariant(leader !== NO_VOTE, 'an election ends with a leader')
     this.#isResigned = false
     this.#vote = { leader, zxid, round, peerEpoch }

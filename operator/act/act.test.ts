@@ -12,7 +12,7 @@ import { TestOldEnsemble } from '../migration/testing/old-ensemble.ts'
 import type { PodRef } from '../plan/steps.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { type ActPorts, act } from './act.ts'
+import { type ActPorts, executeStep } from './act.ts'
 import { credentialsManifest, newPassword, readCredentials } from './credentials.ts'
 
 const CLUSTER = testCluster().meta
@@ -48,7 +48,7 @@ async function withCredentials(
   ensemble: Partial<EnsembleApi> = {},
 ): Promise<ReturnType<typeof ports>> {
   const made = ports(ensemble)
-  await act(made, { step: 'createCredentials', isReplacement: false, message: '' }, CLUSTER)
+  await executeStep(made, { step: 'createCredentials', isReplacement: false, message: '' }, CLUSTER)
   return made
 }
 
@@ -83,18 +83,22 @@ test('a pod that was replaced in the meantime is not restarted', async () => {
   const found = pod(made)
   const step = { step: 'restartPod', reason: 'Changed', message: 'w' } as const
   await rejects(
-    act(made, { ...step, pod: { ...found, uid: 'of another' } }, CLUSTER),
+    executeStep(made, { ...step, pod: { ...found, uid: 'of another' } }, CLUSTER),
     (error: unknown) => error instanceof KubeError && error.reason === 'Conflict',
   )
   equal(made.kube.events.length, 0)
-  await act(made, { ...step, pod: found }, CLUSTER)
+  await executeStep(made, { ...step, pod: found }, CLUSTER)
   equal(made.kube.events[0]?.reason, 'MemberRestartedChanged')
 })
 
 test('restarting a pod that no longer exists succeeds', async () => {
   const made = ports()
   const gone = { name: 'zk-0', uid: 'u', isReady: true }
-  await act(made, { step: 'restartPod', pod: gone, reason: 'Changed', message: 'w' }, CLUSTER)
+  await executeStep(
+    made,
+    { step: 'restartPod', pod: gone, reason: 'Changed', message: 'w' },
+    CLUSTER,
+  )
 })
 
 test('a leader that refuses to hand over is restarted only if the step asks for it', async () => {
@@ -103,9 +107,12 @@ test('a leader that refuses to hand over is restarted only if the step asks for 
   })
   const from = pod(made)
   const step = { step: 'passLead', from, to: 2, message: 'w' } as const
-  await rejects(act(made, { ...step, thenRestart: false }, CLUSTER), /no voter is synchronised/)
+  await rejects(
+    executeStep(made, { ...step, thenRestart: false }, CLUSTER),
+    /no voter is synchronised/,
+  )
   equal(made.kube.find('Pod', 'zk-0')?.metadata.deletionTimestamp, undefined)
-  await act(made, { ...step, thenRestart: true }, CLUSTER)
+  await executeStep(made, { ...step, thenRestart: true }, CLUSTER)
   match(made.kube.find('Pod', 'zk-0')?.metadata.deletionTimestamp ?? '', /Z$/)
 })
 
@@ -121,7 +128,7 @@ test('a refused reconfiguration and one without an outcome have different errors
   const refusing = await withCredentials({
     reconfig: () => Promise.resolve({ ok: false, reason: 'newConfigNoQuorum' }),
   })
-  await rejects(act(refusing, step, CLUSTER), /zk-0 refuses: newConfigNoQuorum/)
+  await rejects(executeStep(refusing, step, CLUSTER), /zk-0 refuses: newConfigNoQuorum/)
   const silent = await withCredentials({ reconfig: () => Promise.reject(new Error('reset')) })
-  await rejects(act(silent, step, CLUSTER), /outcome unknown/)
+  await rejects(executeStep(silent, step, CLUSTER), /outcome unknown/)
 })

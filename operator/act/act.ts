@@ -5,7 +5,11 @@
 
 import { unreachable } from '../../lib/base/invariant.ts'
 import type { Hash, Random } from '../../lib/base/ports.ts'
-import { hasReason, REFUSALS, unless } from '../../lib/kubernetes/errors.ts'
+import {
+  hasErrorReason,
+  ignoreKubeError,
+  PERMANENT_ERROR_REASONS,
+} from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels, ObjectKey } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
@@ -15,7 +19,13 @@ import { Annotation, selectorText } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { readOldCredentials } from '../migration/credentials.ts'
 import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-ensemble.ts'
-import { type Change, type GrowingClaim, isChange, type PodRef, type Step } from '../plan/steps.ts'
+import {
+  type ChangingStep,
+  type GrowingClaim,
+  isChangingStep,
+  type PodRef,
+  type Step,
+} from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
 import { annotate, type KubeApi, type RemoveOptions } from '../ports/kube-api.ts'
 import type { Pki } from '../ports/pki.ts'
@@ -51,13 +61,17 @@ export class StepError extends Error {
 }
 
 /** Carries out a step. Rejects with KubeError or StepError. */
-export async function act(ports: ActPorts, step: Step, cluster: SecretOwner): Promise<void> {
-  if (!isChange(step)) return
+export async function executeStep(
+  ports: ActPorts,
+  step: Step,
+  cluster: SecretOwner,
+): Promise<void> {
+  if (!isChangingStep(step)) return
   await carryOut(ports, step, cluster)
   await recordEvents(ports.kube, step, cluster)
 }
 
-async function carryOut(ports: ActPorts, step: Change, cluster: SecretOwner): Promise<void> {
+async function carryOut(ports: ActPorts, step: ChangingStep, cluster: SecretOwner): Promise<void> {
   const { kube } = ports
   const { namespace } = cluster
   switch (step.step) {
@@ -149,7 +163,7 @@ async function releasePods(
   const metadata = { labels: Object.fromEntries(shared) }
   for (const pod of await kube.list(KINDS.pod, namespace, selectorText(selector))) {
     const key = { ...KINDS.pod, namespace, name: pod.metadata.name }
-    await unless('NotFound', kube.patch(key, { metadata }, { uid: pod.metadata.uid }))
+    await ignoreKubeError('NotFound', kube.patch(key, { metadata }, { uid: pod.metadata.uid }))
   }
   await remove(kube, { ...KINDS.statefulSet, namespace, name }, uid, { orphan: true })
 }
@@ -173,7 +187,7 @@ function remove(
   uid: string,
   options?: RemoveOptions,
 ): Promise<void> {
-  return unless('NotFound', kube.remove(key, { uid }, options))
+  return ignoreKubeError('NotFound', kube.remove(key, { uid }, options))
 }
 
 /**
@@ -190,7 +204,10 @@ async function restart(
 ): Promise<void> {
   for (const { name, uid, requested } of growing ?? []) {
     const marks = { [Annotation.restartedFor]: `${requested} ${pod.uid}` }
-    await unless('NotFound', annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks))
+    await ignoreKubeError(
+      'NotFound',
+      annotate(kube, { ...KINDS.claim, namespace, name, uid }, marks),
+    )
   }
   const key = { ...KINDS.pod, namespace, name: pod.name }
   // Delete an unready pod directly. The PodDisruptionBudget would block its eviction for as long as
@@ -208,9 +225,9 @@ async function restart(
  */
 async function evict(kube: KubeApi, pod: ObjectKey, uid: string): Promise<void> {
   try {
-    await unless('NotFound', kube.evict(pod, { uid }))
+    await ignoreKubeError('NotFound', kube.evict(pod, { uid }))
   } catch (error) {
-    if (!hasReason(error, ...REFUSALS)) throw error
+    if (!hasErrorReason(error, ...PERMANENT_ERROR_REASONS)) throw error
     await remove(kube, pod, uid)
   }
 }
@@ -220,7 +237,7 @@ async function passLead(
   step: Extract<Step, { step: 'passLead' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
-  const as = await credentialsOf(ports.kube, cluster)
+  const as = await requireOperatorCredentials(ports.kube, cluster)
   const refusal = await ports.ensemble.handOver(step.from.address, as, step.to)
   if (refusal === undefined) return
   if (!step.thenRestart) throw new StepError('LeadNotPassed', `${step.from.name}: ${refusal}`)
@@ -235,7 +252,11 @@ async function reconfigure(
   const { address, old } = step.leader
   const asked =
     old === undefined
-      ? ports.ensemble.reconfig(address, await credentialsOf(ports.kube, cluster), step)
+      ? ports.ensemble.reconfig(
+          address,
+          await requireOperatorCredentials(ports.kube, cluster),
+          step,
+        )
       : ports.old.reconfig(old.place, await oldCredentials(ports.kube, old, cluster), step)
   const outcome = await asked.catch(
     (error: unknown) => ({ ok: false, reason: `outcome unknown, ${String(error)}` }) as const,
@@ -251,7 +272,7 @@ async function recover(
   { member, voters, token }: Extract<Step, { step: 'recover' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
-  const as = await credentialsOf(ports.kube, cluster)
+  const as = await requireOperatorCredentials(ports.kube, cluster)
   const refusal = await ports.ensemble.recover(member.address, as, voters, token)
   if (refusal !== undefined) throw new StepError('RecoverRefused', `${member.name}: ${refusal}`)
 }
@@ -278,7 +299,10 @@ function secretKey({ name, namespace }: ObjectMeta): ObjectKey {
 }
 
 /** Reads the operator's own credentials. Rejects with StepError if its Secret has none. */
-export async function credentialsOf(kube: KubeApi, cluster: ObjectMeta): Promise<Credentials> {
+export async function requireOperatorCredentials(
+  kube: KubeApi,
+  cluster: ObjectMeta,
+): Promise<Credentials> {
   const key = secretKey(cluster)
   const found = readCredentials(await kube.get(key))
   if (found === undefined) {
@@ -312,7 +336,7 @@ const EVENTS: Readonly<Partial<Record<Step['step'], string>>> = {
   scalePool: 'ObserversScaled',
 }
 
-async function recordEvents(kube: KubeApi, step: Change, cluster: ObjectMeta): Promise<void> {
+async function recordEvents(kube: KubeApi, step: ChangingStep, cluster: ObjectMeta): Promise<void> {
   const { name, namespace, uid } = cluster
   const about = { ...KINDS.cluster, namespace, name, uid }
   if (step.step === 'apply') {

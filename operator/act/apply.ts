@@ -1,11 +1,11 @@
 /** Applies manifests to the API server. */
 
-import { hasReason, KubeError, REFUSALS } from '../../lib/kubernetes/errors.ts'
+import { hasErrorReason, KubeError, PERMANENT_ERROR_REASONS } from '../../lib/kubernetes/errors.ts'
 import { isObject } from '../api/defaults.ts'
-import { type JsonObject, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
+import { type JsonObject, type Manifest, objectKeyOf, shortKey } from '../api/manifest.ts'
 import { numberAt, objectAt } from '../api/read.ts'
-import { Annotation, COUNTED_KINDS } from '../desired/labels.ts'
-import { littleMemory } from '../desired/memory-limits.ts'
+import { Annotation, KINDS_TRACKED_BY_GENERATION } from '../desired/labels.ts'
+import { lowMemoryLimitWarning } from '../desired/memory-limits.ts'
 import type { Step } from '../plan/steps.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 
@@ -22,12 +22,12 @@ export async function applyAll(
       }
       if (object.kind === 'ZkObservers') await keepReplicas(kube, object)
       await kube.apply(object)
-      if (!COUNTED_KINDS.includes(object.kind)) continue
-      const isEdited = edited.some(each => shortKey(each) === shortKey(keyOf(object)))
+      if (!KINDS_TRACKED_BY_GENERATION.includes(object.kind)) continue
+      const isEdited = edited.some(each => shortKey(each) === shortKey(objectKeyOf(object)))
       if (isEdited && object.kind !== 'StatefulSet') await clean(kube, object)
       await count(kube, object)
     } catch (error) {
-      if (!hasReason(error, ...REFUSALS)) throw error
+      if (!hasErrorReason(error, ...PERMANENT_ERROR_REASONS)) throw error
       refusal ??= error
     }
   }
@@ -52,9 +52,9 @@ async function prepareSet(
   set: Manifest,
   generation: number | undefined,
 ): Promise<void> {
-  const mistake = littleMemory(set)
+  const mistake = lowMemoryLimitWarning(set)
   if (mistake !== undefined) throw new KubeError('Invalid', mistake)
-  const found = generation === undefined ? undefined : await kube.get(keyOf(set))
+  const found = generation === undefined ? undefined : await kube.get(objectKeyOf(set))
   if (found === undefined) return
   if (found.metadata.generation !== generation) {
     throw new KubeError('Conflict', `StatefulSet ${set.metadata.name} has changed`)
@@ -75,7 +75,7 @@ function templateLabels(set: Manifest): JsonObject {
 
 /** Removes fields that other clients have added. Server-side apply leaves those alone. */
 async function clean(kube: KubeApi, object: Manifest): Promise<void> {
-  const key = keyOf(object)
+  const key = objectKeyOf(object)
   const found = await kube.get(key)
   if (found === undefined) return
   const spec = only(objectAt(found, 'spec'), objectAt(object, 'spec'))
@@ -99,7 +99,7 @@ function only(now: JsonObject, wanted: JsonObject): JsonObject {
  * operator knows that another client has edited the object.
  */
 async function count(kube: KubeApi, object: Manifest): Promise<void> {
-  const key = keyOf(object)
+  const key = objectKeyOf(object)
   const found = await kube.get(key)
   const generation = String(found?.metadata.generation)
   if (found === undefined) return
@@ -115,7 +115,7 @@ async function count(kube: KubeApi, object: Manifest): Promise<void> {
  */
 async function keepReplicas(kube: KubeApi, pool: Manifest): Promise<void> {
   if (numberAt(pool, 'spec', 'replicas') !== undefined) return
-  const key = keyOf(pool)
+  const key = objectKeyOf(pool)
   const replicas = numberAt(await kube.get(key), 'spec', 'replicas')
   if (replicas === undefined) return
   const { apiVersion, kind, name, namespace } = key

@@ -2,7 +2,7 @@
  * Writes the Secrets for TLS between members, if the operator manages those certificates
  * (plan/certificates.ts).
  */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
@@ -11,7 +11,7 @@ import type { Labels } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { objectAt } from '../api/read.ts'
 import { commonLabels, Label } from '../desired/labels.ts'
-import { ownerOf } from '../desired/manifest.ts'
+import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
 import type { CertificateChange } from '../plan/steps.ts'
 import { type KubeApi, secretText } from '../ports/kube-api.ts'
@@ -42,10 +42,10 @@ export async function writeCertificates(
     metadata: {
       name,
       namespace,
-      ...defined({ resourceVersion }),
+      ...omitUndefined({ resourceVersion }),
       labels: { ...cluster.givenLabels, ...labelsOf(name, cluster) },
       annotations: { ...found?.metadata.annotations, ...annotations },
-      ownerReferences: [ownerOf('ZkCluster', cluster)],
+      ownerReferences: [ownerReferenceTo('ZkCluster', cluster)],
     },
     type: 'Opaque',
     data: {

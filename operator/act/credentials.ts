@@ -13,7 +13,7 @@ import type { Labels, Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import { commonLabels } from '../desired/labels.ts'
-import { ownerOf } from '../desired/manifest.ts'
+import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
@@ -44,7 +44,7 @@ export function credentialsManifest(cluster: SecretOwner, password: string, hash
       name: names.secret(cluster.name),
       namespace: cluster.namespace,
       labels: { ...cluster.givenLabels, ...commonLabels(cluster.name) },
-      ownerReferences: [ownerOf('ZkCluster', cluster)],
+      ownerReferences: [ownerReferenceTo('ZkCluster', cluster)],
     },
     type: 'Opaque',
     data: { digest: encodeBase64(digest), 'server-jvmflags': encodeBase64(utf8Bytes(flag)) },

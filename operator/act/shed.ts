@@ -4,7 +4,7 @@
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import type { PodShed } from '../plan/steps.ts'
-import { type ActPorts, credentialsOf } from './act.ts'
+import { type ActPorts, requireOperatorCredentials } from './act.ts'
 
 /**
  * Tells members to close client connections. If a member refuses, this function only records a
@@ -17,7 +17,7 @@ export async function shedClients(
   cluster: ObjectMeta,
 ): Promise<void> {
   if (sheds.length === 0) return
-  const as = await credentialsOf(kube, cluster)
+  const as = await requireOperatorCredentials(kube, cluster)
   const { name, namespace, uid } = cluster
   const about = { ...KINDS.cluster, namespace, name, uid }
   await Promise.all(

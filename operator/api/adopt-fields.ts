@@ -4,7 +4,7 @@
  */
 import type { Field, ValidationRule } from './schema.ts'
 
-export const ADOPT_FROM: Field = {
+export const ADOPT_FROM_SCHEMA: Field = {
   kind: 'string',
   enum: ['Bitnami', 'Pravega', 'Pinot'],
   description:

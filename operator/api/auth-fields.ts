@@ -1,11 +1,11 @@
 /** Log-ins and tenants in the ZkCluster spec, and the fields that ZkUser and ZkNode share. */
 import {
-  column,
   type Field,
-  integer,
-  OBJECT_NAME,
+  integerSchema,
+  OBJECT_NAME_SCHEMA,
   type ObjectSchema,
-  type Resource,
+  printerColumn,
+  type ResourceDefinition,
   type ValidationRule,
 } from './schema.ts'
 
@@ -25,13 +25,13 @@ const LABEL = '[a-z0-9]([-a-z0-9]*[a-z0-9])?'
  * The schema of a user name. The name can't contain `/`, because the operator names the users of
  * other namespaces `<namespace>/<name>`.
  */
-export const USER_NAME = {
+export const USER_NAME_SCHEMA = {
   kind: 'string',
   maxLength: 63,
   pattern: '^[A-Za-z0-9_][-A-Za-z0-9_.]*$',
 } as const
 
-export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
+export const PATH_SCHEMA: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
   kind: 'string',
   maxLength: 512,
   pattern: '^(/[A-Za-z0-9_][-A-Za-z0-9_.]*)+$',
@@ -46,7 +46,7 @@ export const PATH: Omit<Extract<Field, { kind: 'string' }>, 'description'> = {
   ],
 }
 
-export const PASSWORD: ObjectSchema = {
+export const PASSWORD_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'PasswordSource',
   description:
@@ -54,7 +54,7 @@ export const PASSWORD: ObjectSchema = {
     'operator generates a password.',
   fields: {
     secretName: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       required: true,
       description: 'Name of the Secret, which must be in the same namespace.',
     },
@@ -66,7 +66,7 @@ export const PASSWORD: ObjectSchema = {
       description: 'The key in the Secret that holds the password.',
     },
     index: {
-      ...integer(0, 1000),
+      ...integerSchema(0, 1000),
       description:
         'If the key holds a list of passwords, this is the position of the one to use, ' +
         'starting at 0. The list may be separated by commas, semicolons or spaces. By ' +
@@ -75,7 +75,7 @@ export const PASSWORD: ObjectSchema = {
   },
 }
 
-export const AUTH: Field = {
+export const AUTH_SCHEMA: Field = {
   kind: 'object',
   name: 'Auth',
   description:
@@ -128,11 +128,11 @@ export const AUTH: Field = {
         'instead.',
       fields: {
         username: {
-          ...USER_NAME,
+          ...USER_NAME_SCHEMA,
           default: 'member',
           description: 'The user name that members use to log in to each other.',
         },
-        password: PASSWORD,
+        password: PASSWORD_SCHEMA,
       },
     },
   },
@@ -151,7 +151,7 @@ export const CONFINED_RULE: ValidationRule = {
     'tenants.confined: needs auth.required, because clients without a login are not confined',
 }
 
-export const QUOTA: ObjectSchema = {
+export const QUOTA_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'NodeQuota',
   description:
@@ -159,7 +159,7 @@ export const QUOTA: ObjectSchema = {
     'no quota.',
   fields: {
     znodes: {
-      ...integer(1, 2 ** 31 - 1),
+      ...integerSchema(1, 2 ** 31 - 1),
       description: 'Maximum number of znodes in the subtree, including its root.',
     },
     bytes: {
@@ -170,7 +170,7 @@ export const QUOTA: ObjectSchema = {
   rules: [{ rule: 'has(self.znodes) || has(self.bytes)', message: 'expected znodes or bytes' }],
 }
 
-export const TENANTS: Field = {
+export const TENANTS_SCHEMA: Field = {
   kind: 'list',
   listType: 'map',
   keys: ['namespace'],
@@ -196,7 +196,7 @@ export const TENANTS: Field = {
         kind: 'list',
         listType: 'atomic',
         maxItems: 16,
-        items: { ...PATH, description: 'The path of a subtree.' },
+        items: { ...PATH_SCHEMA, description: 'The path of a subtree.' },
         description:
           'The subtrees that the ZkNodes in this namespace may use. A ZkNode takes over any ' +
           'data that already exists at its path. Defaults to `/tenants/<namespace>`.',
@@ -209,7 +209,7 @@ export const TENANTS: Field = {
           "because anonymous clients can't be restricted.",
       },
       quota: {
-        ...QUOTA,
+        ...QUOTA_SCHEMA,
         name: 'TenantQuota',
         description:
           'A quota that applies to each subtree in `paths`. It overrides the quotas of the ' +
@@ -248,7 +248,7 @@ export const CLUSTER_FIELDS: Readonly<Record<string, Field>> = {
  * A rule that forbids changing a field. Put it on the field's parent, so that it also applies when
  * the field is added or removed.
  */
-export function unchanged(name: string): ValidationRule {
+export function immutableRule(name: string): ValidationRule {
   const [now, before] = [`self.${name}`, `oldSelf.${name}`]
   return {
     rule: `has(${now}) ? has(${before}) && ${now} == ${before} : !has(${before})`,
@@ -262,12 +262,24 @@ const READY = ".status.conditions[?(@.type=='Ready')]"
  * Returns the printer columns of a ZkUser or ZkNode: the kind's `own` columns, surrounded by the
  * columns that both kinds share.
  */
-export function columnsAround(...own: Resource['columns']): Resource['columns'] {
+export function withCommonColumns(
+  ...own: ResourceDefinition['columns']
+): ResourceDefinition['columns'] {
   return [
-    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
-    column('Ready', 'string', `${READY}.status`, 'Whether applications can use this object.'),
+    printerColumn('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
+    printerColumn(
+      'Ready',
+      'string',
+      `${READY}.status`,
+      'Whether applications can use this object.',
+    ),
     ...own,
-    column('Status', 'string', `${READY}.message`, 'A summary of the current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
+    printerColumn('Status', 'string', `${READY}.message`, 'A summary of the current state.'),
+    printerColumn(
+      'Age',
+      'date',
+      '.metadata.creationTimestamp',
+      'Time since the object was created.',
+    ),
   ]
 }

@@ -1,11 +1,11 @@
 /** The settings and the status of the operator's autoscaler for observers. */
 import { POOLS_MAX } from './limits.ts'
-import { type Field, integer, type ObjectSchema, type ValidationRule } from './schema.ts'
+import { type Field, integerSchema, type ObjectSchema, type ValidationRule } from './schema.ts'
 
 export const CONNECTIONS_PER_OBSERVER = 500
 export const SCALE_UP_AFTER_SECONDS = 30
 
-export const AUTOSCALING: ObjectSchema = {
+export const AUTOSCALING_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'Autoscaling',
   description:
@@ -14,15 +14,19 @@ export const AUTOSCALING: ObjectSchema = {
     'HorizontalPodAutoscaler for the same pool.',
   fields: {
     minReplicas: {
-      ...integer(0, 20),
+      ...integerSchema(0, 20),
       default: 1,
       description:
         'Minimum number of observers. To scale down to 0, you must also set ' +
         '`targetUtilizationPercent` or `connectionsPerMember`.',
     },
-    maxReplicas: { ...integer(1, 20), required: true, description: 'Maximum number of observers.' },
+    maxReplicas: {
+      ...integerSchema(1, 20),
+      required: true,
+      description: 'Maximum number of observers.',
+    },
     targetUtilizationPercent: {
-      ...integer(10, 80),
+      ...integerSchema(10, 80),
       description:
         'Target CPU utilization, as a percentage of the CPU that is available to a member. ' +
         'The operator adds observers when the utilization is above this target. It measures ' +
@@ -30,32 +34,32 @@ export const AUTOSCALING: ObjectSchema = {
         '`rebalanceClients`, so that connected clients move to the new observers.',
     },
     connectionsPerMember: {
-      ...integer(1, 100_000),
+      ...integerSchema(1, 100_000),
       description:
         'Target for the average number of client connections per member. The average includes ' +
         'the voters, unless the pool is dedicated.',
     },
     connectionsPerObserver: {
-      ...integer(1, 100_000),
+      ...integerSchema(1, 100_000),
       description:
         'Target number of client connections per observer. Only connections to this pool are ' +
         `counted. Defaults to ${CONNECTIONS_PER_OBSERVER}, unless you set ` +
         '`targetUtilizationPercent` or `connectionsPerMember`.',
     },
     readLatencyMs: {
-      ...integer(1, 60_000),
+      ...integerSchema(1, 60_000),
       description:
         'Target for the 99th percentile of read latency, in milliseconds. If a busy observer ' +
         'is slower than this, the operator adds one observer.',
     },
     scaleUpAfterSeconds: {
-      ...integer(15, 3600),
+      ...integerSchema(15, 3600),
       description:
         'How long utilization or latency must stay above its target before the operator adds ' +
         `observers. Defaults to ${SCALE_UP_AFTER_SECONDS} seconds.`,
     },
     scaleDownAfterSeconds: {
-      ...integer(30, 86_400),
+      ...integerSchema(30, 86_400),
       default: 300,
       description:
         'How long the load must stay low before the operator removes an observer. Set it to ' +
@@ -82,9 +86,9 @@ export const DEDICATED_RULE: ValidationRule = {
 
 const TEXT = { kind: 'string', maxLength: 1024 } as const
 const TIME = { kind: 'string', format: 'date-time' } as const
-const COUNT = { ...integer(0), required: true } as const
+const COUNT = { ...integerSchema(0), required: true } as const
 
-export const LOAD: Field = {
+export const LOAD_SCHEMA: Field = {
   ...TEXT,
   description:
     'The utilization of the members that serve the clients, as `kubectl get` shows it. ' +
@@ -126,14 +130,14 @@ const SUMMARY: Readonly<Record<string, Field>> = {
   },
 }
 
-export const AUTOSCALING_STATUS: Field = {
+export const AUTOSCALING_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'AutoscalingStatus',
   description: "The state of the operator's autoscaler.",
   fields: {
     ...SUMMARY,
     wantedReplicas: {
-      ...integer(0, 20),
+      ...integerSchema(0, 20),
       required: true,
       description: 'Number of observers needed for the current load.',
     },
@@ -149,13 +153,13 @@ export const AUTOSCALING_STATUS: Field = {
     },
     connections: { ...COUNT, description: 'Number of client connections to this pool.' },
     utilizationPercent: {
-      ...integer(0, 100),
+      ...integerSchema(0, 100),
       description:
         'Average CPU utilization of the voters, or of an observer pool that serves the same ' +
         'clients, whichever is higher.',
     },
     readLatencyMs: {
-      ...integer(0),
+      ...integerSchema(0),
       description: 'The 99th percentile of read latency on the slowest observer, in milliseconds.',
     },
     baseline: {
@@ -180,7 +184,7 @@ export const AUTOSCALING_STATUS: Field = {
   },
 }
 
-export const CLUSTER_AUTOSCALING: Field = {
+export const CLUSTER_AUTOSCALING_SCHEMA: Field = {
   kind: 'list',
   listType: 'map',
   keys: ['pool'],
@@ -199,7 +203,7 @@ export const CLUSTER_AUTOSCALING: Field = {
   },
 }
 
-export const DRAIN_STATUS: Field = {
+export const DRAIN_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'DrainStatus',
   isInternal: true,

@@ -1,9 +1,9 @@
 /** Continuous backups and restores: spec.backup, spec.restore, and their status. */
-import { RESOURCES } from './resource-fields.ts'
+import { RESOURCES_SCHEMA } from './resource-fields.ts'
 import {
   type Field,
-  integer,
-  OBJECT_NAME,
+  integerSchema,
+  OBJECT_NAME_SCHEMA,
   type ObjectSchema,
   type ValidationRule,
 } from './schema.ts'
@@ -61,7 +61,7 @@ function location(name: string, description: string): ObjectSchema {
           'instead of the path. It only applies together with `endpoint`.',
       },
       secretName: {
-        ...OBJECT_NAME,
+        ...OBJECT_NAME_SCHEMA,
         description:
           'Name of a Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY` ' +
           'for S3, `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or ' +
@@ -78,7 +78,7 @@ function location(name: string, description: string): ObjectSchema {
           '`eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.',
       },
       caSecretName: {
-        ...OBJECT_NAME,
+        ...OBJECT_NAME_SCHEMA,
         description:
           'Name of a Secret whose `ca.crt` holds the CA certificate of the object store. By ' +
           'default, public CAs are trusted.',
@@ -97,7 +97,7 @@ function location(name: string, description: string): ObjectSchema {
         'URL of an HTTP proxy for requests to the object store and its token service.',
       ),
       proxySecretName: {
-        ...OBJECT_NAME,
+        ...OBJECT_NAME_SCHEMA,
         description:
           "Name of a Secret that holds the proxy's URL in the key `url`. Use it instead of " +
           '`proxy` if the URL contains a password. The backup pod only reads this Secret when ' +
@@ -121,7 +121,7 @@ function location(name: string, description: string): ObjectSchema {
         description: 'ID of the AWS KMS key for server-side encryption.',
       },
       claimName: {
-        ...OBJECT_NAME,
+        ...OBJECT_NAME_SCHEMA,
         description:
           'Name of an existing PersistentVolumeClaim that holds the backups. Set either this ' +
           'field or `url`.',
@@ -160,7 +160,7 @@ function timelineField(description: string): Field {
 
 const CRON_FIELD = '[-0-9A-Za-z*/,?#]+'
 
-export const BACKUP: Field = {
+export const BACKUP_SCHEMA: Field = {
   kind: 'object',
   name: 'Backup',
   description:
@@ -196,7 +196,7 @@ export const BACKUP: Field = {
       default: '7d',
     },
     intervalSeconds: {
-      ...integer(1, 3600),
+      ...integerSchema(1, 3600),
       default: 5,
       description: 'How often new transactions are uploaded, in seconds.',
     },
@@ -206,7 +206,7 @@ export const BACKUP: Field = {
         "once, and doesn't delete the other ensemble's backups.",
     ),
     resources: {
-      ...RESOURCES,
+      ...RESOURCES_SCHEMA,
       description:
         'Resource requests and limits for the archiver, which is the pod that writes the ' +
         'backups. It loads all znodes into memory whenever it takes or verifies a full ' +
@@ -224,7 +224,7 @@ export const BACKUP: Field = {
   },
 }
 
-export const RESTORE: Field = {
+export const RESTORE_SCHEMA: Field = {
   kind: 'object',
   name: 'Restore',
   description:
@@ -291,7 +291,7 @@ export function timeField(description: string): Field {
 }
 
 /** The status fields that describe one point in time in a backup. */
-export const STATE_FIELDS: Readonly<Record<string, Field>> = {
+export const POINT_IN_TIME_FIELDS: Readonly<Record<string, Field>> = {
   timeline: {
     kind: 'string',
     maxLength: 32,
@@ -303,10 +303,10 @@ export const STATE_FIELDS: Readonly<Record<string, Field>> = {
     description: 'The zxid of the last transaction that the data includes.',
   },
   time: timeField('The point in time that the data reflects.'),
-  znodes: { ...integer(0), description: 'Number of znodes in the data.' },
+  znodes: { ...integerSchema(0), description: 'Number of znodes in the data.' },
 }
 
-export const BACKUP_STATUS: Field = {
+export const BACKUP_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'BackupStatus',
   description:
@@ -341,12 +341,12 @@ export const BACKUP_STATUS: Field = {
   },
 }
 
-export const RESTORE_STATUS: Field = {
+export const RESTORE_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'RestoreStatus',
   description: 'Describes the data that this ensemble was restored from.',
   fields: {
-    ...STATE_FIELDS,
+    ...POINT_IN_TIME_FIELDS,
     digest: {
       kind: 'string',
       maxLength: 18,

@@ -1,8 +1,8 @@
 /** Renders the schema as CustomResourceDefinitions. */
-import { defined } from '../../lib/base/defined.ts'
-import { GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import { API_GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { newValueRulesOf } from './new-value-rules.ts'
-import type { Field, Resource, Schema, ValidationRule } from './schema.ts'
+import type { Field, ResourceDefinition, Schema, ValidationRule } from './schema.ts'
 
 export type Json =
   | string
@@ -59,13 +59,13 @@ const WITH_MEMORY_FIELD: JsonObject = {
 }
 
 /** The CRD of a resource, with its fields in reading order. */
-export function renderCrd(resource: Resource): JsonObject {
+export function renderCrd(resource: ResourceDefinition): JsonObject {
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
-    metadata: { name: `${resource.plural}.${GROUP}` },
+    metadata: { name: `${resource.plural}.${API_GROUP}` },
     spec: {
-      group: GROUP,
+      group: API_GROUP,
       scope: 'Namespaced',
       names: {
         kind: resource.kind,
@@ -96,7 +96,7 @@ export function renderCrd(resource: Resource): JsonObject {
  */
 const UNSEEN: JsonObject = { observedGeneration: 0 }
 
-function root(resource: Resource): JsonObject {
+function root(resource: ResourceDefinition): JsonObject {
   return {
     type: 'object',
     description: resource.description,
@@ -135,7 +135,7 @@ export function openApi(schema: Schema): JsonObject {
 function typeOf(schema: Schema): JsonObject {
   switch (schema.kind) {
     case 'string':
-      return defined({
+      return omitUndefined({
         type: 'string',
         format: schema.format,
         enum: schema.enum,
@@ -158,14 +158,14 @@ function typeOf(schema: Schema): JsonObject {
       return {
         type: 'object',
         maxProperties: schema.maxProperties,
-        additionalProperties: defined({
+        additionalProperties: omitUndefined({
           type: 'string',
           maxLength: schema.maxLength,
           pattern: schema.pattern,
         }),
       }
     case 'list':
-      return defined({
+      return omitUndefined({
         type: 'array',
         maxItems: schema.maxItems,
         'x-kubernetes-list-type': schema.listType,

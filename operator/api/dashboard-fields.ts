@@ -1,9 +1,9 @@
 /** The dashboard part of the ZkCluster spec. */
 
-import { type Field, OBJECT_NAME } from './schema.ts'
-import { SERVICE } from './service-fields.ts'
+import { type Field, OBJECT_NAME_SCHEMA } from './schema.ts'
+import { SERVICE_SCHEMA } from './service-fields.ts'
 
-export const DASHBOARD: Field = {
+export const DASHBOARD_SCHEMA: Field = {
   kind: 'object',
   name: 'Dashboard',
   description:
@@ -12,7 +12,7 @@ export const DASHBOARD: Field = {
     'default.',
   fields: {
     secretName: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       required: true,
 
       description:
@@ -25,7 +25,7 @@ export const DASHBOARD: Field = {
       description: 'Lets dashboard users create, edit and delete znodes. ACLs still apply.',
     },
     service: {
-      ...SERVICE,
+      ...SERVICE_SCHEMA,
       description: "Settings for the dashboard's Service, which listens on port 80.",
     },
   },

@@ -1,11 +1,11 @@
 /** Field definitions that are used more than once in the schemas of the custom resources. */
 
-import { AUTOSCALING } from './autoscaling-fields.ts'
-import { MEMBER_RESOURCES } from './resource-fields.ts'
-import { type Field, integer, type ListSchema, type ObjectSchema } from './schema.ts'
-import { MEMBER_SERVICES, SERVICE } from './service-fields.ts'
+import { AUTOSCALING_SCHEMA } from './autoscaling-fields.ts'
+import { MEMBER_RESOURCES_SCHEMA } from './resource-fields.ts'
+import { type Field, integerSchema, type ListSchema, type ObjectSchema } from './schema.ts'
+import { MEMBER_SERVICES_SCHEMA, SERVICE_SCHEMA } from './service-fields.ts'
 
-export const STORAGE_CLASS: Field = {
+export const STORAGE_CLASS_SCHEMA: Field = {
   kind: 'string',
   description:
     'StorageClass of the PVCs. If it is unset, new PVCs use the default class. If you change ' +
@@ -13,7 +13,7 @@ export const STORAGE_CLASS: Field = {
   maxLength: 253,
 }
 
-export const PLACEMENT: ObjectSchema = {
+export const PLACEMENT_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'Placement',
   description: 'Controls which nodes the pods are scheduled on.',
@@ -78,7 +78,7 @@ export const PLACEMENT: ObjectSchema = {
   },
 }
 
-export const EXTERNAL_ENDPOINT: Field = {
+export const EXTERNAL_ENDPOINT_SCHEMA: Field = {
   kind: 'string',
   maxLength: 8192,
   description:
@@ -106,10 +106,10 @@ export const POOL_FIELDS: Readonly<Record<string, Field>> = {
       "cluster's client Service also sends clients to them. A dedicated pool can't autoscale " +
       'down to 0.',
   },
-  resources: MEMBER_RESOURCES,
-  placement: PLACEMENT,
-  service: SERVICE,
-  memberServices: MEMBER_SERVICES,
+  resources: MEMBER_RESOURCES_SCHEMA,
+  placement: PLACEMENT_SCHEMA,
+  service: SERVICE_SCHEMA,
+  memberServices: MEMBER_SERVICES_SCHEMA,
   maxUnavailable: {
     kind: 'string',
     pattern: '^([1-9][0-9]*|[1-9][0-9]?%|100%)$',
@@ -118,10 +118,10 @@ export const POOL_FIELDS: Readonly<Record<string, Field>> = {
       'Number or percentage of observers that may be down at the same time during node drains ' +
       'and rolling restarts.',
   },
-  autoscaling: AUTOSCALING,
+  autoscaling: AUTOSCALING_SCHEMA,
 }
 
-export const CONDITIONS: ListSchema = {
+export const CONDITIONS_SCHEMA: ListSchema = {
   kind: 'list',
   listType: 'map',
   keys: ['type'],
@@ -164,7 +164,7 @@ export const CONDITIONS: ListSchema = {
         description: "When the condition's status last changed.",
       },
       observedGeneration: {
-        ...integer(0),
+        ...integerSchema(0),
         required: true,
         description: 'The `metadata.generation` that this condition is based on.',
       },
@@ -172,7 +172,7 @@ export const CONDITIONS: ListSchema = {
   },
 }
 
-export const OBSERVED_GENERATION: Field = {
-  ...integer(0),
+export const OBSERVED_GENERATION_SCHEMA: Field = {
+  ...integerSchema(0),
   description: 'The `metadata.generation` that this status is based on.',
 }

@@ -4,15 +4,15 @@
  * object. So the labels prove that a user with this permission has consented.
  */
 
-import { GROUP } from '../../lib/kubernetes/zk-cluster.ts'
+import { API_GROUP } from '../../lib/kubernetes/zk-cluster.ts'
 import type { Manifest, ObjectKey } from './manifest.ts'
 
-const NAME = `${GROUP}/cluster`
+const NAME = `${API_GROUP}/cluster`
 /**
  * The label with the cluster's namespace. Without it, the cluster must be in the same namespace as
  * the object.
  */
-const NAMESPACE = `${GROUP}/cluster-namespace`
+const NAMESPACE = `${API_GROUP}/cluster-namespace`
 
 /**
  * Describes the labels that an object needs so that `cluster` may use it. Returns undefined if the

@@ -1,7 +1,7 @@
 /** The Kerberos part of the ZkCluster spec. */
-import { type Field, OBJECT_NAME } from './schema.ts'
+import { type Field, OBJECT_NAME_SCHEMA } from './schema.ts'
 
-export const KERBEROS: Field = {
+export const KERBEROS_SCHEMA: Field = {
   kind: 'object',
   name: 'Kerberos',
   description:
@@ -10,7 +10,7 @@ export const KERBEROS: Field = {
     'Kerberos is off by default.',
   fields: {
     secretName: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       required: true,
       description:
         'Name of a Secret that holds the keytab in the key `keytab`. Clients can use any ' +

@@ -1,6 +1,7 @@
 /**
  * Builds the shell commands that a status prints. The operator runs none of them. An administrator
- * may paste one hours later, or twice, so a command that could then do harm starts with `onlyIf`.
+ * may paste one hours later, or twice, so a command that could then do harm starts with
+ * `guardedCommand`.
  */
 import type { ZkCluster } from './objects.ts'
 
@@ -8,22 +9,24 @@ import type { ZkCluster } from './objects.ts'
  * Quotes a word for the shell. The word may come from a name or annotation that someone else wrote,
  * so it can't be trusted.
  */
-export function quoted(word: string | object): string {
+export function shellQuote(word: string | object): string {
   const text = typeof word === 'string' ? word : JSON.stringify(word)
   return /^[-\w./=:]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`
 }
 
-export function kubectl(namespace: string, ...words: readonly (string | object)[]): string {
-  return ['kubectl', '-n', namespace, ...words].map(quoted).join(' ')
+export function kubectlCommand(namespace: string, ...words: readonly (string | object)[]): string {
+  return ['kubectl', '-n', namespace, ...words].map(shellQuote).join(' ')
 }
 
 export function patchCluster({ meta }: ZkCluster, spec: object): string {
-  return kubectl(meta.namespace, 'patch', 'zkcluster', meta.name, '--type=merge', '-p', { spec })
+  return kubectlCommand(meta.namespace, 'patch', 'zkcluster', meta.name, '--type=merge', '-p', {
+    spec,
+  })
 }
 
 /** A command that fails at once unless `object` meets a condition of `kubectl wait`. */
-export function onlyIf(namespace: string, object: string, condition: string): string {
-  return kubectl(namespace, 'wait', object, `--for=${condition}`, '--timeout=0')
+export function guardedCommand(namespace: string, object: string, condition: string): string {
+  return kubectlCommand(namespace, 'wait', object, `--for=${condition}`, '--timeout=0')
 }
 
 /**
@@ -33,5 +36,5 @@ export function onlyIf(namespace: string, object: string, condition: string): st
 export function patchUnchangedCluster(cluster: ZkCluster, spec: object): string {
   const { namespace, name, generation } = cluster.meta
   const isUnchanged = `jsonpath={.metadata.generation}=${generation}`
-  return `${onlyIf(namespace, `zkcluster/${name}`, isUnchanged)} && ${patchCluster(cluster, spec)}`
+  return `${guardedCommand(namespace, `zkcluster/${name}`, isUnchanged)} && ${patchCluster(cluster, spec)}`
 }

@@ -13,7 +13,7 @@ export const POOLS_MAX = 11
  * The highest member id. A member's id is the first byte of its session ids. That byte can't be
  * 255, because a znode whose `ephemeralOwner` starts with 255 counts as a TTL znode.
  */
-export const ID_MAX = 254
+export const MEMBER_ID_MAX = 254
 
 /**
  * The maximum length of a cluster's name. Every StatefulSet has this limit, because Kubernetes puts
@@ -71,13 +71,13 @@ export const REFUSED_CONFIG_KEYS: readonly string[] = [
  * The prefix of environment variables that only the operator may set. The variable `POD_NAME` is
  * reserved for the operator too.
  */
-export const OWN_VARIABLES = 'ZK_POD_'
+export const RESERVED_VARIABLE_PREFIX = 'ZK_POD_'
 
 /** The volumes that every member has. Optional features, such as a log volume or TLS, add more. */
 export const OWN_VOLUMES: readonly string[] = ['data', 'config', 'ensemble']
 
 /** Name of the member's container in its pod. */
-export const CONTAINER = 'zookeeper'
+export const MEMBER_CONTAINER_NAME = 'zookeeper'
 
 /** The maximum number of folders that `status.setAside` lists for each member. */
 export const SET_ASIDE_MAX = 32

@@ -45,11 +45,11 @@ export interface ObjectRef extends ObjectKey {
 export type Labels = Readonly<Record<string, string>>
 
 /** A part of a manifest. */
-export type Part = Readonly<Record<string, unknown>>
+export type ManifestPart = Readonly<Record<string, unknown>>
 
 const NOTHING: ReadonlySet<string> = new Set()
 
-export function keyOf(manifest: Manifest): ObjectKey {
+export function objectKeyOf(manifest: Manifest): ObjectKey {
   const { apiVersion, kind, metadata } = manifest
   return { apiVersion, kind, namespace: metadata.namespace, name: metadata.name }
 }
@@ -62,21 +62,21 @@ export function shortKey({ kind, name }: Pick<ObjectKey, 'kind' | 'name'>): stri
 /**
  * Serializes a value as JSON with sorted keys. Fields whose names are in `omitted` are left out.
  */
-export function canonical(value: unknown, omitted: ReadonlySet<string> = NOTHING): string {
+export function canonicalJson(value: unknown, omitted: ReadonlySet<string> = NOTHING): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
-  if (Array.isArray(value)) return `[${value.map(each => canonical(each, omitted)).join(',')}]`
+  if (Array.isArray(value)) return `[${value.map(each => canonicalJson(each, omitted)).join(',')}]`
   let text = ''
   const from = value as Readonly<Record<string, unknown>>
   for (const key of Object.keys(from).sort()) {
     if (from[key] === undefined || omitted.has(key)) continue
-    text += `${text === '' ? '' : ','}"${key}":${canonical(from[key], omitted)}`
+    text += `${text === '' ? '' : ','}"${key}":${canonicalJson(from[key], omitted)}`
   }
   return `{${text}}`
 }
 
 /** A short hash of a value (lib/base/text-hash.ts). */
 export function contentHash(value: unknown): string {
-  return textHash(canonical(value))
+  return textHash(canonicalJson(value))
 }
 
 export type { Json, JsonObject }

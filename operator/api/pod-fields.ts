@@ -1,7 +1,13 @@
 /** Parts of the ZkCluster spec: pods, probes, restarts and network access. */
-import { CONTAINER, OWN_VARIABLES, OWN_VOLUMES } from './limits.ts'
-import { RESOURCES } from './resource-fields.ts'
-import { type Field, integer, type ListSchema, type NewValueRule, OBJECT_NAME } from './schema.ts'
+import { MEMBER_CONTAINER_NAME, OWN_VOLUMES, RESERVED_VARIABLE_PREFIX } from './limits.ts'
+import { RESOURCES_SCHEMA } from './resource-fields.ts'
+import {
+  type Field,
+  integerSchema,
+  type ListSchema,
+  type NewValueRule,
+  OBJECT_NAME_SCHEMA,
+} from './schema.ts'
 
 function probe(period: number, failures: number, what: string): Field {
   return {
@@ -11,17 +17,17 @@ function probe(period: number, failures: number, what: string): Field {
     default: {},
     fields: {
       periodSeconds: {
-        ...integer(1, 300),
+        ...integerSchema(1, 300),
         default: period,
         description: 'How often the probe runs, in seconds.',
       },
       timeoutSeconds: {
-        ...integer(1, 60),
+        ...integerSchema(1, 60),
         default: 5,
         description: 'How long Kubernetes waits for a response, in seconds.',
       },
       failureThreshold: {
-        ...integer(1, 10_000),
+        ...integerSchema(1, 10_000),
         default: failures,
         description:
           'Number of consecutive failures after which Kubernetes considers the probe failed.',
@@ -30,7 +36,7 @@ function probe(period: number, failures: number, what: string): Field {
   }
 }
 
-export const PROBES: Field = {
+export const PROBES_SCHEMA: Field = {
   kind: 'object',
   name: 'Probes',
   description: 'Timing of the startup, liveness and readiness probes.',
@@ -108,7 +114,7 @@ function ofEntries(key: string, newValueRules: readonly NewValueRule[]): readonl
 }
 
 const ENVIRONMENT: Field = {
-  ...foreignList(
+  ...foreignListSchema(
     'core/v1 EnvVar',
     'Additional environment variables for the ZooKeeper container. Flags in `SERVER_JVMFLAGS` ' +
       'and `JVMFLAGS` are added to the flags that the operator sets. For passwords, refer to a ' +
@@ -126,8 +132,8 @@ const ENVIRONMENT: Field = {
   newValueRules: ofEntries('name', [
     {
       holds: of =>
-        `!${of}.exists(e, e.name == 'POD_NAME' || e.name.startsWith('${OWN_VARIABLES}'))`,
-      message: `env: the operator sets POD_NAME and ${OWN_VARIABLES}* itself; use other names`,
+        `!${of}.exists(e, e.name == 'POD_NAME' || e.name.startsWith('${RESERVED_VARIABLE_PREFIX}'))`,
+      message: `env: the operator sets POD_NAME and ${RESERVED_VARIABLE_PREFIX}* itself; use other names`,
     },
     {
       holds: of =>
@@ -142,7 +148,7 @@ const ENVIRONMENT: Field = {
 }
 
 const VOLUMES: Field = {
-  ...foreignList(
+  ...foreignListSchema(
     'core/v1 Volume',
     'Additional volumes for the pods. The names `data`, `config` and `ensemble` are reserved, ' +
       'and so are the names of the volumes that the operator adds for logs, TLS, Kerberos or ' +
@@ -159,7 +165,7 @@ const VOLUMES: Field = {
 }
 
 const VOLUME_MOUNTS: Field = {
-  ...foreignList(
+  ...foreignListSchema(
     'core/v1 VolumeMount',
     'Where to mount the additional volumes in the ZooKeeper container. The operator already ' +
       'uses `/data` and several directories in `/etc/zkcluster`.',
@@ -188,11 +194,14 @@ const VOLUME_MOUNTS: Field = {
 
 function containers(description: string): Field {
   return {
-    ...foreignList('core/v1 Container', description, { name: NAME, resources: RESOURCES }),
+    ...foreignListSchema('core/v1 Container', description, {
+      name: NAME,
+      resources: RESOURCES_SCHEMA,
+    }),
     newValueRules: ofEntries('name', [
       {
-        holds: of => `!${of}.exists(c, c.name == '${CONTAINER}')`,
-        message: `name: ${CONTAINER} is the container of the member; use other names`,
+        holds: of => `!${of}.exists(c, c.name == '${MEMBER_CONTAINER_NAME}')`,
+        message: `name: ${MEMBER_CONTAINER_NAME} is the container of the member; use other names`,
       },
       onceEach('name', 'containers'),
     ]),
@@ -221,7 +230,7 @@ export const OPTIONAL_VOLUMES: readonly NewValueRule[] = [
   message: `pod.volumes: with ${part}.${field} members have a volume ${volume}; use other names`,
 }))
 
-export const POD: Field = {
+export const POD_SCHEMA: Field = {
   kind: 'object',
   name: 'PodSettings',
   description: 'Additional settings for the pods of voters and observers.',
@@ -251,14 +260,14 @@ export const POD: Field = {
         'Additional annotations for the pods, including those of the archiver and of a restore.',
     },
     env: ENVIRONMENT,
-    envFrom: foreignList(
+    envFrom: foreignListSchema(
       'core/v1 EnvFromSource',
       'ConfigMaps and Secrets whose keys become environment variables. Members only read ' +
         "them at startup. They can't override the variables in `env`, or `_JAVA_OPTIONS`, " +
         'which the operator sets.',
     ),
     serviceAccountName: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       description:
         'Name of an existing ServiceAccount for the pods. By default, the operator creates a ' +
         'ServiceAccount that has the name of the cluster and no permissions.',
@@ -288,7 +297,7 @@ export const POD: Field = {
       default: POD_SECURITY,
     },
     terminationGracePeriodSeconds: {
-      ...integer(5, 3600),
+      ...integerSchema(5, 3600),
       default: 60,
       description:
         'How long a stopping member has to hand over leadership, close its client connections ' +
@@ -303,7 +312,7 @@ export const POD: Field = {
   ],
 }
 
-export function foreignList(
+export function foreignListSchema(
   type: string,
   description: string,
   fields?: Readonly<Record<string, Field>>,
@@ -322,7 +331,7 @@ export function foreignList(
   }
 }
 
-export const NETWORK_POLICY: Field = {
+export const NETWORK_POLICY_SCHEMA: Field = {
   kind: 'object',
   name: 'NetworkPolicy',
   description: "Settings for the NetworkPolicy that protects the members' ports.",
@@ -343,11 +352,11 @@ export const NETWORK_POLICY: Field = {
         'Which pods may connect to the client ports. `Labelled` allows only pods with the ' +
         'label `zkcluster.dev/client: <name of the cluster>`, and the peers in `clientsFrom`.',
     },
-    clientsFrom: foreignList(
+    clientsFrom: foreignListSchema(
       'networking/v1 NetworkPolicyPeer',
       'Additional NetworkPolicy peers that may connect to the client ports.',
     ),
-    adminFrom: foreignList(
+    adminFrom: foreignListSchema(
       'networking/v1 NetworkPolicyPeer',
       'Additional NetworkPolicy peers that may connect to the AdminServer on port 8080.',
     ),
@@ -362,7 +371,7 @@ export const NETWORK_POLICY: Field = {
   },
 }
 
-export const UPDATE: Field = {
+export const UPDATE_SCHEMA: Field = {
   kind: 'object',
   name: 'Update',
   description: 'Controls how the operator restarts members after a change.',
@@ -386,20 +395,20 @@ export const UPDATE: Field = {
         'is still in progress.',
     },
     minReadySeconds: {
-      ...integer(0, 3600),
+      ...integerSchema(0, 3600),
       default: 5,
       description:
         'How long a restarted member must be ready before the operator restarts the next one.',
     },
     canarySeconds: {
-      ...integer(0, 86_400),
+      ...integerSchema(0, 86_400),
       default: 0,
       description:
         'How long the operator waits after it has updated the first voter, before it updates ' +
         'the others. This gives you time to notice a problem and revert the change.',
     },
     progressDeadlineSeconds: {
-      ...integer(10, 86_400),
+      ...integerSchema(10, 86_400),
       default: 600,
       description:
         'How long a member may take to become ready before the cluster is reported as ' +

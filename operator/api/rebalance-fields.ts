@@ -1,8 +1,8 @@
 /** The ZkCluster fields that control how the operator rebalances clients across the members. */
 import { POOLS_MAX } from './limits.ts'
-import { type Field, integer } from './schema.ts'
+import { type Field, integerSchema } from './schema.ts'
 
-export const REBALANCE_CLIENTS: Field = {
+export const REBALANCE_CLIENTS_SCHEMA: Field = {
   kind: 'boolean',
   default: false,
   description:
@@ -12,7 +12,7 @@ export const REBALANCE_CLIENTS: Field = {
     'starts a new session.',
 }
 
-export const REBALANCE_EXEMPT: Field = {
+export const REBALANCE_EXEMPT_SCHEMA: Field = {
   kind: 'string',
   enum: ['None', 'EphemeralOwners'],
   description:
@@ -23,14 +23,14 @@ export const REBALANCE_EXEMPT: Field = {
 }
 
 function count(description: string): Field {
-  return { ...integer(0), required: true, description }
+  return { ...integerSchema(0), required: true, description }
 }
 
 function text(description: string): Extract<Field, { kind: 'string' }> {
   return { kind: 'string', required: true, maxLength: 512, description }
 }
 
-export const REBALANCE_STATUS: Field = {
+export const REBALANCE_STATUS_SCHEMA: Field = {
   kind: 'list',
   listType: 'map',
   keys: ['service'],
@@ -80,7 +80,7 @@ export const REBALANCE_STATUS: Field = {
             kind: 'list',
             listType: 'atomic',
             maxItems: 256,
-            items: { ...integer(0, 255), description: 'The server ID of a member.' },
+            items: { ...integerSchema(0, 255), description: 'The server ID of a member.' },
             description: 'The members that have too few clients.',
           },
           checkedSurplus: count(

@@ -2,11 +2,11 @@
  * The fields with which an administrator chooses whose data to keep: `spec.recover`, and the
  * choices in `status.recovery`.
  */
-import { type Field, integer, OBJECT_NAME } from './schema.ts'
+import { type Field, integerSchema, OBJECT_NAME_SCHEMA } from './schema.ts'
 
 const TOKEN = { kind: 'string', required: true, maxLength: 64 } as const
 
-export const RECOVER: Field = {
+export const RECOVER_SCHEMA: Field = {
   kind: 'object',
   name: 'Recover',
   description:
@@ -16,7 +16,7 @@ export const RECOVER: Field = {
     'this field in the manifest.',
   fields: {
     member: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       required: true,
       description: "Name of the voter's pod, such as `zk-1`.",
     },
@@ -29,7 +29,7 @@ export const RECOVER: Field = {
   },
 }
 
-export const RECOVERY: Field = {
+export const RECOVERY_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'RecoveryStatus',
   description:
@@ -54,13 +54,17 @@ export const RECOVERY: Field = {
         name: 'DiskStatus',
         description: "A summary of the data on one voter's disk.",
         fields: {
-          member: { ...OBJECT_NAME, required: true, description: 'Name of the pod.' },
+          member: { ...OBJECT_NAME_SCHEMA, required: true, description: 'Name of the pod.' },
           serving: {
             kind: 'boolean',
             required: true,
             description: 'Whether this member is serving clients.',
           },
-          znodes: { ...integer(0), required: true, description: 'Number of znodes on this disk.' },
+          znodes: {
+            ...integerSchema(0),
+            required: true,
+            description: 'Number of znodes on this disk.',
+          },
           zxid: {
             kind: 'string',
             required: true,

@@ -6,7 +6,7 @@ import type { Field, ForeignSchema } from './schema.ts'
  * Kubernetes would refuse a bad value much later, when a StatefulSet is applied, and its error
  * wouldn't name the field or the value.
  */
-export const RESOURCES: ForeignSchema = {
+export const RESOURCES_SCHEMA: ForeignSchema = {
   kind: 'foreign',
   type: 'core/v1 ResourceRequirements',
   description: 'Resource requests and limits of the container.',
@@ -57,10 +57,10 @@ function memoryFrom(leastMi: number, description: string): Field {
   }
 }
 
-export const MEMBER_RESOURCES: Field = {
-  ...RESOURCES,
+export const MEMBER_RESOURCES_SCHEMA: Field = {
+  ...RESOURCES_SCHEMA,
   fields: {
-    ...RESOURCES.fields,
+    ...RESOURCES_SCHEMA.fields,
     requests: memoryFrom(1, 'The resources that Kubernetes reserves for the container.'),
     // Container runtimes can't start a container with less than 4 MiB of memory.
     limits: memoryFrom(4, 'The maximum resources that the container may use.'),

@@ -3,12 +3,12 @@
  * (plan/room.ts).
  */
 import { POOLS_MAX } from './limits.ts'
-import { type Field, integer } from './schema.ts'
+import { type Field, integerSchema } from './schema.ts'
 
 const TEXT = { kind: 'string', maxLength: 1024, required: true } as const
 const TIME = { kind: 'string', format: 'date-time', required: true } as const
 
-export const ROOM_STATUS: Field = {
+export const ROOM_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'RoomStatus',
   isInternal: true,
@@ -47,7 +47,7 @@ export const ROOM_STATUS: Field = {
         fields: {
           workload: { ...TEXT, description: 'The name of the StatefulSet or Deployment.' },
           replicas: {
-            ...integer(0),
+            ...integerSchema(0),
             required: true,
             description: 'Maximum number of pods while the limit applies.',
           },

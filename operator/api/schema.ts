@@ -70,7 +70,7 @@ interface IntegerSchema extends Common {
 }
 
 /** Declares a whole number from `minimum` to `maximum`. The caller adds the description. */
-export function integer(
+export function integerSchema(
   minimum: number,
   maximum: number = Number.MAX_SAFE_INTEGER,
 ): Omit<IntegerSchema, 'description'> {
@@ -78,7 +78,7 @@ export function integer(
 }
 
 /** The name of another Kubernetes object, such as a Secret. */
-export const OBJECT_NAME = {
+export const OBJECT_NAME_SCHEMA = {
   kind: 'string',
   maxLength: 253,
   pattern: '^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
@@ -184,7 +184,7 @@ interface PrinterColumn {
 }
 
 /** A column of `kubectl get`. */
-export function column(
+export function printerColumn(
   name: string,
   type: PrinterColumn['type'],
   jsonPath: string,
@@ -199,7 +199,7 @@ interface Scale {
   readonly labelSelectorPath: string
 }
 
-export interface Resource {
+export interface ResourceDefinition {
   readonly kind: string
   readonly plural: string
   readonly singular: string

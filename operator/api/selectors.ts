@@ -28,7 +28,7 @@ function meets(labels: Labels, requirement: Json): boolean {
 }
 
 /** Whether a LabelSelector selects these labels. An empty selector selects everything. */
-export function selects(selector: unknown, labels: Labels = {}): boolean {
+export function selectorMatches(selector: unknown, labels: Labels = {}): boolean {
   return (
     Object.entries(objectAt(selector, 'matchLabels')).every(([key, is]) => labels[key] === is) &&
     listAt(selector, 'matchExpressions').every(each => meets(labels, each))
@@ -45,7 +45,7 @@ export function matchesNode(
 ): boolean {
   const matches = (term: Json): boolean =>
     ['matchExpressions', 'matchFields'].some(key => listAt(term, key).length > 0) &&
-    selects(term, labels) &&
+    selectorMatches(term, labels) &&
     listAt(term, 'matchFields').every(each => meets({ 'metadata.name': name }, each))
   return terms.length === 0 || terms.some(matches)
 }

@@ -1,4 +1,4 @@
-import { type Field, integer, type ObjectSchema } from './schema.ts'
+import { type Field, integerSchema, type ObjectSchema } from './schema.ts'
 
 const IP_FAMILIES: Readonly<Record<string, Field>> = {
   ipFamilyPolicy: {
@@ -19,14 +19,14 @@ const IP_FAMILIES: Readonly<Record<string, Field>> = {
   },
 }
 
-export const HEADLESS_SERVICE: ObjectSchema = {
+export const HEADLESS_SERVICE_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'HeadlessService',
   description: 'Settings for the headless Service, which gives the pods their DNS names.',
   fields: IP_FAMILIES,
 }
 
-export const SERVICE: ObjectSchema = {
+export const SERVICE_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'ClientService',
   description: 'Settings for the Service that clients connect to.',
@@ -49,7 +49,7 @@ export const SERVICE: ObjectSchema = {
         'Annotations for the Service, for example for external-dns or a cloud load balancer.',
     },
     nodePort: {
-      ...integer(1, 65535),
+      ...integerSchema(1, 65535),
       description: 'The node port of the Service. By default, Kubernetes chooses one.',
     },
     loadBalancerSourceRanges: {
@@ -84,7 +84,7 @@ export const SERVICE: ObjectSchema = {
   ],
 }
 
-export const MEMBER_SERVICES: ObjectSchema = {
+export const MEMBER_SERVICES_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'MemberServices',
   description:
@@ -117,7 +117,7 @@ export const MEMBER_SERVICES: ObjectSchema = {
         "You can use $(POD) for the pod's name, and $(ID) for the member's server ID.",
     },
     firstNodePort: {
-      ...integer(1, 65_535),
+      ...integerSchema(1, 65_535),
       description:
         'The node port of the first member. The other members get consecutive ports. By ' +
         'default, Kubernetes chooses the ports.',
@@ -168,7 +168,7 @@ export const MEMBER_SERVICES: ObjectSchema = {
   ],
 }
 
-export const EXTRA_SERVICES: Field = {
+export const EXTRA_SERVICES_SCHEMA: Field = {
   kind: 'list',
   listType: 'map',
   keys: ['name'],
@@ -205,14 +205,14 @@ export const EXTRA_SERVICES: Field = {
           '`ClusterIP`.',
       },
       port: {
-        ...integer(1, 65_535),
+        ...integerSchema(1, 65_535),
         description: "The Service's port for plaintext connections. Defaults to 2181.",
       },
       securePort: {
-        ...integer(1, 65_535),
+        ...integerSchema(1, 65_535),
         description: "The Service's port for TLS connections. Defaults to 2281.",
       },
-      annotations: SERVICE.fields['annotations']!,
+      annotations: SERVICE_SCHEMA.fields['annotations']!,
       ...IP_FAMILIES,
     },
   },

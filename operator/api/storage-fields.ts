@@ -1,6 +1,6 @@
 /** The part of the spec that says where members keep their data: spec.storage. */
-import { STORAGE_CLASS } from './fields.ts'
-import { OBJECT_NAME, type ObjectSchema, type ValidationRule } from './schema.ts'
+import { STORAGE_CLASS_SCHEMA } from './fields.ts'
+import { OBJECT_NAME_SCHEMA, type ObjectSchema, type ValidationRule } from './schema.ts'
 
 /** The default size for the volumes of a new cluster. */
 export const DEFAULT_SIZE = '8Gi'
@@ -19,9 +19,9 @@ function volume(name: string, description: string): ObjectSchema {
           'volume at a time. You can go back to the previous size as long as no volume has ' +
           'been expanded yet.',
       },
-      storageClassName: STORAGE_CLASS,
+      storageClassName: STORAGE_CLASS_SCHEMA,
       restoreFrom: {
-        ...OBJECT_NAME,
+        ...OBJECT_NAME_SCHEMA,
         description:
           'Name of a VolumeSnapshot that a new ensemble starts from. You can use the snapshot ' +
           "of any voter's volume. The operator only uses it to create the first voter, so you " +
@@ -62,7 +62,7 @@ export const SIZE_RULES: readonly ValidationRule[] = (['data', 'log'] as const).
   }
 })
 
-export const STORAGE: ObjectSchema = {
+export const STORAGE_SCHEMA: ObjectSchema = {
   kind: 'object',
   name: 'Storage',
   description: 'Settings for the volumes on which the members store their data.',

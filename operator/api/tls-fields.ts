@@ -1,13 +1,13 @@
 /** The TLS part of the ZkCluster spec. */
-import { type Field, integer, OBJECT_NAME } from './schema.ts'
+import { type Field, integerSchema, OBJECT_NAME_SCHEMA } from './schema.ts'
 
 /** Whether clients must present a certificate. */
-export const CLIENT_AUTHS = ['need', 'want', 'none'] as const
+export const CLIENT_AUTH_MODES = ['need', 'want', 'none'] as const
 
 /** The default lifetime of the certificates that the operator issues. */
-export const CERTIFICATE_SECONDS: number = 365 * 86_400
+export const CERTIFICATE_LIFETIME_SECONDS: number = 365 * 86_400
 
-export const TLS: Field = {
+export const TLS_SCHEMA: Field = {
   kind: 'object',
   name: 'Tls',
   description:
@@ -31,7 +31,7 @@ export const TLS: Field = {
       description: 'Enables TLS for clients on port 2281.',
       fields: {
         secretName: {
-          ...OBJECT_NAME,
+          ...OBJECT_NAME_SCHEMA,
           required: true,
           description:
             'Name of a Secret with the server certificate, its key, and the CA that signs ' +
@@ -39,7 +39,7 @@ export const TLS: Field = {
         },
         clientAuth: {
           kind: 'string',
-          enum: CLIENT_AUTHS,
+          enum: CLIENT_AUTH_MODES,
           default: 'need',
           description:
             'Whether a client certificate is required (`need`), optional (`want`) or not ' +
@@ -84,7 +84,7 @@ export const TLS: Field = {
       ],
       fields: {
         secretName: {
-          ...OBJECT_NAME,
+          ...OBJECT_NAME_SCHEMA,
           description:
             'Name of a Secret with your own certificate for connections between members. Any ' +
             'program with a certificate from the CA in `ca.crt` can join the ensemble. Use a ' +
@@ -108,7 +108,7 @@ export const TLS: Field = {
             'field to a new timestamp, such as `2026-11-25T14:05:59Z`.',
         },
         lifetimeSeconds: {
-          ...integer(120, 2 * CERTIFICATE_SECONDS),
+          ...integerSchema(120, 2 * CERTIFICATE_LIFETIME_SECONDS),
           description:
             'How long the certificates that the operator issues are valid. The default is one ' +
             'year. The operator renews them after a third of their lifetime. They can therefore ' +

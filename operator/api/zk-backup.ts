@@ -1,11 +1,11 @@
 /** The kind ZkBackup. */
-import { STATE_FIELDS } from './backup-fields.ts'
-import { CONDITIONS, OBSERVED_GENERATION } from './fields.ts'
-import { column, integer, type Resource } from './schema.ts'
+import { POINT_IN_TIME_FIELDS } from './backup-fields.ts'
+import { CONDITIONS_SCHEMA, OBSERVED_GENERATION_SCHEMA } from './fields.ts'
+import { integerSchema, printerColumn, type ResourceDefinition } from './schema.ts'
 
 const COMPLETE = ".status.conditions[?(@.type=='Complete')]"
 
-export const ZK_BACKUP: Resource = {
+export const ZK_BACKUP: ResourceDefinition = {
   kind: 'ZkBackup',
   plural: 'zkbackups',
   singular: 'zkbackup',
@@ -38,22 +38,27 @@ export const ZK_BACKUP: Resource = {
     name: 'ZkBackupStatus',
     description: 'The progress of the backup, and what it contains once it is complete.',
     fields: {
-      observedGeneration: OBSERVED_GENERATION,
-      conditions: CONDITIONS,
-      ...STATE_FIELDS,
-      bytes: { ...integer(0), description: 'Compressed size of the backup, in bytes.' },
+      observedGeneration: OBSERVED_GENERATION_SCHEMA,
+      conditions: CONDITIONS_SCHEMA,
+      ...POINT_IN_TIME_FIELDS,
+      bytes: { ...integerSchema(0), description: 'Compressed size of the backup, in bytes.' },
     },
   },
   columns: [
-    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
-    column(
+    printerColumn('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
+    printerColumn(
       'Complete',
       'string',
       `${COMPLETE}.status`,
       'Whether the backup has been stored and verified.',
     ),
-    column('Zxid', 'string', '.status.zxid', 'The last transaction in the backup.'),
-    column('Status', 'string', `${COMPLETE}.message`, 'A summary of the current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
+    printerColumn('Zxid', 'string', '.status.zxid', 'The last transaction in the backup.'),
+    printerColumn('Status', 'string', `${COMPLETE}.message`, 'A summary of the current state.'),
+    printerColumn(
+      'Age',
+      'date',
+      '.metadata.creationTimestamp',
+      'Time since the object was created.',
+    ),
   ],
 }

@@ -1,44 +1,66 @@
 /** The kind ZkCluster. */
 
 import { DEFAULT_TIMES, VOTER_ID_OFFSET, VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
-import { MIGRATE_FROM, MIGRATE_RULES, MIGRATION_STATUS } from '../migration/fields.ts'
-import { ADOPT_FROM, ADOPT_RULES } from './adopt-fields.ts'
-import { AUTH, AUTH_RULE, CONFINED_RULE, TENANTS } from './auth-fields.ts'
-import { CLUSTER_AUTOSCALING, DEDICATED_RULE, LOAD } from './autoscaling-fields.ts'
-import { BACKUP, BACKUP_STATUS, RESTORE, RESTORE_RULES, RESTORE_STATUS } from './backup-fields.ts'
-import { DASHBOARD } from './dashboard-fields.ts'
+import { MIGRATE_FROM_SCHEMA, MIGRATE_RULES, MIGRATION_STATUS_SCHEMA } from '../migration/fields.ts'
+import { ADOPT_FROM_SCHEMA, ADOPT_RULES } from './adopt-fields.ts'
+import { AUTH_RULE, AUTH_SCHEMA, CONFINED_RULE, TENANTS_SCHEMA } from './auth-fields.ts'
+import { CLUSTER_AUTOSCALING_SCHEMA, DEDICATED_RULE, LOAD_SCHEMA } from './autoscaling-fields.ts'
 import {
-  CONDITIONS,
-  EXTERNAL_ENDPOINT,
-  OBSERVED_GENERATION,
-  PLACEMENT,
+  BACKUP_SCHEMA,
+  BACKUP_STATUS_SCHEMA,
+  RESTORE_RULES,
+  RESTORE_SCHEMA,
+  RESTORE_STATUS_SCHEMA,
+} from './backup-fields.ts'
+import { DASHBOARD_SCHEMA } from './dashboard-fields.ts'
+import {
+  CONDITIONS_SCHEMA,
+  EXTERNAL_ENDPOINT_SCHEMA,
+  OBSERVED_GENERATION_SCHEMA,
+  PLACEMENT_SCHEMA,
   POOL_FIELDS,
 } from './fields.ts'
-import { KERBEROS } from './kerberos-fields.ts'
+import { KERBEROS_SCHEMA } from './kerberos-fields.ts'
 import {
   CLUSTER_NAME_MAX,
-  ID_MAX,
   MAX_BUFFER_RANGE,
+  MEMBER_ID_MAX,
   POOL_NAME_MAX,
   REFUSED_CONFIG_KEYS,
   SET_ASIDE_MAX,
 } from './limits.ts'
-import { foreignList, NETWORK_POLICY, OPTIONAL_VOLUMES, POD, PROBES, UPDATE } from './pod-fields.ts'
-import { REBALANCE_CLIENTS, REBALANCE_EXEMPT, REBALANCE_STATUS } from './rebalance-fields.ts'
-import { RECOVER, RECOVERY } from './recover-fields.ts'
-import { MEMBER_RESOURCES } from './resource-fields.ts'
-import { ROOM_STATUS } from './room-fields.ts'
 import {
-  column,
-  integer,
+  foreignListSchema,
+  NETWORK_POLICY_SCHEMA,
+  OPTIONAL_VOLUMES,
+  POD_SCHEMA,
+  PROBES_SCHEMA,
+  UPDATE_SCHEMA,
+} from './pod-fields.ts'
+import {
+  REBALANCE_CLIENTS_SCHEMA,
+  REBALANCE_EXEMPT_SCHEMA,
+  REBALANCE_STATUS_SCHEMA,
+} from './rebalance-fields.ts'
+import { RECOVER_SCHEMA, RECOVERY_STATUS_SCHEMA } from './recover-fields.ts'
+import { MEMBER_RESOURCES_SCHEMA } from './resource-fields.ts'
+import { ROOM_STATUS_SCHEMA } from './room-fields.ts'
+import {
+  integerSchema,
   type NewValueRule,
   type ObjectSchema,
-  type Resource,
+  printerColumn,
+  type ResourceDefinition,
   type ValidationRule,
 } from './schema.ts'
-import { EXTRA_SERVICES, HEADLESS_SERVICE, MEMBER_SERVICES, SERVICE } from './service-fields.ts'
-import { SIZE_RULES, STORAGE } from './storage-fields.ts'
-import { TLS } from './tls-fields.ts'
+import {
+  EXTRA_SERVICES_SCHEMA,
+  HEADLESS_SERVICE_SCHEMA,
+  MEMBER_SERVICES_SCHEMA,
+  SERVICE_SCHEMA,
+} from './service-fields.ts'
+import { SIZE_RULES, STORAGE_SCHEMA } from './storage-fields.ts'
+import { TLS_SCHEMA } from './tls-fields.ts'
 import { UPGRADE_STATUS } from './upgrade-fields.ts'
 
 export function nameLengthRule(max: number): ValidationRule {
@@ -144,7 +166,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
   default: {},
   fields: {
     voters: {
-      ...integer(1, VOTERS_MAX),
+      ...integerSchema(1, VOTERS_MAX),
       default: 3,
       description:
         'Number of voting members. An ensemble of 3 voters tolerates one failure, and an ' +
@@ -159,7 +181,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'more failures than 3.',
     },
     firstId: {
-      ...integer(0, ID_MAX + 1 - VOTERS_MAX),
+      ...integerSchema(0, MEMBER_ID_MAX + 1 - VOTERS_MAX),
       description:
         'Server ID (myid) of the first voter, `<name>-0`. The other voters have consecutive ' +
         `IDs. Defaults to ${VOTER_ID_OFFSET}. You can't change this field later.`,
@@ -172,7 +194,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'the pool through a ZkObservers object that has the same name as the cluster.',
       fields: {
         replicas: {
-          ...integer(0, 20),
+          ...integerSchema(0, 20),
           description:
             'Number of observers. Leave it unset if you scale the pool with `autoscaling`, ' +
             '`kubectl scale` or a HorizontalPodAutoscaler.',
@@ -201,7 +223,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       default: 'IfNotPresent',
       description: 'The pull policy for the image.',
     },
-    imagePullSecrets: foreignList(
+    imagePullSecrets: foreignListSchema(
       'core/v1 LocalObjectReference',
       'Secrets with the credentials for pulling the image.',
     ),
@@ -224,7 +246,7 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       newValueRules: [PASSWORD_RULE],
     },
     maxBufferBytes: {
-      ...integer(MAX_BUFFER_RANGE.min, MAX_BUFFER_RANGE.max),
+      ...integerSchema(MAX_BUFFER_RANGE.min, MAX_BUFFER_RANGE.max),
       description:
         "Sets `jute.maxbuffer`, the size limit of a request and so of a znode's data, for the " +
         'members and the archiver. Defaults to 1048575. It overrides a `-Djute.maxbuffer` flag ' +
@@ -250,17 +272,17 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         '`app.kubernetes.io/name`, `instance` and `managed-by`, and all keys under ' +
         '`zkcluster.dev/`.',
     },
-    storage: STORAGE,
-    adoptFrom: ADOPT_FROM,
-    backup: BACKUP,
-    restore: RESTORE,
-    migrateFrom: MIGRATE_FROM,
-    resources: MEMBER_RESOURCES,
-    placement: PLACEMENT,
-    clientService: SERVICE,
-    memberServices: MEMBER_SERVICES,
-    headlessService: HEADLESS_SERVICE,
-    extraServices: EXTRA_SERVICES,
+    storage: STORAGE_SCHEMA,
+    adoptFrom: ADOPT_FROM_SCHEMA,
+    backup: BACKUP_SCHEMA,
+    restore: RESTORE_SCHEMA,
+    migrateFrom: MIGRATE_FROM_SCHEMA,
+    resources: MEMBER_RESOURCES_SCHEMA,
+    placement: PLACEMENT_SCHEMA,
+    clientService: SERVICE_SCHEMA,
+    memberServices: MEMBER_SERVICES_SCHEMA,
+    headlessService: HEADLESS_SERVICE_SCHEMA,
+    extraServices: EXTRA_SERVICES_SCHEMA,
     disruptionBudget: {
       kind: 'boolean',
       default: true,
@@ -269,20 +291,20 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'ensemble with a single voter gets no budget, because the budget would block every ' +
         'node drain.',
     },
-    networkPolicy: NETWORK_POLICY,
-    tls: TLS,
-    kerberos: KERBEROS,
-    auth: AUTH,
-    tenants: TENANTS,
-    probes: PROBES,
+    networkPolicy: NETWORK_POLICY_SCHEMA,
+    tls: TLS_SCHEMA,
+    kerberos: KERBEROS_SCHEMA,
+    auth: AUTH_SCHEMA,
+    tenants: TENANTS_SCHEMA,
+    probes: PROBES_SCHEMA,
     metrics: {
       kind: 'boolean',
       default: true,
       description: 'Serves Prometheus metrics at /metrics on port 7000.',
     },
-    dashboard: DASHBOARD,
-    pod: POD,
-    update: UPDATE,
+    dashboard: DASHBOARD_SCHEMA,
+    pod: POD_SCHEMA,
+    update: UPDATE_SCHEMA,
     restartedAt: {
       kind: 'string',
       format: 'date-time',
@@ -291,9 +313,9 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
         'value, such as `2026-11-25T14:05:59Z`. You can wait for the restart to finish with ' +
         '`kubectl wait --for=condition=Ready`.',
     },
-    rebalanceClients: REBALANCE_CLIENTS,
-    rebalanceExempt: REBALANCE_EXEMPT,
-    recover: RECOVER,
+    rebalanceClients: REBALANCE_CLIENTS_SCHEMA,
+    rebalanceExempt: REBALANCE_EXEMPT_SCHEMA,
+    recover: RECOVER_SCHEMA,
     paused: {
       kind: 'boolean',
       default: false,
@@ -341,7 +363,7 @@ const STATUS_MEMBER: ObjectSchema = {
   name: 'MemberStatus',
   description: 'The state that one member reports.',
   fields: {
-    id: { ...integer(0, 255), required: true, description: "The member's server ID (myid)." },
+    id: { ...integerSchema(0, 255), required: true, description: "The member's server ID (myid)." },
     pod: { kind: 'string', required: true, maxLength: 253, description: 'Name of the pod.' },
     role: {
       kind: 'string',
@@ -361,11 +383,11 @@ const STATUS_MEMBER: ObjectSchema = {
       description: 'Whether the member is in sync with the leader and serves clients.',
     },
     connections: {
-      ...integer(0),
+      ...integerSchema(0),
       description: 'Number of client connections. This value is updated about once a minute.',
     },
     utilizationPercent: {
-      ...integer(0, 100),
+      ...integerSchema(0, 100),
       description:
         "The member's CPU usage, as a percentage of the CPU that is available to it. This " +
         'value is updated about once a minute.',
@@ -376,7 +398,7 @@ const STATUS_MEMBER: ObjectSchema = {
       description: "The zxid of the member's last transaction.",
     },
     lag: {
-      ...integer(0),
+      ...integerSchema(0),
       description:
         'How many transactions the member is behind the leader. This is only reported while ' +
         'the member and the leader are in the same epoch.',
@@ -416,15 +438,15 @@ const STATUS_SET_ASIDE: ObjectSchema = {
   },
 }
 
-const COUNT = integer(0, 1000)
+const COUNT = integerSchema(0, 1000)
 
 const ZK_CLUSTER_STATUS: ObjectSchema = {
   kind: 'object',
   name: 'ZkClusterStatus',
   description: 'The state that the operator last observed.',
   fields: {
-    observedGeneration: OBSERVED_GENERATION,
-    conditions: CONDITIONS,
+    observedGeneration: OBSERVED_GENERATION_SCHEMA,
+    conditions: CONDITIONS_SCHEMA,
     summary: {
       kind: 'string',
       maxLength: 4096,
@@ -475,7 +497,7 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       maxLength: 512,
       description: 'Connect string for TLS clients, if `tls.clients` is set.',
     },
-    externalEndpoint: EXTERNAL_ENDPOINT,
+    externalEndpoint: EXTERNAL_ENDPOINT_SCHEMA,
     members: {
       kind: 'list',
       listType: 'map',
@@ -484,10 +506,10 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       description: 'The state of each voter and observer.',
       items: STATUS_MEMBER,
     },
-    load: LOAD,
-    autoscaling: CLUSTER_AUTOSCALING,
-    rebalance: REBALANCE_STATUS,
-    room: ROOM_STATUS,
+    load: LOAD_SCHEMA,
+    autoscaling: CLUSTER_AUTOSCALING_SCHEMA,
+    rebalance: REBALANCE_STATUS_SCHEMA,
+    room: ROOM_STATUS_SCHEMA,
     upgrade: UPGRADE_STATUS,
     voterMissingSince: {
       kind: 'string',
@@ -505,14 +527,14 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
         'its copy.',
       items: STATUS_SET_ASIDE,
     },
-    recovery: RECOVERY,
-    backup: BACKUP_STATUS,
-    restore: RESTORE_STATUS,
-    migration: MIGRATION_STATUS,
+    recovery: RECOVERY_STATUS_SCHEMA,
+    backup: BACKUP_STATUS_SCHEMA,
+    restore: RESTORE_STATUS_SCHEMA,
+    migration: MIGRATION_STATUS_SCHEMA,
   },
 }
 
-export const ZK_CLUSTER: Resource = {
+export const ZK_CLUSTER: ResourceDefinition = {
   kind: 'ZkCluster',
   plural: 'zkclusters',
   singular: 'zkcluster',
@@ -525,25 +547,50 @@ export const ZK_CLUSTER: Resource = {
   status: ZK_CLUSTER_STATUS,
   rules: [nameLengthRule(CLUSTER_NAME_MAX), ...NAME_RULES, SHORT_FORM_RULE, ...SIZE_RULES],
   columns: [
-    column(
+    printerColumn(
       'Ready',
       'string',
       ".status.conditions[?(@.type=='Ready')].status",
       'Whether the ensemble matches its spec.',
     ),
-    column('Voters', 'string', '.status.readyVoters', 'Number of voters that are ready.'),
-    column('Observers', 'integer', '.status.observers', 'Number of observers that are ready.'),
-    column('Leader', 'string', '.status.leader', "Name of the leader's pod."),
-    column('Version', 'string', '.status.version', 'The version that all members are running.'),
-    column('Load', 'string', '.status.load', "The current load and the autoscaler's target."),
-    column('Status', 'string', '.status.summary', 'A summary of the current state.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
+    printerColumn('Voters', 'string', '.status.readyVoters', 'Number of voters that are ready.'),
+    printerColumn(
+      'Observers',
+      'integer',
+      '.status.observers',
+      'Number of observers that are ready.',
+    ),
+    printerColumn('Leader', 'string', '.status.leader', "Name of the leader's pod."),
+    printerColumn(
+      'Version',
+      'string',
+      '.status.version',
+      'The version that all members are running.',
+    ),
+    printerColumn(
+      'Load',
+      'string',
+      '.status.load',
+      "The current load and the autoscaler's target.",
+    ),
+    printerColumn('Status', 'string', '.status.summary', 'A summary of the current state.'),
+    printerColumn(
+      'Age',
+      'date',
+      '.metadata.creationTimestamp',
+      'Time since the object was created.',
+    ),
     {
-      ...column('Endpoint', 'string', '.status.clientEndpoint', 'Connect string for clients.'),
+      ...printerColumn(
+        'Endpoint',
+        'string',
+        '.status.clientEndpoint',
+        'Connect string for clients.',
+      ),
       priority: 1,
     },
     {
-      ...column(
+      ...printerColumn(
         'Last step',
         'string',
         '.status.autoscaling[0].lastStep.message',

@@ -1,7 +1,19 @@
 /** The kind ZkNode. */
-import { CLUSTER_FIELDS, columnsAround, PATH, QUOTA, unchanged } from './auth-fields.ts'
-import { CONDITIONS, OBSERVED_GENERATION } from './fields.ts'
-import { column, integer, OBJECT_NAME, type ObjectSchema, type Resource } from './schema.ts'
+import {
+  CLUSTER_FIELDS,
+  immutableRule,
+  PATH_SCHEMA,
+  QUOTA_SCHEMA,
+  withCommonColumns,
+} from './auth-fields.ts'
+import { CONDITIONS_SCHEMA, OBSERVED_GENERATION_SCHEMA } from './fields.ts'
+import {
+  integerSchema,
+  OBJECT_NAME_SCHEMA,
+  type ObjectSchema,
+  printerColumn,
+  type ResourceDefinition,
+} from './schema.ts'
 
 const ACL_ENTRY: ObjectSchema = {
   kind: 'object',
@@ -9,7 +21,7 @@ const ACL_ENTRY: ObjectSchema = {
   description: 'An ACL entry, which grants permissions either to a ZkUser or to a scheme and ID.',
   fields: {
     user: {
-      ...OBJECT_NAME,
+      ...OBJECT_NAME_SCHEMA,
       description: 'Name of a ZkUser that is in this namespace and belongs to the same cluster.',
     },
     scheme: {
@@ -41,7 +53,7 @@ const ACL_ENTRY: ObjectSchema = {
   ],
 }
 
-export const ZK_NODE: Resource = {
+export const ZK_NODE: ResourceDefinition = {
   kind: 'ZkNode',
   plural: 'zknodes',
   singular: 'zknode',
@@ -58,7 +70,7 @@ export const ZK_NODE: Resource = {
     fields: {
       ...CLUSTER_FIELDS,
       path: {
-        ...PATH,
+        ...PATH_SCHEMA,
         required: true,
         description:
           'Path of the znode at the root of the subtree. It must not overlap with the subtree ' +
@@ -74,7 +86,7 @@ export const ZK_NODE: Resource = {
           "The ACL of the znode at `path`. Child znodes don't inherit this ACL, so clients " +
           'have to set an ACL on each znode that they create.',
       },
-      quota: QUOTA,
+      quota: QUOTA_SCHEMA,
       whenDeleted: {
         kind: 'string',
         enum: ['Retain', 'Delete'],
@@ -83,15 +95,15 @@ export const ZK_NODE: Resource = {
           'Whether the subtree and its quota are kept or deleted when you delete this object.',
       },
     },
-    rules: [unchanged('clusterNamespace'), unchanged('path')],
+    rules: [immutableRule('clusterNamespace'), immutableRule('path')],
   },
   status: {
     kind: 'object',
     name: 'ZkNodeStatus',
     description: 'The current state of the subtree.',
     fields: {
-      observedGeneration: OBSERVED_GENERATION,
-      conditions: CONDITIONS,
+      observedGeneration: OBSERVED_GENERATION_SCHEMA,
+      conditions: CONDITIONS_SCHEMA,
       path: {
         kind: 'string',
         maxLength: 512,
@@ -103,21 +115,21 @@ export const ZK_NODE: Resource = {
         description: 'The connect string for the application, with the path as its chroot.',
       },
       znodes: {
-        ...integer(0),
+        ...integerSchema(0),
         description:
           'Number of znodes in the subtree. It is only reported if the subtree has a quota.',
       },
       bytes: {
-        ...integer(0),
+        ...integerSchema(0),
         description:
           'Total size of the data in the subtree, in bytes. It is only reported if the subtree ' +
           'has a quota.',
       },
     },
   },
-  columns: columnsAround(
-    column('Path', 'string', '.spec.path', 'Path of the subtree.'),
-    column('Znodes', 'integer', '.status.znodes', 'Znodes that count towards the quota.'),
-    column('Bytes', 'integer', '.status.bytes', 'Bytes that count towards the quota.'),
+  columns: withCommonColumns(
+    printerColumn('Path', 'string', '.spec.path', 'Path of the subtree.'),
+    printerColumn('Znodes', 'integer', '.status.znodes', 'Znodes that count towards the quota.'),
+    printerColumn('Bytes', 'integer', '.status.bytes', 'Bytes that count towards the quota.'),
   ),
 }

@@ -1,11 +1,21 @@
 /** The kind ZkObservers. */
-import { AUTOSCALING_STATUS, DEDICATED_RULE, DRAIN_STATUS, LOAD } from './autoscaling-fields.ts'
-import { CONDITIONS, EXTERNAL_ENDPOINT, OBSERVED_GENERATION, POOL_FIELDS } from './fields.ts'
+import {
+  AUTOSCALING_STATUS_SCHEMA,
+  DEDICATED_RULE,
+  DRAIN_STATUS_SCHEMA,
+  LOAD_SCHEMA,
+} from './autoscaling-fields.ts'
+import {
+  CONDITIONS_SCHEMA,
+  EXTERNAL_ENDPOINT_SCHEMA,
+  OBSERVED_GENERATION_SCHEMA,
+  POOL_FIELDS,
+} from './fields.ts'
 import { POOL_NAME_MAX } from './limits.ts'
-import { column, integer, type Resource } from './schema.ts'
+import { integerSchema, printerColumn, type ResourceDefinition } from './schema.ts'
 import { NAME_RULES, nameLengthRule } from './zk-cluster.ts'
 
-export const ZK_OBSERVERS: Resource = {
+export const ZK_OBSERVERS: ResourceDefinition = {
   kind: 'ZkObservers',
   plural: 'zkobservers',
   singular: 'zkobservers',
@@ -31,7 +41,7 @@ export const ZK_OBSERVERS: Resource = {
         rules: [{ rule: 'self == oldSelf', message: 'cluster: cannot be changed' }],
       },
       replicas: {
-        ...integer(0, 20),
+        ...integerSchema(0, 20),
         default: 1,
         description: 'Number of observers. Autoscalers set it through the scale subresource.',
       },
@@ -44,39 +54,62 @@ export const ZK_OBSERVERS: Resource = {
     name: 'ZkObserversStatus',
     description: 'The state that the operator last observed.',
     fields: {
-      observedGeneration: OBSERVED_GENERATION,
-      conditions: CONDITIONS,
-      replicas: { ...integer(0, 1000), description: 'Number of observer pods that exist.' },
-      readyReplicas: { ...integer(0, 1000), description: 'Number of observers that are ready.' },
+      observedGeneration: OBSERVED_GENERATION_SCHEMA,
+      conditions: CONDITIONS_SCHEMA,
+      replicas: { ...integerSchema(0, 1000), description: 'Number of observer pods that exist.' },
+      readyReplicas: {
+        ...integerSchema(0, 1000),
+        description: 'Number of observers that are ready.',
+      },
       selector: {
         kind: 'string',
         maxLength: 1024,
         description: "Label selector for the pool's pods.",
       },
-      externalEndpoint: EXTERNAL_ENDPOINT,
+      externalEndpoint: EXTERNAL_ENDPOINT_SCHEMA,
       firstId: {
-        ...integer(0, 255),
+        ...integerSchema(0, 255),
         description: 'Server ID of the first observer. The other observers have consecutive IDs.',
       },
-      load: LOAD,
-      autoscaling: AUTOSCALING_STATUS,
-      drain: DRAIN_STATUS,
+      load: LOAD_SCHEMA,
+      autoscaling: AUTOSCALING_STATUS_SCHEMA,
+      drain: DRAIN_STATUS_SCHEMA,
     },
   },
   columns: [
-    column('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
-    column('Ready', 'integer', '.status.readyReplicas', 'Number of observers that are ready.'),
-    column('Desired', 'integer', '.spec.replicas', 'Desired number of observers.'),
-    column(
+    printerColumn('Cluster', 'string', '.spec.cluster', 'Name of the ZkCluster.'),
+    printerColumn(
+      'Ready',
+      'integer',
+      '.status.readyReplicas',
+      'Number of observers that are ready.',
+    ),
+    printerColumn('Desired', 'integer', '.spec.replicas', 'Desired number of observers.'),
+    printerColumn(
       'Membership',
       'string',
       '.spec.membership',
       'Whether the observers are listed in the dynamic configuration.',
     ),
-    column('Load', 'string', '.status.load', "The current load and the autoscaler's target."),
-    column('Scaling', 'string', '.status.autoscaling.reason', 'The state of the autoscaler.'),
-    column('Age', 'date', '.metadata.creationTimestamp', 'Time since the object was created.'),
-    column(
+    printerColumn(
+      'Load',
+      'string',
+      '.status.load',
+      "The current load and the autoscaler's target.",
+    ),
+    printerColumn(
+      'Scaling',
+      'string',
+      '.status.autoscaling.reason',
+      'The state of the autoscaler.',
+    ),
+    printerColumn(
+      'Age',
+      'date',
+      '.metadata.creationTimestamp',
+      'Time since the object was created.',
+    ),
+    printerColumn(
       'Last step',
       'string',
       '.status.autoscaling.lastStep.message',

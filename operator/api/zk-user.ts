@@ -1,16 +1,16 @@
 /** The kind ZkUser. */
 import {
   CLUSTER_FIELDS,
-  columnsAround,
-  PASSWORD,
-  PATH,
-  USER_NAME,
-  unchanged,
+  immutableRule,
+  PASSWORD_SCHEMA,
+  PATH_SCHEMA,
+  USER_NAME_SCHEMA,
+  withCommonColumns,
 } from './auth-fields.ts'
-import { CONDITIONS, OBSERVED_GENERATION } from './fields.ts'
-import { column, integer, type Resource } from './schema.ts'
+import { CONDITIONS_SCHEMA, OBSERVED_GENERATION_SCHEMA } from './fields.ts'
+import { integerSchema, printerColumn, type ResourceDefinition } from './schema.ts'
 
-export const ZK_USER: Resource = {
+export const ZK_USER: ResourceDefinition = {
   kind: 'ZkUser',
   plural: 'zkusers',
   singular: 'zkuser',
@@ -21,8 +21,8 @@ export const ZK_USER: Resource = {
     'remove users without restarting the ensemble.',
   rules: [
     {
-      rule: `self.metadata.name.size() <= ${USER_NAME.maxLength}`,
-      message: `metadata.name: at most ${USER_NAME.maxLength} characters`,
+      rule: `self.metadata.name.size() <= ${USER_NAME_SCHEMA.maxLength}`,
+      message: `metadata.name: at most ${USER_NAME_SCHEMA.maxLength} characters`,
     },
   ],
   spec: {
@@ -32,20 +32,20 @@ export const ZK_USER: Resource = {
     fields: {
       ...CLUSTER_FIELDS,
       username: {
-        ...USER_NAME,
+        ...USER_NAME_SCHEMA,
         description:
           'The login name, which defaults to the name of this object. If the ZkUser is in a ' +
           'different namespace than the cluster, it logs in as `<namespace>/<username>`. You ' +
           "can't change this field later.",
       },
-      password: PASSWORD,
+      password: PASSWORD_SCHEMA,
       paths: {
         kind: 'list',
         listType: 'atomic',
         // The number of paths is limited so that the logins of all users of a cluster, including
         // their paths, fit into one Secret.
         maxItems: 4,
-        items: { ...PATH, maxLength: 100, description: 'The path of a subtree.' },
+        items: { ...PATH_SCHEMA, maxLength: 100, description: 'The path of a subtree.' },
         description:
           "Restricts the user to these subtrees. The user can't read, change or watch other " +
           "znodes, even if an ACL would allow it. By default, the user isn't restricted. " +
@@ -62,21 +62,21 @@ export const ZK_USER: Resource = {
           'instead.',
       },
       overlapSeconds: {
-        ...integer(0, 30 * 86_400),
+        ...integerSchema(0, 30 * 86_400),
         default: 0,
         description:
           'How long the previous password remains valid after a password change, in seconds.',
       },
     },
-    rules: [unchanged('clusterNamespace'), unchanged('username')],
+    rules: [immutableRule('clusterNamespace'), immutableRule('username')],
   },
   status: {
     kind: 'object',
     name: 'ZkUserStatus',
     description: 'The current state of the user.',
     fields: {
-      observedGeneration: OBSERVED_GENERATION,
-      conditions: CONDITIONS,
+      observedGeneration: OBSERVED_GENERATION_SCHEMA,
+      conditions: CONDITIONS_SCHEMA,
       username: {
         kind: 'string',
         maxLength: 127,
@@ -94,8 +94,18 @@ export const ZK_USER: Resource = {
       },
     },
   },
-  columns: columnsAround(
-    column('User', 'string', '.status.username', 'The name to use for logging in and in ACLs.'),
-    column('Secret', 'string', '.status.secretName', 'Name of the Secret that holds the password.'),
+  columns: withCommonColumns(
+    printerColumn(
+      'User',
+      'string',
+      '.status.username',
+      'The name to use for logging in and in ACLs.',
+    ),
+    printerColumn(
+      'Secret',
+      'string',
+      '.status.secretName',
+      'Name of the Secret that holds the password.',
+    ),
   ),
 }

@@ -9,9 +9,9 @@ import { isWithin } from '../../lib/wire/paths.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { Tenant } from '../api/types.ts'
 import { anySaslUser } from '../desired/auth.ts'
-import type { Finding } from '../plan/finding.ts'
-import { no } from '../plan/finding.ts'
-import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
+import { type Application, applicationNameOf, type ZkNode, type ZkUser } from './objects.ts'
 
 /**
  * The maximum number of users in a cluster. This many fit into one Secret, even with passwords of
@@ -20,7 +20,7 @@ import { type Application, nameOf, type ZkNode, type ZkUser } from './objects.ts
 export const USERS_MAX = 500
 
 /** Maps the uid of each refused ZkUser or ZkNode to the reason for refusing it. */
-export type Refusals = ReadonlyMap<string, Finding>
+export type RefusalsByUid = ReadonlyMap<string, ConditionFinding>
 
 /**
  * Returns the entry of `spec.tenants` that applies to a namespace. Returns undefined for the
@@ -44,9 +44,12 @@ function pathsOf(cluster: ZkCluster, namespace: string): readonly string[] | und
   return namespace === cluster.meta.namespace ? [''] : findTenant(cluster, namespace)?.paths
 }
 
-function notAllowed({ meta }: ZkCluster, object: Application): Finding {
+function notAllowed({ meta }: ZkCluster, object: Application): ConditionFinding {
   const where = `spec.tenants of ZkCluster ${meta.namespace}/${meta.name}`
-  return no('NamespaceNotAllowed', `expected the namespace ${object.meta.namespace} in ${where}`)
+  return conditionFalse(
+    'NamespaceNotAllowed',
+    `expected the namespace ${object.meta.namespace} in ${where}`,
+  )
 }
 
 /** Returns the name with which a ZkUser logs in, and which ACLs use for it. */
@@ -79,10 +82,10 @@ export function allowedSubtrees(
 function refusalsOf<T extends Application>(
   objects: readonly T[],
   holds: (object: T) => boolean,
-  judge: (object: T, admitted: readonly T[]) => Finding | undefined,
-): Refusals {
+  judge: (object: T, admitted: readonly T[]) => ConditionFinding | undefined,
+): RefusalsByUid {
   const admitted: T[] = []
-  const refusals = new Map<string, Finding>()
+  const refusals = new Map<string, ConditionFinding>()
   for (const object of objects.toSorted((a, b) => Number(holds(b)) - Number(holds(a)))) {
     const refusal = judge(object, admitted)
     if (refusal === undefined) admitted.push(object)
@@ -99,24 +102,35 @@ export function refusedUsers(
   cluster: ZkCluster,
   users: readonly ZkUser[],
   holders: ReadonlySet<string>,
-): Refusals {
+): RefusalsByUid {
   const { spec } = cluster
-  const judge = (user: ZkUser, admitted: readonly ZkUser[]): Finding | undefined => {
+  const judge = (user: ZkUser, admitted: readonly ZkUser[]): ConditionFinding | undefined => {
     if (pathsOf(cluster, user.meta.namespace) === undefined) return notAllowed(cluster, user)
-    if (spec.auth === undefined) return no('AuthDisabled', 'expected spec.auth in the ZkCluster')
+    if (spec.auth === undefined)
+      return conditionFalse('AuthDisabled', 'expected spec.auth in the ZkCluster')
     if (spec.kerberos !== undefined) {
-      return no('KerberosInUse', 'the ZkCluster has spec.kerberos, so it accepts no passwords')
+      return conditionFalse(
+        'KerberosInUse',
+        'the ZkCluster has spec.kerberos, so it accepts no passwords',
+      )
     }
     const name = loginName(cluster, user)
     // Refuse the name `super`, because a SASL user with that name would pass every ACL of the
     // scheme `sasl`.
     if (name === 'super' || name === anySaslUser(spec)) {
-      return no('UserNameReserved', `${name} has a special meaning in ACLs; expected another name`)
+      return conditionFalse(
+        'UserNameReserved',
+        `${name} has a special meaning in ACLs; expected another name`,
+      )
     }
     const other = admitted.find(each => loginName(cluster, each) === name)
-    if (other !== undefined) return no('UserNameTaken', `${nameOf(other)} has the user ${name}`)
+    if (other !== undefined)
+      return conditionFalse('UserNameTaken', `${applicationNameOf(other)} has the user ${name}`)
     if (admitted.length < USERS_MAX) return undefined
-    return no('TooManyUsers', `the ZkCluster has ${USERS_MAX} users, and accepts no more`)
+    return conditionFalse(
+      'TooManyUsers',
+      `the ZkCluster has ${USERS_MAX} users, and accepts no more`,
+    )
   }
   return refusalsOf(users, user => holders.has(user.meta.uid), judge)
 }
@@ -135,7 +149,7 @@ function overlaps({ spec: a }: ZkNode, { spec: b }: ZkNode): boolean {
 export function reasonToKeepData(
   node: ZkNode,
   nodes: readonly ZkNode[],
-  refusals: Refusals,
+  refusals: RefusalsByUid,
 ): string | undefined {
   const waiting = nodes.find(
     each =>
@@ -143,20 +157,29 @@ export function reasonToKeepData(
       !(each.meta.isDeleting && each.spec.whenDeleted === 'Delete') &&
       overlaps(each, node),
   )
-  return refusals.get(node.meta.uid)?.message ?? (waiting && `${nameOf(waiting)} names it too`)
+  return (
+    refusals.get(node.meta.uid)?.message ??
+    (waiting && `${applicationNameOf(waiting)} names it too`)
+  )
 }
 
-export function refusedNodes(cluster: ZkCluster, nodes: readonly ZkNode[]): Refusals {
-  const judge = (node: ZkNode, admitted: readonly ZkNode[]): Finding | undefined => {
+export function refusedNodes(cluster: ZkCluster, nodes: readonly ZkNode[]): RefusalsByUid {
+  const judge = (node: ZkNode, admitted: readonly ZkNode[]): ConditionFinding | undefined => {
     const { path } = node.spec
     const tops = pathsOf(cluster, node.meta.namespace)
     if (tops === undefined) return notAllowed(cluster, node)
     if (!tops.some(top => isWithin(path, top))) {
       const expected = tops.length === 0 ? 'it has none' : `expected one in ${tops.join(' or ')}`
-      return no('PathNotAllowed', `${path} is not a path of this namespace; ${expected}`)
+      return conditionFalse(
+        'PathNotAllowed',
+        `${path} is not a path of this namespace; ${expected}`,
+      )
     }
     const other = admitted.find(each => overlaps(each, node))
-    return other && no('PathTaken', `${nameOf(other)} has the subtree ${other.spec.path}`)
+    return (
+      other &&
+      conditionFalse('PathTaken', `${applicationNameOf(other)} has the subtree ${other.spec.path}`)
+    )
   }
   return refusalsOf(nodes, ({ spec, status }) => status.path === spec.path, judge)
 }

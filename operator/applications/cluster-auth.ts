@@ -14,11 +14,11 @@ import { Annotation, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
 import { type Login, type Logins } from '../observe/stored-logins.ts'
 import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
-import { changed, loginsSecret } from './logins.ts'
-import { behind, type MemberPod, refreshMounts } from './members.ts'
+import { applyLoginsChange, loginsSecret } from './logins.ts'
+import { type MemberPod, membersWithOldLogins, refreshMounts } from './members.ts'
 import { isStarting } from './nodes.ts'
-import { findingOf } from './not-ready.ts'
-import { applyChanged } from './owned.ts'
+import { findingFromError } from './not-ready.ts'
+import { applyIfChanged } from './owned.ts'
 import { givenPassword, type PasswordPorts } from './passwords.ts'
 
 const OPEN: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.all }]
@@ -37,7 +37,7 @@ export interface AuthState {
  * else manages the Secret. It is also no if an earlier ZkCluster still owns the Secret, because
  * Kubernetes will delete the Secret along with that owner.
  */
-export function mayWrite(secret: Manifest | undefined, { meta }: ZkCluster): boolean {
+export function mayWriteLoginsSecret(secret: Manifest | undefined, { meta }: ZkCluster): boolean {
   if (secret === undefined) return true
   const isManaged = secret.metadata.labels?.[Label.managedBy] === FIELD_MANAGER
   return isManaged && (controllerUid(secret) ?? meta.uid) === meta.uid
@@ -57,7 +57,7 @@ export async function reconcileAuth(
   const { cluster, members, secret, nowMs } = state
   const { auth } = cluster.spec
   const [member, passwordProblem] = await memberLogin(ports, state)
-  const logins = changed(state.logins, { member, users }, nowMs)
+  const logins = applyLoginsChange(state.logins, { member, users }, nowMs)
   const mark = (key: string): string => (secret && annotationOf(secret, key)) ?? ''
   let written = secret
   const write = async (applied: string, problem: string, isClosed: boolean): Promise<void> => {
@@ -66,7 +66,7 @@ export async function reconcileAuth(
       [Annotation.authProblem]: problem,
       [Annotation.rootClosed]: String(isClosed),
     })
-    written = await applyChanged(ports.kube, cluster, wanted, written)
+    written = await applyIfChanged(ports.kube, cluster, wanted, written)
   }
   // During a migration from another ensemble, don't restrict the ACL of the root znode. If the
   // migration is rolled back, the ACL should be the same as before.
@@ -88,7 +88,7 @@ export async function reconcileAuth(
   }
   await refreshMounts(ports.kube, members, logins.revision, nowMs)
   const root = mayBeClosed ? await setRoot(state, closes) : true
-  const isDone = root === true && behind(members, logins.revision).length === 0
+  const isDone = root === true && membersWithOldLogins(members, logins.revision).length === 0
   const problem = usersProblem ?? passwordProblem ?? (typeof root === 'string' ? root : '')
   const applied = isDone ? contentHash(auth) : mark(Annotation.authApplied)
   await write(applied, problem, root === true ? closes : mayBeClosed)
@@ -108,7 +108,7 @@ async function memberLogin(
   try {
     return [{ name, password: await givenPassword(ports, meta.namespace, meta, source) }]
   } catch (error) {
-    return [member, `auth.members.password: ${findingOf(error).message}`]
+    return [member, `auth.members.password: ${findingFromError(error).message}`]
   }
 }
 

@@ -1,13 +1,13 @@
 /**
  * The finalizer of ZkNodes with `whenDeleted: Delete`. It never delays a deletion for long (see
- * DELETION_MS).
+ * DELETION_TIMEOUT_MS).
  */
 
 import { writeReadyStatus } from '../controller/write-status.ts'
-import { no } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { TreeError } from '../ports/tree-api.ts'
-import { keyOf, readNode, type ZkNode } from './objects.ts'
+import { applicationKeyOf, readNode, type ZkNode } from './objects.ts'
 
 export const FINALIZER = 'zkcluster.dev/delete-data'
 
@@ -15,13 +15,13 @@ export const FINALIZER = 'zkcluster.dev/delete-data'
  * After this time, the finalizer is removed even if data is left, so that the ZkNode's namespace
  * can be deleted.
  */
-export const DELETION_MS = 300_000
+export const DELETION_TIMEOUT_MS = 300_000
 
 async function setFinalizer(kube: KubeApi, node: ZkNode, isWanted: boolean): Promise<void> {
   const others = node.finalizers.filter(each => each !== FINALIZER)
   const finalizers = isWanted ? [...others, FINALIZER] : others
   const { uid, resourceVersion } = node.meta
-  await kube.patch(keyOf(node), { metadata: { finalizers } }, { uid, resourceVersion })
+  await kube.patch(applicationKeyOf(node), { metadata: { finalizers } }, { uid, resourceVersion })
 }
 
 /**
@@ -36,7 +36,7 @@ export async function reconcileFinalizer(
   const isWanted = holdsPath && node.spec.whenDeleted === 'Delete'
   if (isWanted === node.finalizers.includes(FINALIZER)) return node
   await setFinalizer(kube, node, isWanted)
-  const found = await kube.get(keyOf(node))
+  const found = await kube.get(applicationKeyOf(node))
   const now = found && readNode(found)
   return now?.meta.uid === node.meta.uid && !now.meta.isDeleting ? now : undefined
 }
@@ -45,10 +45,14 @@ export async function reconcileFinalizer(
  * Removes the finalizer. If the spec asks for the data to be deleted but that wasn't done,
  * `problem` gives the reason for a warning event.
  */
-export async function release(kube: KubeApi, node: ZkNode, problem?: string): Promise<void> {
+export async function removeFinalizer(
+  kube: KubeApi,
+  node: ZkNode,
+  problem?: string,
+): Promise<void> {
   if (!node.finalizers.includes(FINALIZER)) return
   if (problem !== undefined) {
-    const about = { ...keyOf(node), uid: node.meta.uid }
+    const about = { ...applicationKeyOf(node), uid: node.meta.uid }
     const message = `data may be left in ${node.spec.path}: ${problem}`
     await kube.record({ about, type: 'Warning', reason: 'DataNotDeleted', message })
   }
@@ -70,11 +74,11 @@ export async function deleteData(
 ): Promise<boolean> {
   if (!node.finalizers.includes(FINALIZER)) return true
   const message = node.spec.whenDeleted === 'Delete' ? await deletionProblem(remove) : undefined
-  if (message === undefined || nowMs - (node.deletedMs ?? 0) >= DELETION_MS) {
-    await release(kube, node, message)
+  if (message === undefined || nowMs - (node.deletedMs ?? 0) >= DELETION_TIMEOUT_MS) {
+    await removeFinalizer(kube, node, message)
     return true
   }
-  await writeReadyStatus(kube, node, no('Deleting', message), node.status, nowMs)
+  await writeReadyStatus(kube, node, conditionFalse('Deleting', message), node.status, nowMs)
   return false
 }
 

@@ -2,13 +2,13 @@
 import type { Random } from '../../lib/base/ports.ts'
 import { newPassword } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
-import { canonical, type Labels, type Manifest } from '../api/manifest.ts'
+import { canonicalJson, type Labels, type Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { jaasSection, LoginsKey, memberSections } from '../desired/auth.ts'
 import { commonLabels } from '../desired/labels.ts'
-import { ownerOf } from '../desired/manifest.ts'
+import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
-import { type Logins, STATE_KEY, storedLogins } from '../observe/stored-logins.ts'
+import { LOGINS_STATE_KEY, type Logins, storedLogins } from '../observe/stored-logins.ts'
 import { secretData } from './passwords.ts'
 
 /**
@@ -29,9 +29,9 @@ export function nextRevision({ revision }: Logins, nowMs: number): number {
 }
 
 /** Applies a change. Returns `before` itself if nothing changes. */
-export function changed(before: Logins, change: Partial<Logins>, nowMs: number): Logins {
+export function applyLoginsChange(before: Logins, change: Partial<Logins>, nowMs: number): Logins {
   const next = { ...before, ...change }
-  const isSame = before.revision > 0 && canonical(next) === canonical(before)
+  const isSame = before.revision > 0 && canonicalJson(next) === canonicalJson(before)
   return isSame ? before : { ...next, revision: nextRevision(before, nowMs) }
 }
 
@@ -54,13 +54,13 @@ export function loginsSecret(cluster: ObjectMeta, logins: Logins, annotations: L
       namespace: cluster.namespace,
       labels: commonLabels(cluster.name),
       annotations,
-      ownerReferences: [ownerOf('ZkCluster', cluster)],
+      ownerReferences: [ownerReferenceTo('ZkCluster', cluster)],
     },
     type: 'Opaque',
     data: secretData({
       [LoginsKey.members]: forClients + forMembers,
       [LoginsKey.archiver]: forMembers,
-      [STATE_KEY]: canonical(logins),
+      [LOGINS_STATE_KEY]: canonicalJson(logins),
     }),
   }
 }

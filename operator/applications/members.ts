@@ -43,7 +43,10 @@ export async function observeMembers(
 }
 
 /** Returns the members that use the logins Secret but have loaded an older revision of it. */
-export function behind(members: readonly MemberPod[], revision: number): readonly MemberPod[] {
+export function membersWithOldLogins(
+  members: readonly MemberPod[],
+  revision: number,
+): readonly MemberPod[] {
   return members.filter(({ answer }) => (answer?.loginRevision ?? revision) < revision)
 }
 
@@ -62,7 +65,7 @@ export async function refreshMounts(
   nowMs: number,
 ): Promise<void> {
   if (nowMs - revision > KUBELET_SYNC_MS) return
-  for (const { pod } of behind(members, revision)) {
+  for (const { pod } of membersWithOldLogins(members, revision)) {
     await annotate(kube, pod, { [Annotation.touchedAt]: String(nowMs) }).catch((error: unknown) => {
       if (!(error instanceof KubeError)) throw error
     })

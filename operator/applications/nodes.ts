@@ -6,16 +6,16 @@ import type { JsonObject } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import type { ZkNodeStatus } from '../api/types.ts'
-import type { Finding } from '../plan/finding.ts'
-import { no, yes } from '../plan/finding.ts'
-import { listed } from '../plan/world.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
+import { conditionFalse, conditionTrue } from '../plan/finding.ts'
+import { joinWithAnd } from '../plan/world.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import type { MemberPod } from './members.ts'
-import { findingOf } from './not-ready.ts'
+import { findingFromError } from './not-ready.ts'
 import { wasReady, type ZkNode } from './objects.ts'
-import { applyChanged, getOwned, ownedBy } from './owned.ts'
-import { limitsOf, overlappingQuota, type TenantQuotas } from './quotas.ts'
+import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned.ts'
+import { overlappingQuota, quotaLimitsOf, type TenantQuotas } from './quotas.ts'
 import type { JudgedUser } from './users.ts'
 
 export interface NodeState {
@@ -35,25 +35,25 @@ const LETTERS = { c: Perms.create, d: Perms.delete, r: Perms.read, w: Perms.writ
 /** An ACL that grants nothing. It has one entry, because members reject an empty list. */
 const CLOSED: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: 0 }]
 
-const MATCHES = yes('Applied', 'the znode and the ConfigMap match the spec')
+const MATCHES = conditionTrue('Applied', 'the znode and the ConfigMap match the spec')
 
-function limitedBy(top: string): Finding {
+function limitedBy(top: string): ConditionFinding {
   const quota = `the quota that the ZkCluster sets for ${top} counts instead of spec.quota`
-  return yes('Applied', `${MATCHES.message}; ${quota}`)
+  return conditionTrue('Applied', `${MATCHES.message}; ${quota}`)
 }
 
 /** Reconciles a ZkNode. The caller has already checked that the ZkNode may use its path. */
 export async function reconcileNode(
   state: NodeState,
   node: ZkNode,
-): Promise<readonly [Finding, ZkNodeStatus]> {
+): Promise<readonly [ConditionFinding, ZkNodeStatus]> {
   const { kube, tree, discovery } = state
   const { path, quota } = node.spec
   const before = { ...node.status, path }
   // If no leader answers, a ZkNode that was Ready stays Ready. A leader election doesn't affect the
   // ZkNode's znode.
   const unheard = (message: string) =>
-    [wasReady(node) ? MATCHES : no('ClusterNotReady', message), before] as const
+    [wasReady(node) ? MATCHES : conditionFalse('ClusterNotReady', message), before] as const
   const hosts = textAt(discovery, 'ZOOKEEPER_HOSTS')
   if (tree === undefined || hosts === undefined) {
     return unheard('waiting for the members of the ZkCluster')
@@ -65,21 +65,25 @@ export async function reconcileNode(
     const shared = top === undefined ? undefined : state.quotas.get(top)
     if (shared instanceof TreeError) throw shared
     await tree.ensure(path, acl)
-    const usage = top === undefined ? await tree.setQuota(path, quota && limitsOf(quota)) : shared
+    const usage =
+      top === undefined ? await tree.setQuota(path, quota && quotaLimitsOf(quota)) : shared
     const connectString = hosts + path
     const data = { ...discovery, ZOOKEEPER: connectString, ZOOKEEPER_CHROOT: path }
-    const found = await getOwned(kube, KINDS.configMap, node)
-    const map = { ...KINDS.configMap, metadata: ownedBy(node, found), data }
-    await applyChanged(kube, state.cluster, map, found)
-    const notFound = `no ZkUser of this cluster is accepted as ${listed(unknown)}: the ACL lacks it`
-    const problem = unknown.length > 0 ? no('UserNotFound', notFound) : usage && quotaProblem(state)
+    const found = await getOwnedObject(kube, KINDS.configMap, node)
+    const map = { ...KINDS.configMap, metadata: ownedObjectMetadata(node, found), data }
+    await applyIfChanged(kube, state.cluster, map, found)
+    const notFound = `no ZkUser of this cluster is accepted as ${joinWithAnd(unknown)}: the ACL lacks it`
+    const problem =
+      unknown.length > 0 ? conditionFalse('UserNotFound', notFound) : usage && quotaProblem(state)
     return [
       problem ?? (top === undefined ? MATCHES : limitedBy(top)),
       { path, connectString, ...usage },
     ]
   } catch (error) {
-    if (!(error instanceof TreeError)) return [findingOf(error), before]
-    return error.isUnanswered ? unheard(error.message) : [no('ZnodeRefused', error.message), before]
+    if (!(error instanceof TreeError)) return [findingFromError(error), before]
+    return error.isUnanswered
+      ? unheard(error.message)
+      : [conditionFalse('ZnodeRefused', error.message), before]
   }
 }
 
@@ -107,7 +111,7 @@ function aclOf(
   return { acl: acl.length === 0 ? CLOSED : acl, unknown }
 }
 
-const RESTARTING = no('RestartNeeded', 'waiting until all members run with spec.auth')
+const RESTARTING = conditionFalse('RestartNeeded', 'waiting until all members run with spec.auth')
 
 /**
  * Whether some members haven't restarted with `spec.auth` yet. Such members don't support the ACL
@@ -117,13 +121,13 @@ export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'me
   return cluster.spec.auth !== undefined && members.some(({ auth }) => auth === undefined)
 }
 
-function quotaProblem(state: NodeState): Finding | undefined {
+function quotaProblem(state: NodeState): ConditionFinding | undefined {
   const { auth, config } = state.cluster.spec
   const given = config['enforceQuota']
   if (given === undefined ? auth === undefined : given.trim().toLowerCase() !== 'true') {
     const expected = given === undefined ? 'spec.auth, or enforceQuota' : 'enforceQuota'
     const where = `expected ${expected}: "true" in spec.config of the ZkCluster`
-    return no('QuotaNotEnforced', `members only log writes above the quota; ${where}`)
+    return conditionFalse('QuotaNotEnforced', `members only log writes above the quota; ${where}`)
   }
   return isStarting(state) ? RESTARTING : undefined
 }

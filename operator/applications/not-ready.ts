@@ -1,17 +1,17 @@
 /** Errors that are reported in the Ready condition of a single ZkUser or ZkNode. */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import type { Finding } from '../plan/finding.ts'
-import { no } from '../plan/finding.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
 
 /**
  * Thrown when a ZkUser or ZkNode isn't ready, with the reason. It stops the work on that one
  * object, and the other objects are still processed.
  */
 export class NotReadyError extends Error {
-  readonly finding: Finding
+  readonly finding: ConditionFinding
 
-  constructor(finding: Finding) {
+  constructor(finding: ConditionFinding) {
     super(finding.message)
     this.finding = finding
   }
@@ -22,8 +22,8 @@ export class NotReadyError extends Error {
  * other error. An expected error then affects only that object. For example, a namespace that is
  * terminating or over its quota doesn't hold up the objects in other namespaces.
  */
-export function findingOf(error: unknown): Finding {
+export function findingFromError(error: unknown): ConditionFinding {
   if (error instanceof NotReadyError) return error.finding
-  if (error instanceof KubeError) return no(`Kubernetes${error.reason}`, error.message)
+  if (error instanceof KubeError) return conditionFalse(`Kubernetes${error.reason}`, error.message)
   throw error
 }

@@ -1,12 +1,12 @@
 /** Reads ZkUsers and ZkNodes. */
 
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { withDefaults } from '../api/defaults.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import type { ObjectKey } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { objectAt } from '../api/read.ts'
-import type { Resource } from '../api/schema.ts'
+import type { ResourceDefinition } from '../api/schema.ts'
 import { parseTime } from '../api/time.ts'
 import type { ZkNodeSpec, ZkNodeStatus, ZkUserSpec, ZkUserStatus } from '../api/types.ts'
 import { ZK_NODE } from '../api/zk-node.ts'
@@ -33,7 +33,10 @@ export interface Applications {
   readonly nodes: readonly ZkNode[]
 }
 
-function read<Spec, Status>(resource: Resource, object: LiveObject): Application<Spec, Status> {
+function read<Spec, Status>(
+  resource: ResourceDefinition,
+  object: LiveObject,
+): Application<Spec, Status> {
   return {
     kind: { apiVersion: object.apiVersion, kind: object.kind },
     meta: metaOf(object),
@@ -88,7 +91,7 @@ async function listOwn<T extends Application>(
   readOne: (object: LiveObject) => T,
 ): Promise<readonly T[]> {
   const lists = namespaces.map(each =>
-    unless(
+    ignoreKubeError(
       'NotFound',
       index?.list(kind, each, `${namespace}/${name}`) ?? kube.list(kind, each, ''),
     ),
@@ -98,15 +101,19 @@ async function listOwn<T extends Application>(
     .filter(object => objectAt(object, 'spec')['cluster'] === name)
     .map(readOne)
     .filter(({ meta, spec }) => (spec.clusterNamespace ?? meta.namespace) === namespace)
-    .sort((a, b) => a.meta.createdMs - b.meta.createdMs || (nameOf(a) < nameOf(b) ? -1 : 1))
+    .sort(
+      (a, b) =>
+        a.meta.createdMs - b.meta.createdMs ||
+        (applicationNameOf(a) < applicationNameOf(b) ? -1 : 1),
+    )
 }
 
 /** Names an object, as in `ZkNode apps/orders`. */
-export function nameOf({ kind, meta }: Application): string {
+export function applicationNameOf({ kind, meta }: Application): string {
   return `${kind.kind} ${meta.namespace}/${meta.name}`
 }
 
-export function keyOf({ kind, meta: { namespace, name } }: Application): ObjectKey {
+export function applicationKeyOf({ kind, meta: { namespace, name } }: Application): ObjectKey {
   return { ...kind, namespace, name }
 }
 

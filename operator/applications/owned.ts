@@ -6,7 +6,7 @@ import type { ZkCluster } from '../api/objects.ts'
 import { objectAt } from '../api/read.ts'
 import { Annotation, givenLabels, givenLabelsRecord, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER } from '../desired/names.ts'
-import { no } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
 import type { Application } from './objects.ts'
@@ -16,7 +16,7 @@ import type { Application } from './objects.ts'
  * same name as its owner. `found` is the existing object. It may come from the cache, so the write
  * fails if the object has changed since.
  */
-export function ownedBy(
+export function ownedObjectMetadata(
   { kind, meta }: Application,
   found: LiveObject | undefined,
 ): Manifest['metadata'] {
@@ -35,7 +35,7 @@ export function ownedBy(
  * NotReadyError if the object belongs to something else. An object that has lost its owner, as in a
  * restored namespace, is adopted.
  */
-export async function getOwned(
+export async function getOwnedObject(
   kube: KubeApi,
   kind: Kind,
   owner: Application,
@@ -46,10 +46,12 @@ export async function getOwned(
   const what = `${kind.kind} ${name}`
   if (found.metadata.labels?.[Label.application] !== owner.kind.kind) {
     const message = `${what} exists and does not belong to this ${owner.kind.kind}: choose another name`
-    throw new NotReadyError(no('NameTaken', message))
+    throw new NotReadyError(conditionFalse('NameTaken', message))
   }
   if (found.metadata.ownerReferences?.some(each => each.controller && each.uid !== uid) === true) {
-    throw new NotReadyError(no('ObjectDeleting', `${what} is being deleted with its earlier owner`))
+    throw new NotReadyError(
+      conditionFalse('ObjectDeleting', `${what} is being deleted with its earlier owner`),
+    )
   }
   return found
 }
@@ -59,7 +61,7 @@ export async function getOwned(
  * manifest. `found` is the existing object. The write is skipped if that object has an owner and
  * already has the wanted data, labels and annotations.
  */
-export async function applyChanged(
+export async function applyIfChanged(
   kube: KubeApi,
   cluster: ZkCluster,
   manifest: Manifest,

@@ -2,7 +2,7 @@
 
 import type { Random } from '../../lib/base/ports.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
-import { hasReplacement, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
+import { hasReplacementCharacter, plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 import { newPassword, reportNewPassword } from '../act/credentials.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS } from '../api/kinds.ts'
@@ -13,11 +13,11 @@ import type { PasswordSource } from '../api/types.ts'
 import { jaasSection } from '../desired/auth.ts'
 import { Annotation } from '../desired/labels.ts'
 import { secretText } from '../observe/stored-logins.ts'
-import { no } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
 import type { ZkUser } from './objects.ts'
-import { applyChanged, getOwned, ownedBy } from './owned.ts'
+import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned.ts'
 
 export interface PasswordPorts {
   readonly kube: KubeApi
@@ -41,7 +41,7 @@ export function secretData(texts: Labels): Labels {
  */
 function faultOf(password: string): string | undefined {
   if (password === '') return 'is empty'
-  if (hasReplacement(password) || password.includes('\0')) return 'is not text in UTF-8'
+  if (hasReplacementCharacter(password) || password.includes('\0')) return 'is not text in UTF-8'
   if (password.startsWith('\ufeff')) return 'begins with a byte order mark'
   if (/[\r\n]$/.test(password)) return 'ends with a line break, as echo and editors add one'
   if (/\p{Cc}/u.test(password)) return 'has a control character'
@@ -53,7 +53,7 @@ function faultOf(password: string): string | undefined {
 function checked(password: string, where: string): string {
   const fault = faultOf(password)
   if (fault === undefined) return password
-  throw new NotReadyError(no('PasswordInvalid', `the password at ${where} ${fault}`))
+  throw new NotReadyError(conditionFalse('PasswordInvalid', `the password at ${where} ${fault}`))
 }
 
 /** Reads a password from the user's Secret. Throws NotReadyError or KubeError. */
@@ -65,19 +65,19 @@ export async function givenPassword(
 ): Promise<string> {
   const secret = await kube.get({ ...KINDS.secret, namespace, name })
   if (secret === undefined)
-    throw new NotReadyError(no('SecretMissing', `Secret ${name} does not exist`))
+    throw new NotReadyError(conditionFalse('SecretMissing', `Secret ${name} does not exist`))
   const missing = kube.guardsPods === true && missingGuardLabels(secret.metadata, cluster)
   if (missing) {
     const expected = `expected ${missing} on Secret ${name}`
     throw new NotReadyError(
-      no('SecretNotAllowed', `this operator guards pods (guardPods): ${expected}`),
+      conditionFalse('SecretNotAllowed', `this operator guards pods (guardPods): ${expected}`),
     )
   }
   const value = secretText(secret, key)
   const password = index === undefined ? value : value?.trim().split(/[,; ]+/)[index]
   const where = index === undefined ? `the key ${key}` : `position ${index} of the key ${key}`
   if (password !== undefined) return checked(password, `${where} of Secret ${name}`)
-  throw new NotReadyError(no('SecretMissing', `Secret ${name} has nothing at ${where}`))
+  throw new NotReadyError(conditionFalse('SecretMissing', `Secret ${name} has nothing at ${where}`))
 }
 
 /**
@@ -90,7 +90,7 @@ export async function generatedPassword(
   user: ZkUser,
   username: string,
 ): Promise<string> {
-  const found = await getOwned(kube, KINDS.secret, user)
+  const found = await getOwnedObject(kube, KINDS.secret, user)
   const known = found && annotationOf(found, Annotation.rotatedAt)
   // Removing `spec.rotatedAt` doesn't rotate the password.
   const rotatedAt = user.spec.rotatedAt ?? known ?? ''
@@ -100,11 +100,14 @@ export async function generatedPassword(
   const login = { username, password }
   const wanted = {
     ...KINDS.secret,
-    metadata: { ...ownedBy(user, found), annotations: { [Annotation.rotatedAt]: rotatedAt } },
+    metadata: {
+      ...ownedObjectMetadata(user, found),
+      annotations: { [Annotation.rotatedAt]: rotatedAt },
+    },
     type: 'Opaque',
     data: secretData({ ...login, 'jaas.conf': jaasSection('Client', Object.entries(login)) }),
   }
-  await applyChanged(kube, cluster, wanted, found)
+  await applyIfChanged(kube, cluster, wanted, found)
   const { kind, meta, status } = user
   if (status.secretName === meta.name && secretText(found, 'password') === undefined) {
     await reportNewPassword(kube, kind, meta, meta.name, 'clients must read the Secret again')

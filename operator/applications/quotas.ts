@@ -8,15 +8,15 @@ import { isWithin } from '../../lib/wire/paths.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import type { NodeQuota } from '../api/types.ts'
-import type { Usage } from '../ports/tree-api.ts'
-import { type Limits, TreeError, type TreeSession } from '../ports/tree-api.ts'
+import type { QuotaUsage } from '../ports/tree-api.ts'
+import { type QuotaLimits, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import { findTenant } from './admission.ts'
 
 /**
  * Maps the path of each tenant's quota to the quota's usage, or to the error that kept the quota
  * from being set.
  */
-export type TenantQuotas = ReadonlyMap<string, Usage | TreeError | undefined>
+export type TenantQuotas = ReadonlyMap<string, QuotaUsage | TreeError | undefined>
 
 /**
  * Sets the tenants' quotas. `namespaces` lists the namespaces that have ZkUsers or ZkNodes. It is
@@ -35,10 +35,10 @@ export async function applyTenantQuotas(
     // below skips every subtree that lies inside a quota that it has already handled. So put the
     // subtrees with a quota first, and shorter paths before longer ones.
     .sort((a, b) => Number(!a.quota) - Number(!b.quota) || a.path.length - b.path.length)
-  const quotas = new Map<string, Usage | TreeError | undefined>()
+  const quotas = new Map<string, QuotaUsage | TreeError | undefined>()
   for (const { path, quota } of subtrees) {
     if ([...quotas.keys()].some(top => isWithin(path, top))) continue
-    const result = await tree.setTenantQuota(path, quota && limitsOf(quota)).catch(asTreeError)
+    const result = await tree.setTenantQuota(path, quota && quotaLimitsOf(quota)).catch(asTreeError)
     if (quota !== undefined) quotas.set(path, result)
   }
   return quotas
@@ -57,7 +57,7 @@ export function overlappingQuota(quotas: TenantQuotas, path: string): string | u
   return [...quotas.keys()].find(top => isWithin(path, top) || isWithin(top, path))
 }
 
-export function limitsOf({ znodes = -1, bytes }: NodeQuota): Limits {
+export function quotaLimitsOf({ znodes = -1, bytes }: NodeQuota): QuotaLimits {
   const size = parseQuantity(bytes) ?? -1
   return { znodes, bytes: Math.min(Math.floor(size), Number.MAX_SAFE_INTEGER) }
 }

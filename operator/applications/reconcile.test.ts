@@ -20,7 +20,7 @@ import type { Mutable } from '../controller/testing/kube.ts'
 import { SEED } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
 import { Annotation, Label, poolSelector, voterSelector } from '../desired/labels.ts'
-import { ownerOf } from '../desired/manifest.ts'
+import { ownerReferenceTo } from '../desired/manifest.ts'
 import { observeLogins } from '../observe/logins.ts'
 import { readCluster } from '../observe/resources.ts'
 import { secretText } from '../observe/stored-logins.ts'
@@ -28,7 +28,7 @@ import { HEALTHY } from '../plan/testing/cases.ts'
 import type { TreeSession } from '../ports/tree-api.ts'
 import { TreeError } from '../ports/tree-api.ts'
 import { FINALIZER } from './deletion.ts'
-import { applyChanged } from './owned.ts'
+import { applyIfChanged } from './owned.ts'
 import { secretData } from './passwords.ts'
 import { reconcileApplications } from './reconcile.ts'
 
@@ -521,7 +521,7 @@ test('an object is applied again if it has a surplus key, other values or no own
     name: 'a',
     namespace: 'apps',
     annotations: { a: 'b' },
-    ownerReferences: [ownerOf('ZkCluster', HEALTHY.cluster.meta)],
+    ownerReferences: [ownerReferenceTo('ZkCluster', HEALTHY.cluster.meta)],
   }
   const wanted = { ...KINDS.configMap, metadata, data: { a: 'b' } }
   const changes = [
@@ -532,7 +532,7 @@ test('an object is applied again if it has a surplus key, other values or no own
     { metadata: { ...metadata, annotations: {} } },
   ]
   for (const [i, change] of changes.entries()) {
-    await applyChanged(kube, HEALTHY.cluster, wanted, { ...wanted, ...change })
+    await applyIfChanged(kube, HEALTHY.cluster, wanted, { ...wanted, ...change })
     equal(mock.callCount(), i)
   }
 })

@@ -4,29 +4,29 @@
  */
 
 import type { Clock } from '../../lib/base/ports.ts'
-import { hasReason, KubeError } from '../../lib/kubernetes/errors.ts'
+import { hasErrorReason, KubeError } from '../../lib/kubernetes/errors.ts'
 import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt } from '../api/read.ts'
 import { checkingEnsemble, checkingKube, foundWork, unlessWorkFound } from '../controller/check.ts'
-import type { Result } from '../controller/queue.ts'
+import type { ReconcileResult } from '../controller/queue.ts'
 import { writeReadyStatus } from '../controller/write-status.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { readCluster } from '../observe/resources.ts'
-import type { Finding } from '../plan/finding.ts'
-import { no } from '../plan/finding.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/finding.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { findTenant, reasonToKeepData, refusedNodes } from './admission.ts'
-import { mayWrite, reconcileAuth } from './cluster-auth.ts'
-import { deleteData, FINALIZER, reconcileFinalizer, release } from './deletion.ts'
+import { mayWriteLoginsSecret, reconcileAuth } from './cluster-auth.ts'
+import { deleteData, FINALIZER, reconcileFinalizer, removeFinalizer } from './deletion.ts'
 import { readLogins } from './logins.ts'
 import { type MemberPod, observeMembers } from './members.ts'
 import { type NodeState, reconcileNode } from './nodes.ts'
-import { findingOf } from './not-ready.ts'
+import { findingFromError } from './not-ready.ts'
 import {
   type Application,
   type Applications,
@@ -86,7 +86,7 @@ export async function reconcileApplications(
   namespace: string,
   name: string,
   expectsWork: boolean = false,
-): Promise<Result> {
+): Promise<ReconcileResult> {
   const outcome: LoginsOutcome = { isWritten: false, failure: undefined }
   try {
     const checked = expectsWork
@@ -111,7 +111,7 @@ async function check(
   namespace: string,
   name: string,
   outcome: LoginsOutcome,
-): Promise<Result | undefined> {
+): Promise<ReconcileResult | undefined> {
   const { index } = ports
   if (index === undefined) return undefined
   const { cache } = index
@@ -131,13 +131,13 @@ async function runPass(
   namespace: string,
   name: string,
   outcome: LoginsOutcome,
-): Promise<Result> {
+): Promise<ReconcileResult> {
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
   // An operator that still has the RBAC permissions of an older version can't list ZkUsers and
   // ZkNodes. Its clusters must work anyway, so continue without those objects.
   const listing = await listApplications(ports, { namespace, name }).catch((error: unknown) => {
-    if (hasReason(error, 'Forbidden')) return error
+    if (hasErrorReason(error, 'Forbidden')) return error
     throw error
   })
   const objects = listing instanceof KubeError ? NONE : listing
@@ -147,7 +147,7 @@ async function runPass(
     const message = isManaged
       ? `there is no ZkCluster ${name} in ${namespace}`
       : `the operator of this namespace does not manage ${namespace}`
-    const isDone = await abandon(ports, objects, no('ClusterNotFound', message))
+    const isDone = await abandon(ports, objects, conditionFalse('ClusterNotFound', message))
     return { againMs: isDone ? undefined : AGAIN_MS.wait, failed: false }
   }
   const secret = await kube.get({ ...KINDS.secret, namespace, name: names.logins(name) })
@@ -186,7 +186,7 @@ async function each<T>(
 async function report<Status extends Application['status']>(
   { kube, clock }: ApplicationPorts,
   object: Application<unknown, Status>,
-  finding: Finding,
+  finding: ConditionFinding,
   status: Status,
 ): Promise<boolean> {
   const isWritten = await writeReadyStatus(kube, object, finding, status, clock.wallMs())
@@ -201,19 +201,19 @@ async function report<Status extends Application['status']>(
 async function abandon(
   ports: ApplicationPorts,
   { users, nodes }: Applications,
-  message: Finding,
+  message: ConditionFinding,
 ): Promise<boolean> {
   const areUsersDone = await each(users, user => report(ports, user, message, {}))
   const areNodesDone = await each(nodes, async node => {
     if (!node.meta.isDeleting) return await report(ports, node, message, node.status)
-    await release(ports.kube, node, message.message)
+    await removeFinalizer(ports.kube, node, message.message)
     return true
   })
   return areUsersDone && areNodesDone
 }
 
 function pause(ports: ApplicationPorts, { users, nodes }: Applications): Promise<boolean> {
-  const message = no('Paused', 'spec.paused of the ZkCluster is true')
+  const message = conditionFalse('Paused', 'spec.paused of the ZkCluster is true')
   const waits = (object: Application): Promise<boolean> =>
     wasReady(object) ? Promise.resolve(true) : report(ports, object, message, object.status)
   const work = [
@@ -237,7 +237,7 @@ async function serve(
   const { namespace, name } = cluster.meta
   const isRefused = listing instanceof KubeError
   const objects = isRefused ? NONE : listing
-  const isWritable = mayWrite(secret, cluster)
+  const isWritable = mayWriteLoginsSecret(secret, cluster)
   const logins = readLogins(isWritable ? secret : undefined, random)
   const members = await observeMembers(ports, cluster.meta)
   const nowMs = clock.wallMs()
@@ -320,7 +320,7 @@ async function finalizeNode(
   if (node === undefined) return true
   const reasonToKeep = reasonToKeepData(node, nodes, refusedNodes(cluster, nodes))
   if (reasonToKeep !== undefined) {
-    await release(kube, node, reasonToKeep)
+    await removeFinalizer(kube, node, reasonToKeep)
     return true
   }
   const tops = findTenant(cluster, node.meta.namespace)?.paths ?? []
@@ -337,14 +337,14 @@ async function serveNode(
   ports: ApplicationPorts,
   state: NodeState,
   seen: ZkNode,
-  refusal: Finding | undefined,
+  refusal: ConditionFinding | undefined,
 ): Promise<boolean> {
   const { kube } = ports
   let node: ZkNode | undefined
   try {
     node = await reconcileFinalizer(kube, seen, refusal === undefined)
   } catch (error) {
-    return await report(ports, seen, findingOf(error), seen.status)
+    return await report(ports, seen, findingFromError(error), seen.status)
   }
   if (node === undefined) return false
   if (refusal !== undefined) return await report(ports, node, refusal, {})

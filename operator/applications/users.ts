@@ -4,13 +4,13 @@ import type { ZkCluster } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import type { ZkUserStatus } from '../api/types.ts'
 import { type Login, type Logins } from '../observe/stored-logins.ts'
-import type { Finding } from '../plan/finding.ts'
-import { no, yes } from '../plan/finding.ts'
-import { listed } from '../plan/world.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
+import { conditionFalse, conditionTrue } from '../plan/finding.ts'
+import { joinWithAnd } from '../plan/world.ts'
 import { allowedSubtrees, loginName, refusedUsers } from './admission.ts'
 import { nextRevision } from './logins.ts'
-import { behind, type MemberPod } from './members.ts'
-import { findingOf } from './not-ready.ts'
+import { type MemberPod, membersWithOldLogins } from './members.ts'
+import { findingFromError } from './not-ready.ts'
 import { wasReady, type ZkUser } from './objects.ts'
 import { generatedPassword, givenPassword, type PasswordPorts } from './passwords.ts'
 
@@ -19,7 +19,7 @@ export interface JudgedUser {
   /** The login name, or undefined if the cluster doesn't accept the user. */
   readonly name: string | undefined
   readonly login: Login | undefined
-  readonly problem: Finding | undefined
+  readonly problem: ConditionFinding | undefined
 }
 
 export async function judgeUsers(
@@ -38,7 +38,7 @@ export async function judgeUsers(
     if (refusal !== undefined) return { user, name: undefined, login: undefined, problem: refusal }
     const name = loginName(cluster, user)
     let login = known.get(meta.uid)
-    let problem: Finding | undefined
+    let problem: ConditionFinding | undefined
     try {
       const password = await (spec.password === undefined
         ? generatedPassword(ports, cluster, user, name)
@@ -50,7 +50,7 @@ export async function judgeUsers(
     } catch (error) {
       // The new password couldn't be obtained. Keep the previous one, so that the application isn't
       // locked out while its Secret is being replaced.
-      const found = findingOf(error)
+      const found = findingFromError(error)
       problem = login
         ? { ...found, message: `${found.message}; the previous password remains valid` }
         : found
@@ -64,7 +64,7 @@ export async function judgeUsers(
       login = { ...login, subtrees, subtreesSince: nextRevision(before, nowMs) }
     }
     if (subtrees !== undefined && cluster.spec.auth?.required !== true) {
-      problem ??= no(
+      problem ??= conditionFalse(
         'NotConfined',
         'clients need not log in; expected auth.required in the ZkCluster',
       )
@@ -80,7 +80,7 @@ export async function judgeUsers(
 export function userStatus(
   { user, name, login, problem }: JudgedUser,
   members: readonly MemberPod[],
-): readonly [Finding, ZkUserStatus] {
+): readonly [ConditionFinding, ZkUserStatus] {
   const secretName = user.spec.password?.secretName ?? user.meta.name
   const status: ZkUserStatus = {
     ...(name !== undefined && { username: name }),
@@ -99,29 +99,36 @@ function delivery(
   members: readonly MemberPod[],
   login: Login | undefined,
   isKnown: boolean,
-): Finding {
-  const names = (some: readonly MemberPod[]): string => listed(some.map(({ pod }) => pod.name))
+): ConditionFinding {
+  const names = (some: readonly MemberPod[]): string => joinWithAnd(some.map(({ pod }) => pod.name))
   const answering = members.filter(({ answer }) => answer !== undefined)
   const old = answering.filter(({ auth }) => auth === undefined)
-  if (old.length > 0) return no('RestartNeeded', `members run without spec.auth: ${names(old)}`)
+  if (old.length > 0)
+    return conditionFalse('RestartNeeded', `members run without spec.auth: ${names(old)}`)
   const withoutLogins = answering.filter(({ answer }) => answer?.loginRevision === undefined)
   if (withoutLogins.length > 0) {
     const expected = 'expected the image of this operator, and no other JAAS file in pod.env'
-    return no(
+    return conditionFalse(
       'UsersNotRead',
       `members do not report their users: ${names(withoutLogins)}; ${expected}`,
     )
   }
   const lax = answering.filter(({ answer }) => answer?.confinesUsers !== true)
   if (login?.subtrees !== undefined && lax.length > 0) {
-    return no('NotConfined', `members of an older version ignore its paths: ${names(lax)}`)
+    return conditionFalse(
+      'NotConfined',
+      `members of an older version ignore its paths: ${names(lax)}`,
+    )
   }
-  const late = behind(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
+  const late = membersWithOldLogins(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
   if (late.length > 0)
-    return no('Delivering', `waiting for the password to reach these members: ${names(late)}`)
+    return conditionFalse(
+      'Delivering',
+      `waiting for the password to reach these members: ${names(late)}`,
+    )
   const isUnheard = members.some(({ isReady, answer }) => isReady && answer === undefined)
   const isServed = answering.some(({ answer }) => answer?.isServing)
   return isKnown || (isServed && !isUnheard)
-    ? yes('Accepted', 'all members accept the password')
-    : no('ClusterNotReady', 'waiting for the members of the ZkCluster')
+    ? conditionTrue('Accepted', 'all members accept the password')
+    : conditionFalse('ClusterNotReady', 'waiting for the members of the ZkCluster')
 }

@@ -6,7 +6,7 @@
  */
 import type { Clock } from '../../lib/base/ports.ts'
 import type { Kind } from '../api/kinds.ts'
-import { keyOf, type ObjectKey } from '../api/manifest.ts'
+import { type ObjectKey, objectKeyOf } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import { type KubeApi, type LiveObject, overriding } from '../ports/kube-api.ts'
 import type { Cache } from './cache.ts'
@@ -41,9 +41,10 @@ export class ApplicationIndex {
         const isOwned = cache.peek(key)?.metadata.labels?.[Label.application] !== undefined
         return isOwned ? this.get(key) : live.get(key)
       },
-      apply: manifest => this.#noting(keyOf(manifest), manifest.metadata, live.apply(manifest)),
+      apply: manifest =>
+        this.#noting(objectKeyOf(manifest), manifest.metadata, live.apply(manifest)),
       applyStatus: manifest =>
-        this.#noting(keyOf(manifest), manifest.metadata, live.applyStatus(manifest)),
+        this.#noting(objectKeyOf(manifest), manifest.metadata, live.applyStatus(manifest)),
       patch: (key, patch, only) => this.#noting(key, only, live.patch(key, patch, only)),
     })
   }
@@ -59,7 +60,7 @@ export class ApplicationIndex {
     if (store?.isWatching !== true) return await this.#live.list(kind, namespace, '')
     const found: LiveObject[] = []
     for (const cached of store.list(cluster)) {
-      const object = await this.get(keyOf(cached))
+      const object = await this.get(objectKeyOf(cached))
       // A successor with the same name must wait for the watch. Otherwise it would vanish again
       // between the events of the deletion and the creation, and its clients would be locked out.
       if (object?.metadata.uid === cached.metadata.uid) found.push(object)

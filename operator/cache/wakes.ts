@@ -1,6 +1,6 @@
 /** Decides which clusters need a pass after a change. */
 import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
-import { canonical } from '../api/manifest.ts'
+import { canonicalJson } from '../api/manifest.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { Loop, Source } from './sources.ts'
 import type { Change } from './store.ts'
@@ -24,5 +24,5 @@ export function wakesOf(source: Source, { before, after }: Change): readonly Wak
 
 function editable({ metadata }: LiveObject): string {
   const { uid, generation, deletionTimestamp, labels, annotations } = metadata
-  return canonical({ uid, generation, deletionTimestamp, labels, annotations })
+  return canonicalJson({ uid, generation, deletionTimestamp, labels, annotations })
 }

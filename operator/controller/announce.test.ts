@@ -10,7 +10,7 @@ import {
 } from '../api/types.ts'
 import {
   type Announcement,
-  announcements,
+  conditionAnnouncements,
   poolAnnouncements,
   rebalanceAnnouncements,
   roomAnnouncements,
@@ -42,7 +42,7 @@ test('a condition is announced when it turns bad, changes its reason or recovers
     ['Ready', 'True A', 'False B', ''],
   ] as const) {
     equal(
-      told(announcements(parsed(type, now), parsed(type, before))),
+      told(conditionAnnouncements(parsed(type, now), parsed(type, before))),
       expected,
       `${type}: ${before}, then ${now}`,
     )

@@ -1,7 +1,7 @@
 /** Creates Kubernetes events when conditions change, for users who only watch events. */
 import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
-import { hasEnded } from '../plan/rebalance.ts'
-import { OBSTACLES } from '../plan/scaling-obstacles.ts'
+import { hasRebalanceEnded } from '../plan/rebalance.ts'
+import { SCALING_OBSTACLES } from '../plan/scaling-obstacles.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
 /**
@@ -43,7 +43,7 @@ export type Announcement = Omit<EventRecord, 'about'>
  * Returns an event for each condition that has started to report a problem, reports it for a
  * different reason, or has recovered.
  */
-export function announcements(
+export function conditionAnnouncements(
   now: readonly Condition[],
   before: readonly Condition[],
   told: Readonly<Record<string, Condition['status']>> = REPORTED,
@@ -123,7 +123,9 @@ export function rebalanceAnnouncements(
     if (!hadBegun)
       return state === 'Moving' ? [{ type: 'Normal', reason: 'Rebalancing', message }] : []
     if (state === 'Balanced') return [{ type: 'Normal', reason: 'Rebalanced', message }]
-    return hasEnded(status) ? [{ type: 'Warning', reason: 'RebalanceStopped', message }] : []
+    return hasRebalanceEnded(status)
+      ? [{ type: 'Warning', reason: 'RebalanceStopped', message }]
+      : []
   })
 }
 
@@ -139,7 +141,7 @@ export function scalingAnnouncements(
   if (lastStep !== undefined && lastStep.time !== before?.lastStep?.time) {
     return [{ type: 'Normal', reason: 'ObserversScaled', message: lastStep.message }]
   }
-  const isNewObstacle = Object.hasOwn(OBSTACLES, reason) && reason !== before?.reason
+  const isNewObstacle = Object.hasOwn(SCALING_OBSTACLES, reason) && reason !== before?.reason
   return isNewObstacle ? [{ type: 'Warning', reason: 'ScalingLimited', message }] : []
 }
 
@@ -148,7 +150,7 @@ export function poolAnnouncements(
   now: readonly Condition[],
   before: readonly Condition[],
 ): readonly Announcement[] {
-  return announcements(now, before, REPORTED_FOR_POOLS).filter(each =>
+  return conditionAnnouncements(now, before, REPORTED_FOR_POOLS).filter(each =>
     POOL_REFUSALS.includes(each.reason),
   )
 }

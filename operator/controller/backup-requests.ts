@@ -3,20 +3,20 @@
  * independently of the steps that the operator plans for the cluster.
  */
 
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { textOfBase64 } from '../../lib/wire/base64.ts'
 import type { ActPorts } from '../act/act.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkBackup } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import type { ZkBackupStatus } from '../api/types.ts'
-import { TOKEN_KEY } from '../desired/backup.ts'
+import { ARCHIVER_TOKEN_KEY } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
 import { observeBackupRequests } from '../observe/backups.ts'
 import { backupHealth } from '../plan/backups.ts'
-import { type Finding, no, yes } from '../plan/finding.ts'
+import { type ConditionFinding, conditionFalse, conditionTrue } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { writeStatus } from './write-status.ts'
 
 function isOpen({ meta, status }: ZkBackup): boolean {
@@ -27,30 +27,33 @@ function isOpen({ meta, status }: ZkBackup): boolean {
  * Passes unfinished ZkBackups to the archiver. Returns whether the archiver is working on something
  * that a user is waiting for.
  */
-export async function serveRequests(ports: ActPorts, observed: Observed): Promise<boolean> {
+export async function serveBackupRequests(
+  ports: ActPorts,
+  observed: ObservedState,
+): Promise<boolean> {
   const { backups, nowMs } = observed
   const health = backupHealth(observed)
   const { answer, address } = backups.archiver ?? {}
   let isBusy = health?.status === 'Unknown' && address !== undefined
   for (const request of backups.requests.filter(isOpen)) {
-    const write = (finding: Finding, copy: ZkBackupStatus = {}): Promise<void> =>
+    const write = (finding: ConditionFinding, copy: ZkBackupStatus = {}): Promise<void> =>
       writeBackupStatus(ports.kube, request, finding, copy, nowMs)
     const copy = answer?.requests[request.meta.uid]
     if (copy !== undefined && copy !== null) {
       const { timeline, zxid, time, znodes, bytes } = copy
       const message = `the copy of ${zxid} is stored and verified`
-      await write(yes('Verified', message), { timeline, zxid, time, znodes, bytes })
+      await write(conditionTrue('Verified', message), { timeline, zxid, time, znodes, bytes })
     } else if (health === undefined) {
-      await write(no('NoDestination', 'the ZkCluster has no spec.backup'))
+      await write(conditionFalse('NoDestination', 'the ZkCluster has no spec.backup'))
     } else if (answer === undefined || address === undefined || health.reason === 'Stopped') {
-      await write(no(health.reason, health.message))
+      await write(conditionFalse(health.reason, health.message))
     } else {
       isBusy = true
       const refusal = copy === null ? undefined : await ask(ports, observed, address, request)
       if (refusal !== undefined)
-        await write(no('ArchiverUnheard', `the archiver refuses: ${refusal}`))
-      else if (health.status === 'False') await write(no(health.reason, health.message))
-      else await write(no('Copying', 'the archiver takes the copy, and verifies it'))
+        await write(conditionFalse('ArchiverUnheard', `the archiver refuses: ${refusal}`))
+      else if (health.status === 'False') await write(conditionFalse(health.reason, health.message))
+      else await write(conditionFalse('Copying', 'the archiver takes the copy, and verifies it'))
     }
   }
   return isBusy
@@ -58,7 +61,7 @@ export async function serveRequests(ports: ActPorts, observed: Observed): Promis
 
 async function ask(
   { kube, ensemble }: ActPorts,
-  { cluster: { meta } }: Observed,
+  { cluster: { meta } }: ObservedState,
   address: string,
   request: ZkBackup,
 ): Promise<string | undefined> {
@@ -67,18 +70,21 @@ async function ask(
     namespace: meta.namespace,
     name: names.secret(meta.name),
   })
-  const token = textOfBase64(textAt(secret, 'data', TOKEN_KEY) ?? '')
+  const token = textOfBase64(textAt(secret, 'data', ARCHIVER_TOKEN_KEY) ?? '')
   return await ensemble.requestCopy(address, token, request.meta.uid)
 }
 
 /** Refuses the ZkBackups of a cluster that doesn't exist. */
-export async function refuseRequests(
+export async function refuseBackupRequests(
   kube: KubeApi,
   namespace: string,
   cluster: string,
   nowMs: number,
 ): Promise<void> {
-  const finding = no('ClusterNotFound', `there is no ZkCluster ${cluster} in ${namespace}`)
+  const finding = conditionFalse(
+    'ClusterNotFound',
+    `there is no ZkCluster ${cluster} in ${namespace}`,
+  )
   for (const request of (await observeBackupRequests(kube, namespace, cluster)).filter(isOpen)) {
     await writeBackupStatus(kube, request, finding, {}, nowMs)
   }
@@ -92,7 +98,7 @@ export async function refuseRequests(
 async function writeBackupStatus(
   kube: KubeApi,
   request: ZkBackup,
-  finding: Finding,
+  finding: ConditionFinding,
   copy: ZkBackupStatus,
   nowMs: number,
 ): Promise<void> {
@@ -103,5 +109,5 @@ async function writeBackupStatus(
     ['Ready', finding],
   ])
   const written = writeStatus(kube, { ...request, kind: KINDS.backup }, findings, copy, nowMs)
-  await unless('NotFound', unless('Conflict', written))
+  await ignoreKubeError('NotFound', ignoreKubeError('Conflict', written))
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
-import { selects } from '../api/selectors.ts'
+import { selectorMatches } from '../api/selectors.ts'
 import { assertHealthy, SEED, settled } from './testing/story.ts'
 import { TestWorld } from './testing/world.ts'
 
@@ -55,6 +55,6 @@ test('a Service that selects memberLabels reaches the members, but not the archi
   world.nodes.add(8, 8, 8)
   ok(await world.settle())
   const pods = world.kube.all('Pod').map(pod => pod.metadata)
-  const selected = pods.filter(({ labels }) => selects({ matchLabels: PULSAR }, labels))
+  const selected = pods.filter(({ labels }) => selectorMatches({ matchLabels: PULSAR }, labels))
   deepEqual([pods.length, selected.map(({ name }) => name)], [4, ['zk-0', 'zk-1', 'zk-2']])
 })

@@ -12,7 +12,7 @@ import { readCredentials } from '../act/credentials.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import { isChange } from '../plan/steps.ts'
+import { isChangingStep } from '../plan/steps.ts'
 import type { TestWatches } from './testing/watches.ts'
 import { TestWorld } from './testing/world.ts'
 
@@ -244,7 +244,7 @@ test('random histories end with a healthy cluster', async () => {
   let changes = 0
   for (const seed of SEEDS) {
     const world = await run(seed)
-    changes += world.plans.filter(plan => isChange(plan.step)).length
+    changes += world.plans.filter(plan => isChangingStep(plan.step)).length
     equal(world.condition('Ready')['status'], 'True')
     equal(world.condition('MembersAligned')['status'], 'True')
     equal(world.condition('ConfigurationApplied')['status'], 'True')

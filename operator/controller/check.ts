@@ -4,7 +4,7 @@
  * abandoned, and the pass starts again with live reads. A stale cache can thus delay a step, but
  * never cause one.
  */
-import { keyOf } from '../api/manifest.ts'
+import { objectKeyOf } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
@@ -43,7 +43,7 @@ export function checkingKube(live: KubeApi, cache: Pick<KubeApi, 'get' | 'list'>
     list: (kind, namespace, selector) => cache.list(kind, namespace, selector),
     eventsAbout: about => live.eventsAbout(about),
     applyStatus: async manifest => {
-      const known = (await cache.get(keyOf(manifest))) ?? foundWork()
+      const known = (await cache.get(objectKeyOf(manifest))) ?? foundWork()
       const [now, before] = [objectAt(manifest, 'status'), objectAt(known, 'status')]
       // `bytes` is the usage of a ZkNode's quota.
       if (isDifferentBesideFigures({ ...now, bytes: 0 }, { ...before, bytes: 0 })) foundWork()

@@ -6,9 +6,9 @@ import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import { awaitedMembers, DELIVERY_MS } from '../plan/certificates.ts'
+import { awaitedMembers, SECRET_DELIVERY_MS } from '../plan/certificates.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 
 /**
  * The annotation's value changes at most this often. Every change of a pod triggers another
@@ -21,7 +21,7 @@ const REPEAT_MS = 5000
  * certificates. Errors from the API server are ignored, because a pod without the annotation just
  * gets the certificates later.
  */
-export async function deliverCertificates(kube: KubeApi, observed: Observed): Promise<void> {
+export async function deliverCertificates(kube: KubeApi, observed: ObservedState): Promise<void> {
   const {
     cluster: { meta, spec },
     certificates,
@@ -30,7 +30,7 @@ export async function deliverCertificates(kube: KubeApi, observed: Observed): Pr
   } = observed
   const members = awaitedMembers(observed).filter(pod => pod.answer !== undefined)
   const changedMs = certificates?.members?.changedMs ?? 0
-  if (spec.paused || members.length === 0 || nowMs - changedMs > DELIVERY_MS) return
+  if (spec.paused || members.length === 0 || nowMs - changedMs > SECRET_DELIVERY_MS) return
   const marks = { [Annotation.touchedAt]: formatTime(nowMs - ((nowMs - changedMs) % REPEAT_MS)) }
   for (const { name, uid } of [...members, ...(backups.archiver?.pods ?? [])]) {
     try {

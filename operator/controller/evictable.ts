@@ -9,12 +9,15 @@ import { KINDS } from '../api/kinds.ts'
 import { Annotation } from '../desired/labels.ts'
 import { volumeName } from '../desired/names.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 
 /**
  * Annotates the pods. A failure only delays a scale-down, and the next reconciliation tries again.
  */
-export async function markEvictable(kube: KubeApi, { cluster, pods }: Observed): Promise<void> {
+export async function markEvictable(
+  kube: KubeApi,
+  { cluster, pods }: ObservedState,
+): Promise<void> {
   const { meta, spec } = cluster
   if (spec.paused || meta.isDeleting) return
   const marks = { [Annotation.disposableVolumes]: `data,${volumeName(spec, 'log')}` }

@@ -4,7 +4,7 @@
  * compared: each operator measures the time since the object last changed.
  */
 import type { Alarm, Clock, Log, Timers } from '../../lib/base/ports.ts'
-import { hasReason } from '../../lib/kubernetes/errors.ts'
+import { hasErrorReason } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels } from '../api/manifest.ts'
 import { numberAt, textAt } from '../api/read.ts'
@@ -123,7 +123,7 @@ export class Lease {
     try {
       await this.#write(found, holder)
     } catch (error) {
-      if (hasReason(error, 'Conflict')) return
+      if (hasErrorReason(error, 'Conflict')) return
       throw error
     }
     if (this.#isStopped) return

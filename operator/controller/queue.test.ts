@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Alarm, Timers } from '../../lib/base/ports.ts'
 import { TestRandom } from '../../lib/base/testing/random.ts'
-import { Queue, type Result } from './queue.ts'
+import { type ReconcileResult, WorkQueue } from './queue.ts'
 
 /** A clock that the test advances. */
 class TestTime implements Timers {
@@ -40,17 +40,17 @@ class TestTime implements Timers {
 
 interface Bench {
   readonly time: TestTime
-  readonly queue: Queue
+  readonly queue: WorkQueue
   readonly seen: string[]
 }
 
 function bench(
-  work: (name: string, seen: number) => Result | Promise<Result>,
+  work: (name: string, seen: number) => ReconcileResult | Promise<ReconcileResult>,
   isApiBusy: boolean = true,
 ): Bench {
   const time = new TestTime()
   const seen: string[] = []
-  const queue = new Queue({
+  const queue = new WorkQueue({
     clock: { wallMs: () => time.nowMs, monotonicMs: () => time.nowMs },
     timers: time,
     random: new TestRandom(1),
@@ -67,7 +67,7 @@ function bench(
   return { time, queue, seen }
 }
 
-const DONE: Result = { againMs: undefined, failed: false }
+const DONE: ReconcileResult = { againMs: undefined, failed: false }
 
 test('a name that is added several times is reconciled once', async () => {
   const { time, queue, seen } = bench(() => DONE)
@@ -78,7 +78,7 @@ test('a name that is added several times is reconciled once', async () => {
 })
 
 test('a name added during its reconciliation runs again afterwards, never concurrently', async () => {
-  const { promise, resolve } = Promise.withResolvers<Result>()
+  const { promise, resolve } = Promise.withResolvers<ReconcileResult>()
   const { time, queue, seen } = bench((_name, count) => (count === 1 ? promise : DONE))
   queue.add('a')
   await time.pass(50)
@@ -117,7 +117,7 @@ test('a delayed name runs on time, or earlier if it is added again', async () =>
 })
 
 test('a stopped queue accepts nothing and waits for work in progress', async () => {
-  const { promise, resolve } = Promise.withResolvers<Result>()
+  const { promise, resolve } = Promise.withResolvers<ReconcileResult>()
   const { time, queue, seen } = bench(() => promise)
   queue.add('a')
   await time.pass(10)
@@ -135,7 +135,7 @@ test('a stopped queue accepts nothing and waits for work in progress', async () 
 test('the number of concurrent reconciliations is limited', async () => {
   const ends: (() => void)[] = []
   const { time, queue, seen } = bench(() => {
-    const { promise, resolve } = Promise.withResolvers<Result>()
+    const { promise, resolve } = Promise.withResolvers<ReconcileResult>()
     ends.push(() => resolve({ againMs: undefined, failed: false }))
     return promise
   })
@@ -192,7 +192,7 @@ test('after a success, a rejection gets the first back-off again', async () => {
 })
 
 test('clusters that wait for their members do not use up the workers', async () => {
-  const { time, queue, seen } = bench(() => Promise.withResolvers<Result>().promise, false)
+  const { time, queue, seen } = bench(() => Promise.withResolvers<ReconcileResult>().promise, false)
   for (const name of ['a', 'b', 'c', 'd']) queue.add(name)
   await time.pass(1000)
   deepEqual(seen, ['a@0', 'b@10', 'c@20', 'd@30'])

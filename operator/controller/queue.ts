@@ -30,10 +30,10 @@ interface QueueOptions {
    */
   readonly isApiBusy: () => boolean
   /** `expectsWork` is true for an urgent cluster, and after a pass that has failed or has more. */
-  readonly work: (name: string, expectsWork: boolean) => Promise<Result>
+  readonly work: (name: string, expectsWork: boolean) => Promise<ReconcileResult>
 }
 
-export interface Result {
+export interface ReconcileResult {
   /**
    * The delay until the next reconciliation, unless an event comes first. If undefined, the cluster
    * is reconciled only at its next event. After a failure, the back-off applies instead.
@@ -49,7 +49,7 @@ export interface Result {
   readonly hasMore?: boolean
 }
 
-export class Queue {
+export class WorkQueue {
   readonly #options: QueueOptions
   /** The names of the clusters that are due for reconciliation now, in order. */
   readonly #due = new Set<string>()
@@ -64,7 +64,7 @@ export class Queue {
   #lanes = [this.#prompt, this.#due, this.#settled]
   /** The clusters that a user has edited, or that were settled until their latest event. */
   readonly #urgent = new Set<string>()
-  readonly #last = new Map<string, Result>()
+  readonly #last = new Map<string, ReconcileResult>()
   readonly #later = new Map<string, { readonly atMs: number; readonly alarm: Alarm }>()
   /**
    * The names of the clusters that are being reconciled. Each has a promise that resolves when its
@@ -170,7 +170,7 @@ export class Queue {
     this.#busy.set(name, done)
   }
 
-  #end(name: string, result: Result, wasUrgent: boolean): void {
+  #end(name: string, result: ReconcileResult, wasUrgent: boolean): void {
     const { againMs, failed, isSettled, hasMore } = result
     this.#busy.delete(name)
     if (againMs === undefined && !failed) this.#last.delete(name)

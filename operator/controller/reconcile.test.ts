@@ -3,14 +3,14 @@
 import { deepEqual, equal, ok, partialDeepStrictEqual, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import { act } from '../act/act.ts'
+import { executeStep } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
 import { writeCertificates } from '../act/certificates.ts'
 import { shedClients } from '../act/shed.ts'
 import { missingGuardLabels } from '../api/guard-labels.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { secretData } from '../applications/passwords.ts'
-import { desire } from '../desired/desired.ts'
+import { buildDesiredState } from '../desired/desired.ts'
 import { Annotation, voterSelector } from '../desired/labels.ts'
 import { testCluster, testInput } from '../desired/testing/input.ts'
 import { askMember } from '../observe/members.ts'
@@ -36,7 +36,7 @@ import {
 } from '../plan/testing/cases.ts'
 import { type KubeApi } from '../ports/kube-api.ts'
 import type { ObservedClaim } from '../ports/observed.ts'
-import { type Observed } from '../ports/observed.ts'
+import { type ObservedState } from '../ports/observed.ts'
 import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
@@ -106,7 +106,7 @@ test('steps on a claim leave the marks that the next pass reads, and spare its s
   const found = add(KINDS.claim, 'data-zk-1', { labels: voterSelector('zk') })
   const ref = { name: 'data-zk-1', uid: found.metadata.uid, id: 2, requested: '9Gi' }
   const leaves = async (step: Step, expected: Partial<ObservedClaim>) => {
-    await act(ports, step, CLUSTER)
+    await executeStep(ports, step, CLUSTER)
     partialDeepStrictEqual(readClaim(found, 'zk'), expected)
   }
   const marking = { claims: [ref], set: undefined, message: '' }
@@ -131,7 +131,11 @@ test('steps on a claim leave the marks that the next pass reads, and spare its s
     { restartedFor: { size: '9Gi', podUid: 'p' } },
   )
   await rejects(
-    act(ports, { step: 'deleteClaim', claim: { ...ref, uid: 'earlier' }, message: '' }, CLUSTER),
+    executeStep(
+      ports,
+      { step: 'deleteClaim', claim: { ...ref, uid: 'earlier' }, message: '' },
+      CLUSTER,
+    ),
   )
   ok(kube.find('PersistentVolumeClaim', ref.name))
 })
@@ -139,7 +143,7 @@ test('steps on a claim leave the marks that the next pass reads, and spare its s
 test('a set is not applied over a later change or with too little memory, and goes without its pods', async t => {
   const { ports, kube } = bare()
   const setWith = (memory: string) =>
-    desire(testInput(testCluster({ resources: { limits: { memory } } }))).voterSet(3)
+    buildDesiredState(testInput(testCluster({ resources: { limits: { memory } } }))).voterSet(3)
   const present = setWith('512M')
   const { metadata } = kube.create(present)
   await rejects(applyAll(kube, { objects: [setWith('512m')] }), /memory limit of 512m/)
@@ -147,7 +151,7 @@ test('a set is not applied over a later change or with too little memory, and go
     reason: 'Conflict',
   })
   const removal = t.mock.method(kube, 'remove')
-  await act(ports, { step: 'releasePods', set: metadata, present, message: '' }, CLUSTER)
+  await executeStep(ports, { step: 'releasePods', set: metadata, present, message: '' }, CLUSTER)
   deepEqual(removal.mock.calls[0]?.arguments[2], { orphan: true })
 })
 
@@ -155,8 +159,8 @@ test('the autoscaler does not overwrite a later change of its pool', async () =>
   const { ports, add } = bare()
   const found = add(KINDS.pool, 'p')
   const step = { step: 'scalePool', ...found.metadata, pool: 'p', message: '' } as const
-  await act(ports, { ...step, replicas: 4 }, CLUSTER)
-  await rejects(act(ports, { ...step, replicas: 5 }, CLUSTER), { reason: 'Conflict' })
+  await executeStep(ports, { ...step, replicas: 4 }, CLUSTER)
+  await rejects(executeStep(ports, { ...step, replicas: 5 }, CLUSTER), { reason: 'Conflict' })
   equal(found.spec?.['replicas'], 4)
 })
 
@@ -222,7 +226,7 @@ test('a member that has taken over the address of another pod is not heard', asy
 
 /** The objects that `work` patches in a healthy cluster with these edits. */
 async function patchedBy(
-  work: (kube: KubeApi, observed: Observed) => Promise<unknown>,
+  work: (kube: KubeApi, observed: ObservedState) => Promise<unknown>,
   ...edits: readonly Edit[]
 ): Promise<string> {
   const { kube } = bare()
@@ -402,7 +406,7 @@ test('a claim records when it was asked to grow', async () => {
     Object.assign(found.metadata, patch['metadata'])
   }
   const askedFor = { size: '9Gi', atMs: 5000 }
-  await act(
+  await executeStep(
     ports,
     { step: 'growClaim', claim: { ...found.metadata, id: 1 }, ...askedFor, message: '' },
     CLUSTER,
@@ -435,7 +439,7 @@ test('a recovery reaches its member with the voters and the token, and a refusal
   const { mock } = t.mock.method(ports.ensemble, 'recover', async () => 'no')
   const member = { name: 'zk-1', uid: 'u', address: 'there', isReady: false }
   await rejects(
-    act(ports, { step: 'recover', member, voters: [2], token: 't', message: '' }, CLUSTER),
+    executeStep(ports, { step: 'recover', member, voters: [2], token: 't', message: '' }, CLUSTER),
     { reason: 'RecoverRefused' },
   )
   deepEqual(mock.calls[0]?.arguments, ['there', { digest: 'super:x' }, [2], 't'])

@@ -1,31 +1,36 @@
 /** One reconciliation: observe, plan, act, write the status. */
 
 import type { Log } from '../../lib/base/ports.ts'
-import { BudgetError, hasReason, KubeError, REFUSALS } from '../../lib/kubernetes/errors.ts'
-import { type ActPorts, act, StepError } from '../act/act.ts'
+import {
+  BudgetError,
+  hasErrorReason,
+  KubeError,
+  PERMANENT_ERROR_REASONS,
+} from '../../lib/kubernetes/errors.ts'
+import { type ActPorts, executeStep, StepError } from '../act/act.ts'
 import { applyAll } from '../act/apply.ts'
 import { shedClients } from '../act/shed.ts'
-import { hasFields, keyOf } from '../api/manifest.ts'
+import { hasFields, objectKeyOf } from '../api/manifest.ts'
 import type { Condition, ZkClusterStatus } from '../api/types.ts'
 import type { Cache } from '../cache/cache.ts'
-import type { Desired } from '../desired/desired.ts'
+import type { DesiredState } from '../desired/desired.ts'
 import { givenLabels } from '../desired/labels.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
-import { observe } from '../observe/observe.ts'
-import { observeSameNamed } from '../observe/same-named.ts'
-import { nextLookMs } from '../plan/autoscale.ts'
+import { observeCluster } from '../observe/observe.ts'
+import { observeSameNamedObjects } from '../observe/same-named.ts'
+import { nextAutoscaleCheckMs } from '../plan/autoscale.ts'
 import type { StepFailure } from '../plan/conditions.ts'
-import { drainOf } from '../plan/drain-observers.ts'
+import { planObserverDrain } from '../plan/drain-observers.ts'
 import { allObjects, neededKeys } from '../plan/name-taken.ts'
-import { type Plan, plan } from '../plan/plan.ts'
-import { rebalancings } from '../plan/rebalance.ts'
+import { type Plan, planNextStep } from '../plan/plan.ts'
+import { planRebalancing } from '../plan/rebalance.ts'
 import { clusterStatus } from '../plan/status.ts'
-import { isChange, type Step } from '../plan/steps.ts'
-import { applicable, outdatedManifests, setGenerations } from '../plan/world.ts'
-import type { Observed } from '../ports/observed.ts'
+import { isChangingStep, type Step } from '../plan/steps.ts'
+import { outdatedManifests, setGenerations, withoutTakenNames } from '../plan/world.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { takeTurn, withUpgrade } from '../upgrades/take-turn.ts'
-import { refuseRequests, serveRequests } from './backup-requests.ts'
+import { refuseBackupRequests, serveBackupRequests } from './backup-requests.ts'
 import {
   checkingEnsemble,
   checkingKube,
@@ -36,7 +41,7 @@ import {
 import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
-import type { Result } from './queue.ts'
+import type { ReconcileResult } from './queue.ts'
 import { POD_RETRY_MS, retryRefusedPods } from './retry-pods.ts'
 import {
   isDifferentBesideFigures,
@@ -98,7 +103,7 @@ export async function reconcile(
   namespace: string,
   name: string,
   expectsWork: boolean = false,
-): Promise<Result> {
+): Promise<ReconcileResult> {
   const { cache, ports } = controller
   if (cache !== undefined && !expectsWork) {
     const checking: ActPorts = {
@@ -114,14 +119,18 @@ export async function reconcile(
   return await runPass({ ...controller, isCheck: false }, namespace, name)
 }
 
-async function runPass(controller: Pass, namespace: string, name: string): Promise<Result> {
+async function runPass(
+  controller: Pass,
+  namespace: string,
+  name: string,
+): Promise<ReconcileResult> {
   const { ports, settings, clock, loginFailures } = controller
   const beganMs = clock.monotonicMs()
   const observing = { ...ports, clock, loginFailures }
-  const seen = await observe(observing, namespace, name).catch(async (error: unknown) => {
+  const seen = await observeCluster(observing, namespace, name).catch(async (error: unknown) => {
     // Report this in the status, because missing permissions don't fix themselves and users don't
     // read the operator's log.
-    if (hasReason(error, ...REFUSALS)) {
+    if (hasErrorReason(error, ...PERMANENT_ERROR_REASONS)) {
       if (controller.isCheck) foundWork()
       const what = `the operator cannot observe the cluster: ${error.message}`
       await reportUnobservable(ports.kube, namespace, name, error, what, clock.wallMs()).catch(
@@ -134,17 +143,17 @@ async function runPass(controller: Pass, namespace: string, name: string): Promi
     controller.refreshed.delete(`${namespace}/${name}`)
     controller.figures.delete(`${namespace}/${name}`)
     controller.onGone?.(namespace, name)
-    await refuseRequests(ports.kube, namespace, name, clock.wallMs())
+    await refuseBackupRequests(ports.kube, namespace, name, clock.wallMs())
     const isOver = await stopOrphans(ports.kube, namespace, name, clock.wallMs())
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
   const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings, ports.kube)
-  const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(keyOf)]
-  const observed = await observeSameNamed(ports.kube, seen, keys)
+  const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(objectKeyOf)]
+  const observed = await observeSameNamedObjects(ports.kube, seen, keys)
   let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
   // Skip the periodic `refresh` if Kubernetes has refused a step. The refresh applies all objects
   // again, so it would be refused too.
-  const isIdle = !isChange(decided.step) && failure === undefined
+  const isIdle = !isChangingStep(decided.step) && failure === undefined
   const isCurrent = await unlessConflict(async () => {
     if (isIdle) failure = await refresh(controller, observed, decided)
   })
@@ -155,8 +164,8 @@ async function runPass(controller: Pass, namespace: string, name: string): Promi
   controller.onStatus?.(namespace, name, status)
   const pools = desired.pools.map(({ pool }) => pool.resource)
   const moves = [
-    ...(rebalancings(observed, decided) ?? []),
-    ...pools.flatMap(pool => drainOf(observed, pool) ?? []),
+    ...(planRebalancing(observed, decided) ?? []),
+    ...pools.flatMap(pool => planObserverDrain(observed, pool) ?? []),
   ]
   let isRefused = false
   let hasNewLimits = false
@@ -179,13 +188,13 @@ async function runPass(controller: Pass, namespace: string, name: string): Promi
   await deliverCertificates(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten && !hasNewLimits
   const pauseMs = isDone ? againMs(decided, failure) : AGAIN_MS.change
-  const isCopying = await serveRequests(ports, observed)
+  const isCopying = await serveBackupRequests(ports, observed)
   const isBusy = isCopying || status.room?.limits !== undefined || moves.some(each => each.isActive)
   const afterMs = Math.min(
     pauseMs,
     isRefused ? POD_RETRY_MS : pauseMs,
     isBusy ? AGAIN_MS.wait : pauseMs,
-    ...pools.map(pool => nextLookMs(observed, pool)),
+    ...pools.map(pool => nextAutoscaleCheckMs(observed, pool)),
   )
   const isSettled = isDone && isAtRest(decided) && !isBusy
   return { againMs: afterMs, failed, isSettled, hasMore: pauseMs === AGAIN_MS.change }
@@ -197,7 +206,7 @@ async function runPass(controller: Pass, namespace: string, name: string): Promi
  */
 async function writeAllStatuses(
   controller: Controller,
-  observed: Observed,
+  observed: ObservedState,
   decided: Plan,
   status: ZkClusterStatus,
 ): Promise<boolean> {
@@ -205,7 +214,7 @@ async function writeAllStatuses(
     await writeStatuses(controller, observed, decided, status)
     return true
   } catch (error) {
-    if (!hasReason(error, 'Invalid')) throw error
+    if (!hasErrorReason(error, 'Invalid')) throw error
     const { namespace, name } = observed.cluster.meta
     const way = 'expected the CustomResourceDefinitions that came with the operator'
     const what = `the status cannot be written, ${way}: ${error.message}`
@@ -231,15 +240,15 @@ interface Outcome {
  */
 async function decideAndAct(
   controller: Pass,
-  observed: Observed,
-  desired: Desired,
+  observed: ObservedState,
+  desired: DesiredState,
   beganMs: number,
 ): Promise<Outcome> {
   const refused = new Set<string>()
   let refusal: StepFailure | undefined
   for (;;) {
-    const decided = plan(observed, desired, refused)
-    if (controller.isCheck && isChange(decided.step)) foundWork()
+    const decided = planNextStep(observed, desired, refused)
+    if (controller.isCheck && isChangingStep(decided.step)) foundWork()
     const failure = await tryToAct(controller, decided, observed, beganMs)
     const canBeSkipped = isRefusal(failure) && decided.isSkippable
     if (!canBeSkipped) {
@@ -252,7 +261,7 @@ async function decideAndAct(
 }
 
 function isRefusal(failure: StepFailure | undefined): failure is StepFailure {
-  return REFUSALS.some(reason => failure?.reason === `Kubernetes${reason}`)
+  return PERMANENT_ERROR_REASONS.some(reason => failure?.reason === `Kubernetes${reason}`)
 }
 
 /**
@@ -264,14 +273,16 @@ async function unlessConflict(work: () => Promise<void>): Promise<boolean> {
     await work()
     return true
   } catch (error) {
-    if (!hasReason(error, 'Conflict', 'NotFound')) throw error
+    if (!hasErrorReason(error, 'Conflict', 'NotFound')) throw error
     return false
   }
 }
 
 function againMs(decided: Plan, failure: StepFailure | undefined): number {
   if (isAtRest(decided)) return AGAIN_MS.rest
-  return isChange(decided.step) && failure?.isTransient !== true ? AGAIN_MS.change : AGAIN_MS.wait
+  return isChangingStep(decided.step) && failure?.isTransient !== true
+    ? AGAIN_MS.change
+    : AGAIN_MS.wait
 }
 
 function isAtRest({ step }: Plan): boolean {
@@ -292,13 +303,13 @@ const NEED_FRESH_OBSERVATION: readonly Step['step'][] = ['restartPod', 'passLead
 async function tryToAct(
   { ports, log, clock }: Controller,
   { step, rule }: Plan,
-  observed: Observed,
+  observed: ObservedState,
   beganMs: number,
 ): Promise<StepFailure | undefined> {
   const { meta } = observed.cluster
   const facts = { namespace: meta.namespace, cluster: meta.name, rule, step: step.step }
   try {
-    if (isChange(step)) log.info('step', { ...facts, why: step.message })
+    if (isChangingStep(step)) log.info('step', { ...facts, why: step.message })
     const seconds = Math.round((clock.monotonicMs() - beganMs) / 1000)
     if (seconds > OBSERVATION_SECONDS_MAX && NEED_FRESH_OBSERVATION.includes(step.step)) {
       throw new StepError(
@@ -306,7 +317,7 @@ async function tryToAct(
         `it took ${seconds} s to observe the cluster, and other members may be down by now`,
       )
     }
-    await act(ports, step, { ...meta, givenLabels: givenLabels(observed.cluster.spec) })
+    await executeStep(ports, step, { ...meta, givenLabels: givenLabels(observed.cluster.spec) })
     return undefined
   } catch (error) {
     if (!(error instanceof KubeError) && !(error instanceof StepError)) throw error
@@ -326,9 +337,10 @@ async function tryToAct(
 
 /**
  * Periodically applies all objects again. This undoes other people's edits of the fields that the
- * operator owns. The planner notices such edits by itself only for the kinds in COUNTED_KINDS.
- * Applying an unchanged object is harmless, because the API server then writes nothing. But it
- * costs a request, so a check skips the refresh if the cache shows that no object has been edited.
+ * operator owns. The planner notices such edits by itself only for the kinds in
+ * KINDS_TRACKED_BY_GENERATION. Applying an unchanged object is harmless, because the API server
+ * then writes nothing. But it costs a request, so a check skips the refresh if the cache shows that
+ * no object has been edited.
  *
  * The refresh also runs while the operator is waiting for a member, because an edited pod template
  * may be why the member doesn't start. Kubernetes may refuse an object that it once accepted. The
@@ -336,7 +348,7 @@ async function tryToAct(
  */
 async function refresh(
   controller: Pass,
-  observed: Observed,
+  observed: ObservedState,
   { desired }: Plan,
 ): Promise<StepFailure | undefined> {
   const { meta, spec } = observed.cluster
@@ -345,17 +357,21 @@ async function refresh(
   const before = controller.refreshed.get(key)
   controller.refreshed.set(key, before ?? nowMs)
   if (before === undefined || nowMs - before < REFRESH_MS) return undefined
-  const objects = applicable(observed, [...allObjects(observed, desired), ...desired.extraServices])
+  const objects = withoutTakenNames(observed, [
+    ...allObjects(observed, desired),
+    ...desired.extraServices,
+  ])
   // Skip the refresh while any object is missing or outdated. Applying such an object is left to
   // the planner's rules.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)
     return undefined
   const { isCheck, cache, ports } = controller
-  const areIntact = isCheck && objects.every(each => hasFields(cache?.peek(keyOf(each)), each))
+  const areIntact =
+    isCheck && objects.every(each => hasFields(cache?.peek(objectKeyOf(each)), each))
   try {
     if (!areIntact) await applyAll(ports.kube, { objects, generations: setGenerations(observed) })
   } catch (error) {
-    if (!hasReason(error, ...REFUSALS)) throw error
+    if (!hasErrorReason(error, ...PERMANENT_ERROR_REASONS)) throw error
     const message = `existing objects cannot be applied again: ${error.message}`
     return { reason: `Kubernetes${error.reason}`, message, isSkipped: true }
   }

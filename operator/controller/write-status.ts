@@ -4,20 +4,20 @@ import type { Clock } from '../../lib/base/ports.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { POOLS_MAX } from '../api/limits.ts'
-import { canonical, type Manifest } from '../api/manifest.ts'
+import { canonicalJson, type Manifest } from '../api/manifest.ts'
 import type { ObjectMeta, ZkObservers } from '../api/objects.ts'
 import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
 import { readCluster } from '../observe/resources.ts'
-import { conditions } from '../plan/conditions.ts'
-import type { Finding } from '../plan/finding.ts'
+import { toConditions } from '../plan/conditions.ts'
+import type { ConditionFinding } from '../plan/finding.ts'
 import type { Plan } from '../plan/plan.ts'
 import { orphanStatus, poolStatus } from '../plan/status.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import {
   type Announcement,
   adoptionAnnouncements,
-  announcements,
+  conditionAnnouncements,
   poolAnnouncements,
   rebalanceAnnouncements,
   restoreAnnouncements,
@@ -46,7 +46,7 @@ const FIGURES_MS = 60_000
 /** Writes the statuses that have changed. */
 export async function writeStatuses(
   { ports: { kube }, clock, figures }: StatusWriter,
-  observed: Observed,
+  observed: ObservedState,
   decided: Plan,
   status: ZkClusterStatus,
 ): Promise<void> {
@@ -73,7 +73,7 @@ export async function writeStatuses(
   if (hasChanged(status, cluster.status)) {
     await kube.applyStatus(clusterStatusOf(cluster.meta, status))
     const events = [
-      ...announcements(status.conditions ?? [], cluster.status.conditions ?? []),
+      ...conditionAnnouncements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
       ...adoptionAnnouncements(status, cluster.status, observed.predecessor === undefined),
       ...roomAnnouncements(status, cluster.status),
@@ -100,17 +100,17 @@ export async function reportUnobservable(
   if (found === undefined) return
   const { meta, status: before } = readCluster(found)
   const finding = { reason: `Kubernetes${reason}`, message: what }
-  const findings = new Map<string, Finding>([
+  const findings = new Map<string, ConditionFinding>([
     ['Ready', { status: 'Unknown', ...finding }],
     ['Degraded', { status: 'True', ...finding }],
   ])
   const old = before.conditions ?? []
-  const changed = conditions(findings, old, meta.generation, nowMs)
+  const changed = toConditions(findings, old, meta.generation, nowMs)
   const others = old.filter(({ type }) => !findings.has(type))
   const status = { ...before, summary: finding.message, conditions: [...changed, ...others] }
   if (!isDifferent(status, before)) return
   await kube.applyStatus(clusterStatusOf(meta, status))
-  await announce(kube, KINDS.cluster, meta, announcements(changed, old))
+  await announce(kube, KINDS.cluster, meta, conditionAnnouncements(changed, old))
 }
 
 export async function writePoolStatus(
@@ -147,12 +147,12 @@ interface StatusOwner<Status> {
 export async function writeStatus<Status extends WithConditions>(
   kube: KubeApi,
   { kind, meta, status: before }: StatusOwner<Status>,
-  findings: ReadonlyMap<string, Finding>,
+  findings: ReadonlyMap<string, ConditionFinding>,
   fields: NoInfer<Status>,
   nowMs: number,
 ): Promise<void> {
   const { name, namespace, resourceVersion, generation } = meta
-  const found = conditions(findings, before.conditions ?? [], generation, nowMs)
+  const found = toConditions(findings, before.conditions ?? [], generation, nowMs)
   const status = { ...fields, observedGeneration: generation, conditions: found }
   if (!isDifferent(status, before)) return
   await kube.applyStatus({ ...kind, metadata: { name, namespace, resourceVersion }, status })
@@ -166,7 +166,7 @@ export async function writeStatus<Status extends WithConditions>(
 export async function writeReadyStatus<Status extends WithConditions>(
   kube: KubeApi,
   object: StatusOwner<Status>,
-  finding: Finding,
+  finding: ConditionFinding,
   fields: NoInfer<Status>,
   nowMs: number,
 ): Promise<boolean> {
@@ -202,7 +202,7 @@ function clusterStatusOf(meta: ObjectMeta, status: ZkClusterStatus): Manifest {
 }
 
 function isDifferent(now: object, before: object): boolean {
-  return canonical(now) !== canonical(before)
+  return canonicalJson(now) !== canonicalJson(before)
 }
 
 const FIGURES: ReadonlySet<string> = new Set([
@@ -221,5 +221,5 @@ const FIGURES: ReadonlySet<string> = new Set([
 ])
 
 export function isDifferentBesideFigures(now: object, before: object): boolean {
-  return canonical(now, FIGURES) !== canonical(before, FIGURES)
+  return canonicalJson(now, FIGURES) !== canonicalJson(before, FIGURES)
 }

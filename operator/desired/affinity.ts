@@ -1,6 +1,6 @@
 /** Combines the user's affinity with the anti-affinity of `placement.separateNodes`. */
 import type { Json } from '../api/crd.ts'
-import { canonical, type Labels, type Part } from '../api/manifest.ts'
+import { canonicalJson, type Labels, type ManifestPart } from '../api/manifest.ts'
 import { listAt, objectAt } from '../api/read.ts'
 import type { Placement } from '../api/types.ts'
 
@@ -19,7 +19,7 @@ function termOf(selector: Labels): Json {
 export function affinityOf(
   { separateNodes, affinity }: Placement,
   selector: Labels,
-): Part | undefined {
+): ManifestPart | undefined {
   if (separateNodes === 'Off') return affinity
   const own = objectAt(affinity, 'podAntiAffinity')
   if (separateNodes === 'Preferred') {
@@ -27,14 +27,14 @@ export function affinityOf(
     const preference = { weight: 100, podAffinityTerm: termOf(selector) }
     return { ...affinity, podAntiAffinity: { [PREFERRED]: [preference] } }
   }
-  if (separationIn(affinity, selector) === 'Required') return affinity
+  if (nodeSeparationOf(affinity, selector) === 'Required') return affinity
   const terms = [...listAt(own, REQUIRED), termOf(selector)]
   return { ...affinity, podAntiAffinity: { ...own, [REQUIRED]: terms } }
 }
 
 /** Returns the value of `separateNodes` that corresponds to a pod's affinity. */
-export function separationIn(affinity: unknown, selector: Labels): Placement['separateNodes'] {
-  const isOurs = (term: unknown): boolean => canonical(term) === canonical(termOf(selector))
+export function nodeSeparationOf(affinity: unknown, selector: Labels): Placement['separateNodes'] {
+  const isOurs = (term: unknown): boolean => canonicalJson(term) === canonicalJson(termOf(selector))
   const rules = objectAt(affinity, 'podAntiAffinity')
   if (listAt(rules, REQUIRED).some(isOurs)) return 'Required'
   const preferred = listAt(rules, PREFERRED).map(each => objectAt(each, 'podAffinityTerm'))

@@ -3,10 +3,10 @@
  * which the code in operator/applications writes. Members re-read that Secret while they run.
  */
 import type { AuthStage } from '../api/auth-fields.ts'
-import type { Part } from '../api/manifest.ts'
+import type { ManifestPart } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { names } from './names.ts'
-import type { DesiredInput, Facts } from './settings.ts'
+import type { DesiredInput, ObservedFacts } from './settings.ts'
 
 export const LOGINS_VOLUME = 'zkcluster-logins'
 const MOUNT = '/etc/zkcluster/logins'
@@ -20,10 +20,13 @@ export const LoginsKey = { members: 'jaas.conf', archiver: 'archiver-jaas.conf' 
 export const LOGINS_FLAG: string = `-Djava.security.auth.login.config=${MOUNT}/jaas.conf`
 
 type Config = Readonly<Record<string, string>>
-type Security = Pick<Facts, 'auth' | 'kerberos' | 'memberTls'>
+type Security = Pick<ObservedFacts, 'auth' | 'kerberos' | 'memberTls'>
 
 /** Whether clients log in with passwords. Members offer either those or Kerberos, never both. */
-export function hasPasswords({ auth, kerberos }: Pick<Facts, 'auth' | 'kerberos'>): boolean {
+export function hasPasswords({
+  auth,
+  kerberos,
+}: Pick<ObservedFacts, 'auth' | 'kerberos'>): boolean {
   return auth !== undefined && kerberos === undefined
 }
 
@@ -76,7 +79,7 @@ export function passwordConfig(stage: AuthStage, keepsTls: boolean): Config {
  * Returns the `-D` flags for system properties that can't be set in zoo.cfg. Each flag is preceded
  * by a space.
  */
-export function authFlags(facts: Facts): string {
+export function authFlags(facts: ObservedFacts): string {
   return hasPasswords(facts) ? ` ${LOGINS_FLAG}` : ''
 }
 
@@ -84,18 +87,18 @@ export function authFlags(facts: Facts): string {
 export function loginsMount(
   { cluster }: DesiredInput,
   key: string,
-): { readonly name: string; readonly mountPath: string; readonly source: Part } {
+): { readonly name: string; readonly mountPath: string; readonly source: ManifestPart } {
   const secretName = names.logins(cluster.meta.name)
   const source = { secret: { secretName, items: [{ key, path: 'jaas.conf' }] } }
   return { name: LOGINS_VOLUME, mountPath: MOUNT, source }
 }
 
-export function authVolumes(input: DesiredInput): readonly Part[] {
+export function authVolumes(input: DesiredInput): readonly ManifestPart[] {
   const { name, source } = loginsMount(input, LoginsKey.members)
   return hasPasswords(input.facts) ? [{ name, ...source }] : []
 }
 
-export function authMounts({ facts }: DesiredInput): readonly Part[] {
+export function authMounts({ facts }: DesiredInput): readonly ManifestPart[] {
   return hasPasswords(facts) ? [{ name: LOGINS_VOLUME, mountPath: MOUNT, readOnly: true }] : []
 }
 

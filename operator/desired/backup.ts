@@ -3,12 +3,12 @@
  * to the backup store.
  */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { dataDirOn } from '../../node/config/adopted-disk.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import { KINDS } from '../api/kinds.ts'
-import { contentHash, type Labels, type Manifest, type Part } from '../api/manifest.ts'
+import { contentHash, type Labels, type Manifest, type ManifestPart } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { objectAt } from '../api/read.ts'
 import type { BackupDestination, Restore } from '../api/types.ts'
@@ -23,20 +23,20 @@ import {
   kerberosVolumes,
 } from './kerberos.ts'
 import { Annotation, backupSelector, clusterSelector } from './labels.ts'
-import { manifest } from './manifest.ts'
+import { ownedManifest } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
 import { CONTAINER_SECURITY, podLabels, securityContext, wantedImage } from './pod.ts'
 import type { DesiredInput } from './settings.ts'
 import { accessTo, type Mount } from './store-access.ts'
-import { clientPorts, stores, TlsVolume, tlsMountPath } from './tls.ts'
-import { Path } from './zoo-cfg.ts'
+import { clientPorts, TlsVolume, tlsMountPath, tlsStoreSettings } from './tls.ts'
+import { PodPath } from './zoo-cfg.ts'
 
 /**
  * The key in the operator's Secret that holds the archiver's token. The operator sends this token
  * when it asks the archiver for a full copy of the tree. The token is separate from the password
  * with which the operator logs in to members.
  */
-export const TOKEN_KEY = 'server-jvmflags'
+export const ARCHIVER_TOKEN_KEY = 'server-jvmflags'
 
 export const RESTORE_CONTAINER = 'restore'
 
@@ -46,12 +46,17 @@ export const RESTORE_CONTAINER = 'restore'
  * archive, even in a rebuilt Kubernetes cluster. We use a variable because an older image would
  * reject an unknown command-line option.
  */
-function ownerVariable({ cluster: { meta } }: DesiredInput): Part {
+function ownerVariable({ cluster: { meta } }: DesiredInput): ManifestPart {
   return { name: 'ZK_ARCHIVE_OWNER', value: `${meta.namespace}/${meta.name}` }
 }
 
 /** Builds a pod that runs `zk`, with the same image, user and choice of nodes as the members. */
-function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part, more: Part): Part {
+function podSpec(
+  input: DesiredInput,
+  mounts: readonly Mount[],
+  container: ManifestPart,
+  more: ManifestPart,
+): ManifestPart {
   const { meta, spec } = input.cluster
   const { nodeSelector, tolerations, affinity } = spec.placement
   const nodeAffinity = affinity?.['nodeAffinity']
@@ -60,7 +65,7 @@ function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part,
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: securityContext(input),
-    ...defined({
+    ...omitUndefined({
       imagePullSecrets: spec.imagePullSecrets,
       nodeSelector,
       tolerations,
@@ -75,7 +80,7 @@ function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part,
         terminationMessagePolicy: 'FallbackToLogsOnError',
         securityContext: CONTAINER_SECURITY,
         volumeMounts: mounts.map(({ name, mountPath, subPath }) =>
-          defined({ name, mountPath, subPath }),
+          omitUndefined({ name, mountPath, subPath }),
         ),
         ...container,
       },
@@ -85,21 +90,21 @@ function podSpec(input: DesiredInput, mounts: readonly Mount[], container: Part,
   }
 }
 
-function priorityClass(name: string | undefined): Part {
+function priorityClass(name: string | undefined): ManifestPart {
   return name === undefined || name === '' ? {} : { priorityClassName: name }
 }
 
 function account(input: DesiredInput, { serviceAccountAnnotations }: BackupDestination): Manifest {
   const name = names.backup(input.cluster.meta.name)
   const extra = { annotations: serviceAccountAnnotations }
-  return manifest(input, KINDS.account, name, { automountServiceAccountToken: false }, extra)
+  return ownedManifest(input, KINDS.account, name, { automountServiceAccountToken: false }, extra)
 }
 
 /**
  * These short tolerations make Kubernetes move the archiver off a failed node quickly. By default
  * it would wait 300 s, during which nothing would be archived.
  */
-const SOON_ELSEWHERE: readonly Part[] = ['not-ready', 'unreachable'].map(taint => ({
+const SOON_ELSEWHERE: readonly ManifestPart[] = ['not-ready', 'unreachable'].map(taint => ({
   key: `node.kubernetes.io/${taint}`,
   operator: 'Exists',
   effect: 'NoExecute',
@@ -119,12 +124,14 @@ function archiverCfg(
     key,
     spec.config[key] ?? value,
   ])
-  const tls = hasTls ? { sslQuorum: true, ...stores('ssl.quorum.', TlsVolume.members, true) } : {}
+  const tls = hasTls
+    ? { sslQuorum: true, ...tlsStoreSettings('ssl.quorum.', TlsVolume.members, true) }
+    : {}
   const fixed = {
-    dataDir: Path.data,
+    dataDir: PodPath.data,
     standaloneEnabled: false,
     reconfigEnabled: true,
-    dynamicConfigFile: `${Path.ensemble}/members`,
+    dynamicConfigFile: `${PodPath.ensemble}/members`,
   }
   const sasl = auth === 'clients' ? kerberosConfig(kerberos) : passwordConfig(auth, hasTls)
   return [...times, ...Object.entries({ ...fixed, ...tls, ...sasl })]
@@ -146,7 +153,7 @@ function kerberosMountsOf(setup: KerberosSetup | undefined): readonly Mount[] {
  * the tree. It serves no clients, so it requests less CPU. With a voter's CPU request, it wouldn't
  * fit next to the voters on three small nodes.
  */
-function archiverResources(ofVoters: Part): Part {
+function archiverResources(ofVoters: ManifestPart): ManifestPart {
   const requests = objectAt(ofVoters, 'requests')
   const cpu = requests['cpu'] ?? objectAt(ofVoters, 'limits')['cpu']
   const cores = typeof cpu === 'string' ? parseQuantity(cpu) : Number(cpu ?? 0)
@@ -168,10 +175,10 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const data = { 'zoo.cfg': archiverCfg(input, tls !== undefined, kerberos) }
   const { location, labels, env, mounts } = accessTo(backup.destination)
   const own: readonly Mount[] = [
-    { name: 'config', mountPath: Path.config, source: { configMap: { name } } },
+    { name: 'config', mountPath: PodPath.config, source: { configMap: { name } } },
     {
       name: 'ensemble',
-      mountPath: Path.ensemble,
+      mountPath: PodPath.ensemble,
       source: { configMap: { name: names.ensemble(meta.name) } },
     },
     ...(tls === undefined ? [] : [tls]).map(({ secretName }) => ({
@@ -182,7 +189,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
     ...kerberosMountsOf(kerberos),
     ...(auth === 'clients' ? [] : [loginsMount(input, LoginsKey.archiver)]),
   ]
-  const token = { secretKeyRef: { name: names.secret(meta.name), key: TOKEN_KEY } }
+  const token = { secretKeyRef: { name: names.secret(meta.name), key: ARCHIVER_TOKEN_KEY } }
   // The archiver connects to the plaintext client port. If clients must use TLS, that port stays
   // open for the super user, but only the headless Service exposes it. So use the headless Service
   // in that case.
@@ -198,7 +205,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       `--listen=0.0.0.0:${PORTS.admin}`,
       ...(backup.takeOver === undefined ? [] : [`--take-over=${backup.takeOver}`]),
       location,
-      `${Path.config}/zoo.cfg`,
+      `${PodPath.config}/zoo.cfg`,
     ],
     // ZK_ARCHIVE lets users run `zk blame` and `zk undo` in this pod with `kubectl exec`.
     env: [
@@ -224,7 +231,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   // With TLS, the leader checks the archiver's certificate against the archiver's DNS name. A pod
   // gets such a name only if the headless Service selects it. That Service selects pods by the
   // cluster's label, so the archiver's pod needs this label too.
-  const [named, asMember]: readonly [Part, Labels] =
+  const [named, asMember]: readonly [ManifestPart, Labels] =
     tls === undefined
       ? [{}, {}]
       : [{ hostname: name, subdomain: names.headless(meta.name) }, clusterSelector(meta.name)]
@@ -249,8 +256,8 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   const body = { replicas, strategy: { type: 'Recreate' }, revisionHistoryLimit: 0 }
   return [
     account(input, backup.destination),
-    manifest(input, KINDS.configMap, name, { data }),
-    manifest(input, KINDS.deployment, name, {
+    ownedManifest(input, KINDS.configMap, name, { data }),
+    ownedManifest(input, KINDS.deployment, name, {
       spec: { ...body, selector: { matchLabels: selector }, template },
     }),
   ]
@@ -260,7 +267,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
  * Whether the restore asks for a specific point in time, timeline or snapshot, rather than the
  * newest data.
  */
-export function isFixed({ at, before, timeline, snapshot }: Restore): boolean {
+export function hasFixedRestoreTarget({ at, before, timeline, snapshot }: Restore): boolean {
   return [at, before, timeline, snapshot].some(each => each !== undefined)
 }
 
@@ -281,10 +288,10 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   // Allow an empty archive if the cluster restores the newest data from its own backup destination.
   // Otherwise such a cluster could never be created for the first time, because it has no backups
   // yet.
-  const mayBeEmpty = !isFixed(restore) && restore.source === undefined
+  const mayBeEmpty = !hasFixedRestoreTarget(restore) && restore.source === undefined
   const args = [
     'restore',
-    ...Object.entries(defined({ at, before, timeline, snapshot })).map(
+    ...Object.entries(omitUndefined({ at, before, timeline, snapshot })).map(
       each => `--${each.join('=')}`,
     ),
     ...(mayBeEmpty ? ['--or-empty'] : []),
@@ -292,18 +299,18 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
     `--myid=${voterId(input.cluster, 0)}`,
     '--report=/dev/termination-log',
     location,
-    dataDirOn(Path.data, spec.adoptFrom),
+    dataDirOn(PodPath.data, spec.adoptFrom),
   ]
   const claimName = names.claim('data', podName(names.voters(meta.name), 0))
   const data = {
     name: 'data',
-    mountPath: Path.data,
+    mountPath: PodPath.data,
     source: { persistentVolumeClaim: { claimName } },
   }
   const template = {
     metadata: {
       labels: { ...podLabels(spec), ...labels, ...backupSelector(meta.name, 'restore') },
-      ...defined({ annotations: spec.pod.annotations }),
+      ...omitUndefined({ annotations: spec.pod.annotations }),
     },
     spec: podSpec(
       input,
@@ -316,6 +323,6 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
   const body = { spec: { backoffLimit: 2 ** 31 - 1, template } }
   return {
     account: account(input, source),
-    job: manifest(input, KINDS.job, names.restore(meta.name), body),
+    job: ownedManifest(input, KINDS.job, names.restore(meta.name), body),
   }
 }

@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { isFamily } from '../../node/config/key.ts'
-import { KEYS } from '../../node/config/keys.ts'
+import { isKeyFamily } from '../../node/config/key.ts'
+import { CONFIG_KEYS } from '../../node/config/keys.ts'
 import { REFUSED_CONFIG_KEYS } from '../api/limits.ts'
-import { isSameConfig, isSameFrame, startupProblem, unreadKeys } from './config-keys.ts'
+import { hasSameOperatorKeys, isSameConfig, startupProblem, unreadKeys } from './config-keys.ts'
 import { testCluster, testInput } from './testing/input.ts'
 import { zooCfg } from './zoo-cfg.ts'
 
@@ -21,7 +21,9 @@ function isRefused(name: string): boolean {
 }
 
 test('each default value of a key is valid', () => {
-  const keys = KEYS.filter(key => key.source !== 'jvm' && !isFamily(key) && !isRefused(key.name))
+  const keys = CONFIG_KEYS.filter(
+    key => key.source !== 'jvm' && !isKeyFamily(key) && !isRefused(key.name),
+  )
   // For these two keys, the default means "missing".
   const free = keys.filter(({ name }) => !['initLimit', 'syncLimit'].includes(name))
   ok(free.length > 100, 'the check found nothing to check')
@@ -50,7 +52,7 @@ test('only lines that members read change the configuration', () => {
   const text = (config: Config): string => zooCfg(testCluster({ config }).spec, undefined)
   ok(isSameConfig(text({}), text({ maxClientCnxn: '300' })))
   ok(!isSameConfig(text({}), text({ maxClientCnxns: '300' })))
-  ok(isSameFrame(text({}), text({ maxClientCnxns: '300' })))
+  ok(hasSameOperatorKeys(text({}), text({ maxClientCnxns: '300' })))
   const { spec } = testCluster({ tls: { clients: { secretName: 'a' } } })
-  ok(!isSameFrame(text({}), zooCfg(spec, undefined)))
+  ok(!hasSameOperatorKeys(text({}), zooCfg(spec, undefined)))
 })

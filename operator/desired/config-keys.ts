@@ -1,5 +1,5 @@
 /** Checks `spec.config` with the members' own table of keys and their own parser. */
-import { unreadInZooCfg } from '../../node/config/gather.ts'
+import { unreadKeysInZooCfg } from '../../node/config/gather.ts'
 import { findKey } from '../../node/config/keys.ts'
 import { ConfigError } from '../../node/config/problems.ts'
 import { JAAS_KEY } from '../../node/config/sasl-users.ts'
@@ -19,7 +19,7 @@ export function unreadKeys(config: Readonly<Record<string, string>>): readonly s
   return Object.keys(config)
     .filter(name => !isRead(name))
     .sort()
-    .map(name => unreadInZooCfg(name, unread))
+    .map(name => unreadKeysInZooCfg(name, unread))
 }
 
 function isRead(name: string): boolean {
@@ -44,7 +44,7 @@ function effectOf(zooCfg: string): string {
  * These keys cover the ports, TLS, and all other settings that are recorded in the pods'
  * annotations.
  */
-export function isSameFrame(a: string, b: string): boolean {
+export function hasSameOperatorKeys(a: string, b: string): boolean {
   return linesOf(a, isOfOperator) === linesOf(b, isOfOperator)
 }
 

@@ -7,8 +7,8 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import { migrationData, ownMembers } from '../migration/desired.ts'
-import { isSameConfig, isSameFrame, startupProblem } from './config-keys.ts'
-import { manifest } from './manifest.ts'
+import { hasSameOperatorKeys, isSameConfig, startupProblem } from './config-keys.ts'
+import { ownedManifest } from './manifest.ts'
 import { clientHost, memberDomain, names, voterName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 import { connectPort } from './tls.ts'
@@ -27,9 +27,9 @@ export function configMap(input: DesiredInput): Manifest {
   const running = facts.zooCfg ?? ''
   const isKept =
     isSameConfig(running, text) ||
-    (isSameFrame(running, text) && startupProblem(text, input) !== undefined)
+    (hasSameOperatorKeys(running, text) && startupProblem(text, input) !== undefined)
   const data = { 'zoo.cfg': isKept ? running : text }
-  return manifest(input, KINDS.configMap, names.config(cluster.meta.name, contentHash(data)), {
+  return ownedManifest(input, KINDS.configMap, names.config(cluster.meta.name, contentHash(data)), {
     immutable: true,
     data,
   })
@@ -43,7 +43,7 @@ export function configMap(input: DesiredInput): Manifest {
  */
 export function ensembleMap(input: DesiredInput): Manifest {
   const { cluster, facts } = input
-  return manifest(input, KINDS.configMap, names.ensemble(cluster.meta.name), {
+  return ownedManifest(input, KINDS.configMap, names.ensemble(cluster.meta.name), {
     data: {
       members: `${facts.startList}\n`,
       'first-start-until': facts.firstStartUntil === undefined ? '' : `${facts.firstStartUntil}\n`,
@@ -80,7 +80,7 @@ export function discoveryMap(input: DesiredInput): Manifest {
   const servers = ownMembers(input).map(
     id => `${voterName(input.cluster, id)}.${memberDomain(input)}:${port}`,
   )
-  return manifest(input, KINDS.configMap, names.discovery(meta.name), {
+  return ownedManifest(input, KINDS.configMap, names.discovery(meta.name), {
     data: {
       ZOOKEEPER: `${host}:${port}`,
       ZOOKEEPER_HOSTS: `${host}:${port}`,

@@ -2,13 +2,13 @@
  * Builds what the members need to serve the dashboard: the zoo.cfg keys, a volume that mounts the
  * dashboard's password, and a Service.
  */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import type { Manifest, Part } from '../api/manifest.ts'
+import type { Manifest, ManifestPart } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { servingSelector } from './labels.ts'
-import { manifest } from './manifest.ts'
+import { ownedManifest } from './manifest.ts'
 import { names } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 
@@ -34,12 +34,12 @@ export function dashboardConfig({ dashboard }: ZkClusterSpec): Readonly<Record<s
  * The volume with the dashboard's password. It is optional, so if the Secret is missing, members
  * still serve clients and the dashboard rejects every login.
  */
-export function dashboardVolumes({ dashboard }: ZkClusterSpec): readonly Part[] {
+export function dashboardVolumes({ dashboard }: ZkClusterSpec): readonly ManifestPart[] {
   if (dashboard === undefined) return []
   return [{ name: VOLUME, secret: { secretName: dashboard.secretName, optional: true } }]
 }
 
-export function dashboardMounts({ dashboard }: ZkClusterSpec): readonly Part[] {
+export function dashboardMounts({ dashboard }: ZkClusterSpec): readonly ManifestPart[] {
   return dashboard === undefined ? [] : [{ name: VOLUME, mountPath: MOUNT, readOnly: true }]
 }
 
@@ -56,7 +56,13 @@ export function dashboardService(input: DesiredInput): Manifest | undefined {
     // need the dashboard.
     publishNotReadyAddresses: true,
     ...rest,
-    ports: [{ ...port, ...defined({ nodePort }) }],
+    ports: [{ ...port, ...omitUndefined({ nodePort }) }],
   }
-  return manifest(input, KINDS.service, names.dashboard(meta.name), { spec: body }, { annotations })
+  return ownedManifest(
+    input,
+    KINDS.service,
+    names.dashboard(meta.name),
+    { spec: body },
+    { annotations },
+  )
 }

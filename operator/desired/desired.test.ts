@@ -10,15 +10,15 @@ import { stringify } from 'yaml'
 import { isUpdating } from '../../tools/transcript.ts'
 import { contentHash, type JsonObject, type Manifest } from '../api/manifest.ts'
 import { archiverObjects } from './backup.ts'
-import { type Desired, desire } from './desired.ts'
+import { buildDesiredState, type DesiredState } from './desired.ts'
 import { poolBudget } from './disruption-budget.ts'
 import { backupSelector, clusterSelector } from './labels.ts'
-import { sealed } from './manifest.ts'
+import { withContentHash } from './manifest.ts'
 import { ordinalOf } from './names.ts'
 import { testCluster, testInput, testPool } from './testing/input.ts'
 import { zooCfg } from './zoo-cfg.ts'
 
-function everything(desired: Desired, voters: number): readonly Manifest[] {
+function everything(desired: DesiredState, voters: number): readonly Manifest[] {
   return [
     ...desired.foundation,
     ...desired.extras,
@@ -33,7 +33,7 @@ function everything(desired: Desired, voters: number): readonly Manifest[] {
   ]
 }
 
-function serviceOf(of: Desired['memberService'], ordinal: number): readonly Manifest[] {
+function serviceOf(of: DesiredState['memberService'], ordinal: number): readonly Manifest[] {
   return of === undefined ? [] : [of(ordinal)]
 }
 
@@ -47,7 +47,7 @@ function golden(name: string, objects: readonly Manifest[]): void {
 }
 
 test('the default cluster', () => {
-  golden('default', everything(desire(testInput(testCluster())), 3))
+  golden('default', everything(buildDesiredState(testInput(testCluster())), 3))
 })
 
 test('a single ephemeral voter without extras', () => {
@@ -57,12 +57,12 @@ test('a single ephemeral voter without extras', () => {
     networkPolicy: { enabled: false },
     metrics: false,
   }
-  golden('single', everything(desire(testInput(testCluster(spec))), 1))
+  golden('single', everything(buildDesiredState(testInput(testCluster(spec))), 1))
 })
 
 test('a security context with one field keeps the defaults of the others', () => {
   const cluster = testCluster({ pod: { securityContext: { fsGroup: 2000, runAsUser: 2000 } } })
-  const { spec } = desire(testInput(cluster)).voterSet(3) as unknown as {
+  const { spec } = buildDesiredState(testInput(cluster)).voterSet(3) as unknown as {
     spec: { template: { spec: { securityContext: object } } }
   }
   deepEqual(spec.template.spec.securityContext, {
@@ -78,9 +78,10 @@ test('a security context with one field keeps the defaults of the others', () =>
 test('pods name no user if the spec says null or Kubernetes assigns users', () => {
   const contextOf = (given: JsonObject, givesUsers: boolean): object => {
     const input = testInput(testCluster({ pod: { securityContext: given } }))
-    const { spec } = desire({ ...input, settings: { ...input.settings, givesUsers } }).voterSet(
-      3,
-    ) as unknown as { spec: { template: { spec: { securityContext: object } } } }
+    const { spec } = buildDesiredState({
+      ...input,
+      settings: { ...input.settings, givesUsers },
+    }).voterSet(3) as unknown as { spec: { template: { spec: { securityContext: object } } } }
     return spec.template.spec.securityContext
   }
   const rest = {
@@ -143,13 +144,13 @@ test('everything that can be set', () => {
   const input = testInput(cluster, pools)
   const memberTls = { stage: 'required', secretName: 'zk-members' } as const
   const facts = { ...input.facts, memberTls, restartAsked: '2026-11-25T14:00:00Z' }
-  golden('everything', everything(desire({ ...input, facts }), 5))
+  golden('everything', everything(buildDesiredState({ ...input, facts }), 5))
 })
 
 test('with labelled clients, the archiver reaches the client port only if backups are on', () => {
   const clientPeers = (more: object): string => {
     const cluster = testCluster({ networkPolicy: { clients: 'Labelled' }, ...more })
-    const objects = everything(desire(testInput(cluster)), 3)
+    const objects = everything(buildDesiredState(testInput(cluster)), 3)
     const policy = objects.find(each => each.kind === 'NetworkPolicy')
     ok(policy !== undefined)
     const { ingress } = policy['spec'] as { ingress: { ports: { port: number }[] }[] }
@@ -167,7 +168,10 @@ test('with TLS required, only the operator and our own pods may reach the plaint
     kind: string,
     name: string,
   ): unknown => {
-    const objects = everything(desire(testInput(testCluster({ tls, backup, config }))), 3)
+    const objects = everything(
+      buildDesiredState(testInput(testCluster({ tls, backup, config }))),
+      3,
+    )
     const found = objects.find(each => each.kind === kind && each.metadata.name === name)
     ok(found !== undefined)
     return found['spec'] ?? found['data']
@@ -201,7 +205,7 @@ test('with TLS required, only the operator and our own pods may reach the plaint
 
 test('selectors do not depend on the spec', () => {
   const selectorOf = (spec: Parameters<typeof testCluster>[0]): unknown => {
-    const set = desire(testInput(testCluster(spec))).voterSet(3)
+    const set = buildDesiredState(testInput(testCluster(spec))).voterSet(3)
     const { selector, serviceName } = set['spec'] as Record<string, unknown>
     return { selector, serviceName }
   }
@@ -209,9 +213,9 @@ test('selectors do not depend on the spec', () => {
 })
 
 test('settings that members re-read cause no restart, others create a new ConfigMap', () => {
-  const base = desire(testInput(testCluster()))
-  const hot = desire(testInput(testCluster({ logLevel: 'debug' })))
-  const cold = desire(testInput(testCluster({ config: { snapCount: '5000' } })))
+  const base = buildDesiredState(testInput(testCluster()))
+  const hot = buildDesiredState(testInput(testCluster({ logLevel: 'debug' })))
+  const cold = buildDesiredState(testInput(testCluster({ config: { snapCount: '5000' } })))
   deepEqual(base.voterSet(3), hot.voterSet(3))
   notEqual(base.settingsHash, hot.settingsHash)
   notEqual(base.configName, cold.configName)
@@ -220,7 +224,7 @@ test('settings that members re-read cause no restart, others create a new Config
 
 test("the operator's own keys override those of spec.config", () => {
   const spec = { config: { dataDir: '/elsewhere', 'db.autocreate': 'true', initLimit: '20' } }
-  const [map] = desire(testInput(testCluster(spec))).foundation.filter(
+  const [map] = buildDesiredState(testInput(testCluster(spec))).foundation.filter(
     object => object.kind === 'ConfigMap',
   )
   const text = ((map?.['data'] ?? {}) as Record<string, string>)['zoo.cfg'] ?? ''
@@ -237,8 +241,8 @@ test('pods of a set are distinguished from those of a set with a longer name', (
 test('the hash of an object does not depend on the order of its keys', () => {
   equal(contentHash({ a: 1, b: [1, 2] }), contentHash({ b: [1, 2], a: 1 }))
   notEqual(contentHash({ a: 1 }), contentHash({ a: 2 }))
-  const object = desire(testInput(testCluster())).voterSet(3)
-  deepEqual(sealed(sealed(object)), object)
+  const object = buildDesiredState(testInput(testCluster())).voterSet(3)
+  deepEqual(withContentHash(withContentHash(object)), object)
 })
 
 test('a drain evicts no more observers than a rolling restart stops', () => {

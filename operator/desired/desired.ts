@@ -1,6 +1,6 @@
 /**
  * Computes all objects that should exist, from the spec and a little of the cluster's current state
- * (`Facts`).
+ * (`ObservedFacts`).
  */
 
 import { KINDS } from '../api/kinds.ts'
@@ -9,7 +9,7 @@ import { archiverObjects, type DesiredRestore, restoreObjects } from './backup.t
 import { configMap, discoveryMap, ensembleMap, settingsHash } from './config-map.ts'
 import { dashboardService } from './dashboard.ts'
 import { poolBudget, voterBudget } from './disruption-budget.ts'
-import { manifest } from './manifest.ts'
+import { ownedManifest } from './manifest.ts'
 import { names } from './names.ts'
 import { networkPolicy } from './network-policy.ts'
 import {
@@ -19,20 +19,20 @@ import {
   headlessService,
   observerServices,
   poolService,
-  type ServiceOf,
+  type ServiceForOrdinal,
   voterServices,
 } from './services.ts'
-import type { DesiredInput, Pool } from './settings.ts'
-import { poolSet, voterSet } from './stateful-set.ts'
+import type { DesiredInput, ObserverPool } from './settings.ts'
+import { poolStatefulSet, voterStatefulSet } from './stateful-set.ts'
 
 export interface DesiredPool {
-  readonly pool: Pool
+  readonly pool: ObserverPool
   readonly objects: readonly Manifest[]
   readonly set: (replicas: number) => Manifest
-  readonly memberService: ServiceOf | undefined
+  readonly memberService: ServiceForOrdinal | undefined
 }
 
-export interface Desired {
+export interface DesiredState {
   readonly input: DesiredInput
   /** The objects that members need in order to start, in the order in which they are applied. */
   readonly foundation: readonly Manifest[]
@@ -54,7 +54,7 @@ export interface Desired {
    * Builds the Service of a single member. Undefined if the spec doesn't ask for a Service per
    * member.
    */
-  readonly memberService: ServiceOf | undefined
+  readonly memberService: ServiceForOrdinal | undefined
   readonly pools: readonly DesiredPool[]
   readonly configName: string
   readonly settingsHash: string
@@ -62,7 +62,7 @@ export interface Desired {
 
 const NO_SIZES: ReadonlyMap<string, string> = new Map()
 
-export function desire(input: DesiredInput): Desired {
+export function buildDesiredState(input: DesiredInput): DesiredState {
   const cluster = input.cluster.meta.name
   const name = names.voters(cluster)
   const config = configMap(input)
@@ -89,11 +89,11 @@ export function desire(input: DesiredInput): Desired {
     archiver: archiverObjects(input),
     restore: restoreObjects(input),
     unwanted: extras.filter(({ object }) => object === undefined),
-    voterSet: withLast((replicas, sizes) => voterSet(input, configName, replicas, sizes)),
+    voterSet: withLast((replicas, sizes) => voterStatefulSet(input, configName, replicas, sizes)),
     pools: input.pools.map(pool => ({
       pool,
       objects: [poolService(input, pool), poolBudget(input, pool)],
-      set: replicas => poolSet(input, pool, configName, replicas),
+      set: replicas => poolStatefulSet(input, pool, configName, replicas),
       memberService: observerServices(input, pool),
     })),
     memberService: voterServices(input),
@@ -111,7 +111,7 @@ function ownAccount(input: DesiredInput): readonly Manifest[] {
   if (spec.pod.serviceAccountName !== undefined) return []
   const body = { automountServiceAccountToken: false }
   const extra = { annotations: spec.pod.serviceAccountAnnotations }
-  return [manifest(input, KINDS.account, names.voters(meta.name), body, extra)]
+  return [ownedManifest(input, KINDS.account, names.voters(meta.name), body, extra)]
 }
 
 /**
@@ -120,7 +120,7 @@ function ownAccount(input: DesiredInput): readonly Manifest[] {
  */
 function withLast(
   make: (replicas: number, sizes: ReadonlyMap<string, string>) => Manifest,
-): Desired['voterSet'] {
+): DesiredState['voterSet'] {
   let last: { replicas: number; sizes: ReadonlyMap<string, string>; set: Manifest } | undefined
   return (replicas, sizes = NO_SIZES) => {
     if (last?.replicas !== replicas || last.sizes !== sizes) {
@@ -137,7 +137,7 @@ function withLast(
 function shortFormPool(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   if (spec.observers === undefined) return undefined
-  return manifest(input, KINDS.pool, meta.name, {
+  return ownedManifest(input, KINDS.pool, meta.name, {
     spec: { cluster: meta.name, ...spec.observers },
   })
 }

@@ -2,9 +2,9 @@
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
 import { poolSelector, voterSelector } from './labels.ts'
-import { manifest, ownerOf } from './manifest.ts'
+import { ownedManifest, ownerReferenceTo } from './manifest.ts'
 import { names } from './names.ts'
-import type { DesiredInput, Pool } from './settings.ts'
+import type { DesiredInput, ObserverPool } from './settings.ts'
 import { presentVoters } from './zoo-cfg.ts'
 
 /**
@@ -19,7 +19,7 @@ export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   const voters = Math.max(spec.voters, presentVoters(input.facts).length)
   if (!spec.disruptionBudget || voters === 1) return undefined
-  return manifest(input, KINDS.budget, names.voters(meta.name), {
+  return ownedManifest(input, KINDS.budget, names.voters(meta.name), {
     spec: {
       maxUnavailable: 1,
       unhealthyPodEvictionPolicy: 'IfHealthyBudget',
@@ -32,25 +32,26 @@ export function voterBudget(input: DesiredInput): Manifest | undefined {
  * Returns how many observers may be down at a time. The result is at least one, because otherwise
  * no observer could ever be restarted.
  */
-export function allowedAway(maxUnavailable: string, observers: number): number {
+export function maxUnavailableObservers(maxUnavailable: string, observers: number): number {
   const count = maxUnavailable.endsWith('%')
     ? Math.floor((Number(maxUnavailable.slice(0, -1)) / 100) * observers)
     : Number(maxUnavailable)
   return Math.max(1, count)
 }
 
-export function poolBudget(input: DesiredInput, pool: Pool): Manifest {
+export function poolBudget(input: DesiredInput, pool: ObserverPool): Manifest {
   const { meta, spec } = pool.resource
   const body = {
     // Use a number instead of a percentage, because Kubernetes rounds percentages up, whereas the
     // operator rounds down for its own restarts. Add one for each observer that can't start for
     // lack of nodes or quota. Otherwise those observers would use up the budget, and block every
     // drain and rollout.
-    maxUnavailable: allowedAway(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
+    maxUnavailable:
+      maxUnavailableObservers(spec.maxUnavailable, spec.replicas) + (pool.waitingForRoom ?? 0),
     // Unhealthy observers may always be evicted, because they hold no data that other members lack.
     unhealthyPodEvictionPolicy: 'AlwaysAllow',
     selector: { matchLabels: poolSelector(spec.cluster, meta.name) },
   }
-  const owner = ownerOf('ZkObservers', meta)
-  return manifest(input, KINDS.budget, names.pool(meta.name), { spec: body }, { owner })
+  const owner = ownerReferenceTo('ZkObservers', meta)
+  return ownedManifest(input, KINDS.budget, names.pool(meta.name), { spec: body }, { owner })
 }

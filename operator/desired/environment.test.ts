@@ -2,9 +2,9 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { systemPropertiesOf } from '../../node/config/jvm-flags.ts'
-import { Findings } from '../../node/config/problems.ts'
+import { ConfigFindings } from '../../node/config/problems.ts'
 import type { JsonObject } from '../api/manifest.ts'
-import { environment } from './environment.ts'
+import { containerEnvironment } from './environment.ts'
 import { testCluster, testInput } from './testing/input.ts'
 
 const OPERATOR = '-Dzookeeper.DigestAuthenticationProvider.superDigest=super:x'
@@ -18,7 +18,7 @@ interface Variable {
 function variables(env: readonly JsonObject[], spec: JsonObject = {}): readonly Variable[] {
   const input = testInput(testCluster({ ...spec, pod: { env } }))
   const pod = { input, firstId: 1, isVoter: true, isPinned: false }
-  return environment(pod) as unknown as readonly Variable[]
+  return containerEnvironment(pod) as unknown as readonly Variable[]
 }
 
 /** Expands variables like a kubelet: in order, and only from earlier entries. */
@@ -68,7 +68,7 @@ test('nothing changes for pods whose variables have always worked', () => {
 
 test('maxBufferBytes sets jute.maxbuffer, and a flag does so only without the field', () => {
   const limit = (env: readonly JsonObject[], spec: JsonObject) =>
-    systemPropertiesOf(expanded(env, spec), new Findings()).get('jute.maxbuffer')
+    systemPropertiesOf(expanded(env, spec), new ConfigFindings()).get('jute.maxbuffer')
   equal(limit([], {}), undefined)
   equal(limit([], { maxBufferBytes: 4194304 }), '4194304')
   for (const name of ['SERVER_JVMFLAGS', 'JVMFLAGS']) {

@@ -3,8 +3,8 @@
  * reads, and those that the user has set in the spec.
  */
 import { ADOPT_VARIABLE } from '../../node/config/adopted-disk.ts'
-import { OWN_VARIABLES } from '../api/limits.ts'
-import type { Part } from '../api/manifest.ts'
+import { RESERVED_VARIABLE_PREFIX } from '../api/limits.ts'
+import type { ManifestPart } from '../api/manifest.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { authFlags } from './auth.ts'
 import { kerberosFlags, kerberosVariables } from './kerberos.ts'
@@ -31,9 +31,9 @@ const LAST_FLAGS = '_JAVA_OPTIONS'
  * A helper variable that holds the operator's Java flags when they have to be merged with the
  * user's flags.
  */
-const OWN_FLAGS = `${OWN_VARIABLES}JVMFLAGS`
+const OWN_FLAGS = `${RESERVED_VARIABLE_PREFIX}JVMFLAGS`
 
-export function environment(pod: EnvironmentInput): readonly Part[] {
+export function containerEnvironment(pod: EnvironmentInput): readonly ManifestPart[] {
   const { meta, spec } = pod.input.cluster
   const isEphemeral = spec.storage.ephemeral || !pod.isVoter
   const given = spec.pod.env ?? []
@@ -68,7 +68,7 @@ export function maxBufferFlag({ maxBufferBytes }: ZkClusterSpec): string {
 }
 
 /** The flag with the digest of the operator's password. Without it, members reject the operator. */
-function ownFlags(cluster: string): Part {
+function ownFlags(cluster: string): ManifestPart {
   return { valueFrom: { secretKeyRef: { name: names.secret(cluster), key: 'server-jvmflags' } } }
 }
 
@@ -79,7 +79,7 @@ function ownFlags(cluster: string): Part {
  * JVMFLAGS is left alone if its value is plain text without those flags. A needless merge would
  * change the pod template and restart the members.
  */
-function needsMerging({ name, value }: Part, spec: ZkClusterSpec): boolean {
+function needsMerging({ name, value }: ManifestPart, spec: ZkClusterSpec): boolean {
   if (name === FLAGS[0]) return true
   if (name !== FLAGS[1]) return false
   if (typeof value !== 'string' || /superDigest|\$\(/.test(value)) return true
@@ -91,9 +91,9 @@ function needsMerging({ name, value }: Part, spec: ZkClusterSpec): boolean {
  * variable, and the original variable refers to it. That works because Kubernetes expands `$(NAME)`
  * to the value of an earlier variable.
  */
-function withOwnFlags(entry: Part, more: string): readonly Part[] {
+function withOwnFlags(entry: ManifestPart, more: string): readonly ManifestPart[] {
   const name = String(entry['name'])
-  const source = `${OWN_VARIABLES}GIVEN_${name}`
+  const source = `${RESERVED_VARIABLE_PREFIX}GIVEN_${name}`
   return [
     { ...entry, name: source },
     { name, value: `$(${source}) $(${OWN_FLAGS})${more}` },

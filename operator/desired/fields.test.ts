@@ -11,19 +11,23 @@ import {
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
-import { readSetup } from '../observe/pods.ts'
-import { desire } from './desired.ts'
+import { readPodSetup } from '../observe/pods.ts'
+import { buildDesiredState } from './desired.ts'
 import { poolBudget, voterBudget } from './disruption-budget.ts'
 import { Label } from './labels.ts'
 import { restoredClaims } from './restored-claims.ts'
-import type { Facts } from './settings.ts'
+import type { ObservedFacts } from './settings.ts'
 import { testCluster, testInput, testPool } from './testing/input.ts'
 import { zooCfg } from './zoo-cfg.ts'
 
-function render(wanted: JsonObject, facts: Partial<Facts> = {}, observers: JsonObject = {}) {
+function render(
+  wanted: JsonObject,
+  facts: Partial<ObservedFacts> = {},
+  observers: JsonObject = {},
+) {
   const input = testInput(testCluster(wanted), [testPool('p', observers, 20)])
   const settings = { ...input.settings, clusterDomain: 'k8s.example' }
-  const desired = desire({ ...input, settings, facts: { ...input.facts, ...facts } })
+  const desired = buildDesiredState({ ...input, settings, facts: { ...input.facts, ...facts } })
   const objects = [
     desired.foundation,
     desired.extras,
@@ -303,7 +307,7 @@ test('client TLS reaches zoo.cfg and the connect string, and can be read from th
     equal(keys()['ssl.clientAuth'], clientAuth)
     equal('ssl.trustStore.location' in keys(), clientAuth !== 'none')
     has(get('ConfigMap/zk-discovery'), { data: { ZOOKEEPER: `zk.apps.svc.k8s.example:${port}` } })
-    deepEqual(readSetup(template(VOTERS)).clientTls, clients)
+    deepEqual(readPodSetup(template(VOTERS)).clientTls, clients)
   }
 })
 
@@ -324,7 +328,7 @@ for (const [stage, isSpoken, isRequired] of [
       { memberTls, auth: stage },
     ]) {
       const { keys, template, env, mounted } = render({ backup: BACKUP }, facts)
-      has(readSetup(template(VOTERS)), facts)
+      has(readPodSetup(template(VOTERS)), facts)
       equal(keys()['portUnification'] === 'true', !isRequired)
       for (const [key, found] of [
         [VOTERS, keys()],
@@ -498,7 +502,7 @@ test('with TLS and passwords, certificates are checked as before, and the archiv
 })
 
 test('the archiver restarts with a new password or configuration, and soon leaves a lost node', () => {
-  const templateOf = (wanted: JsonObject, facts: Partial<Facts> = {}) =>
+  const templateOf = (wanted: JsonObject, facts: Partial<ObservedFacts> = {}) =>
     JSON.stringify(render({ backup: BACKUP, ...wanted }, facts).template(ARCHIVER))
   equal(
     new Set([
@@ -517,7 +521,7 @@ test('ids follow firstId in a restore and in the Services of members', () => {
     restore: {},
     memberServices: { annotations: { id: '$(ID)' } },
   })
-  const desired = desire(testInput({ ...cluster, firstId: 11 }))
+  const desired = buildDesiredState(testInput({ ...cluster, firstId: 11 }))
   match(JSON.stringify(desired.restore?.job), /"--myid=11"/)
   has(desired.memberService?.(2), { metadata: { annotations: { id: '13' } } })
 })

@@ -5,7 +5,7 @@
  * rolling restarts.
  */
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import type { Labels, Part } from '../api/manifest.ts'
+import type { Labels, ManifestPart } from '../api/manifest.ts'
 import { Annotation } from './labels.ts'
 
 /** The name of the volume that mounts the Secret with the keytab. */
@@ -54,7 +54,7 @@ export function kerberosFlags(setup: KerberosSetup | undefined): string {
 /**
  * Points to krb5.conf with a variable rather than a property, so that `zk` in the pod finds it too.
  */
-export function kerberosVariables(setup: KerberosSetup | undefined): readonly Part[] {
+export function kerberosVariables(setup: KerberosSetup | undefined): readonly ManifestPart[] {
   return setup === undefined ? [] : [{ name: 'KRB5_CONFIG', value: `${FILES_MOUNT}/krb5.conf` }]
 }
 
@@ -68,7 +68,7 @@ export function kerberosAnnotations(setup: KerberosSetup | undefined): Labels {
   }
 }
 
-export function kerberosVolumes(setup: KerberosSetup | undefined): readonly Part[] {
+export function kerberosVolumes(setup: KerberosSetup | undefined): readonly ManifestPart[] {
   if (setup === undefined) return []
   const items = Object.entries({ 'krb5.conf': Annotation.krb5Conf, 'jaas.conf': Annotation.jaas })
   return [
@@ -85,7 +85,7 @@ export function kerberosVolumes(setup: KerberosSetup | undefined): readonly Part
   ]
 }
 
-export function kerberosMounts(setup: KerberosSetup | undefined): readonly Part[] {
+export function kerberosMounts(setup: KerberosSetup | undefined): readonly ManifestPart[] {
   if (setup === undefined) return []
   return [
     { name: KEYTAB_VOLUME, mountPath: KEYTAB_MOUNT, readOnly: true },

@@ -65,8 +65,8 @@ export const Annotation = {
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
   /**
-   * On objects whose kind is in `COUNTED_KINDS`: the value of `metadata.generation` right after the
-   * operator last applied the object.
+   * On objects whose kind is in `KINDS_TRACKED_BY_GENERATION`: the value of `metadata.generation`
+   * right after the operator last applied the object.
    */
   generation: 'zkcluster.dev/generation',
   /**
@@ -154,7 +154,7 @@ export const Annotation = {
  * The kinds for which the operator uses `metadata.generation` to detect that someone else has
  * edited the spec.
  */
-export const COUNTED_KINDS: readonly string[] = [
+export const KINDS_TRACKED_BY_GENERATION: readonly string[] = [
   'StatefulSet',
   'PodDisruptionBudget',
   'NetworkPolicy',
@@ -219,7 +219,7 @@ export function givenLabelsRecord(labels: Labels): Labels {
 }
 
 /** Labels of pods that serve clients of the whole cluster, not only of their pool. */
-export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
+export const SERVES_ALL_CLIENTS_LABELS: Labels = { [Label.serves]: 'cluster' }
 
 /**
  * Returns a selector for the members that serve the cluster's clients, which excludes observer
@@ -227,7 +227,7 @@ export const SERVES_ALL: Labels = { [Label.serves]: 'cluster' }
  * which has that label when members use TLS.
  */
 export function servingSelector(cluster: string): Labels {
-  return { ...clusterSelector(cluster), ...SERVES_ALL }
+  return { ...clusterSelector(cluster), ...SERVES_ALL_CLIENTS_LABELS }
 }
 
 /** Formats labels as a selector, such as `a=b,c=d`. */

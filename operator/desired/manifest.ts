@@ -6,14 +6,17 @@ import {
   contentHash,
   type Labels,
   type Manifest,
+  type ManifestPart,
   type OwnerReference,
-  type Part,
 } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { Annotation, commonLabels, givenLabels } from './labels.ts'
 import type { DesiredInput } from './settings.ts'
 
-export function ownerOf(kind: 'ZkCluster' | 'ZkObservers', meta: ObjectMeta): OwnerReference {
+export function ownerReferenceTo(
+  kind: 'ZkCluster' | 'ZkObservers',
+  meta: ObjectMeta,
+): OwnerReference {
   return {
     apiVersion: API_VERSION,
     kind,
@@ -24,7 +27,7 @@ export function ownerOf(kind: 'ZkCluster' | 'ZkObservers', meta: ObjectMeta): Ow
   }
 }
 
-export interface Extra {
+export interface ExtraMetadata {
   readonly labels?: Labels
   readonly annotations?: Labels | undefined
   readonly owner?: OwnerReference | undefined
@@ -34,12 +37,12 @@ export interface Extra {
  * Builds an object that the cluster owns. An annotation holds its hash, which shows whether it must
  * be applied again. Comparing specs would not work, since the API server fills in defaults.
  */
-export function manifest(
+export function ownedManifest(
   input: DesiredInput,
   kind: Kind,
   name: string,
-  body: Part,
-  extra: Extra = {},
+  body: ManifestPart,
+  extra: ExtraMetadata = {},
 ): Manifest {
   const { meta, spec } = input.cluster
   const draft: Manifest = {
@@ -49,15 +52,15 @@ export function manifest(
       namespace: meta.namespace,
       labels: { ...givenLabels(spec), ...commonLabels(meta.name), ...extra.labels },
       annotations: { ...extra.annotations },
-      ownerReferences: [extra.owner ?? ownerOf('ZkCluster', meta)],
+      ownerReferences: [extra.owner ?? ownerReferenceTo('ZkCluster', meta)],
     },
     ...body,
   }
-  return sealed(draft)
+  return withContentHash(draft)
 }
 
 /** Returns a copy of the object with an annotation that holds the hash of its content. */
-export function sealed(draft: Manifest): Manifest {
+export function withContentHash(draft: Manifest): Manifest {
   const { [Annotation.applied]: _old, ...annotations } = draft.metadata.annotations ?? {}
   const plain = { ...draft, metadata: { ...draft.metadata, annotations } }
   return {

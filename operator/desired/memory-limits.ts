@@ -24,7 +24,7 @@ interface SetSpec {
  * The operator has to check this, because Kubernetes accepts any limit. The first member that
  * restarted with such a limit would stay down.
  */
-export function littleMemory(set: Manifest): string | undefined {
+export function lowMemoryLimitWarning(set: Manifest): string | undefined {
   const { initContainers = [], containers = [] } = (set['spec'] as SetSpec).template.spec
   for (const { name, resources } of [...initContainers, ...containers]) {
     const limit = resources?.limits?.memory

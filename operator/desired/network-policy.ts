@@ -2,10 +2,10 @@
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import type { Labels, Manifest, Part } from '../api/manifest.ts'
-import { oldPeers } from '../migration/desired.ts'
+import type { Labels, Manifest, ManifestPart } from '../api/manifest.ts'
+import { oldMemberPolicyPeers } from '../migration/desired.ts'
 import { backupSelector, clusterSelector, Label } from './labels.ts'
-import { manifest } from './manifest.ts'
+import { ownedManifest } from './manifest.ts'
 import { names } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 import { clientPorts } from './tls.ts'
@@ -21,12 +21,12 @@ const OPERATOR_LABELS: Labels = {
  * https://istio.io/latest/docs/ambient/usage/networkpolicy
  */
 const TUNNEL_PORT = 15008
-const PROBES_FROM: readonly Part[] = [
+const PROBES_FROM: readonly ManifestPart[] = [
   '169.254.7.127/32',
   'fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128',
 ].map(cidr => ({ ipBlock: { cidr } }))
 
-function tcp(port: number): Part {
+function tcp(port: number): ManifestPart {
   return { protocol: 'TCP', port }
 }
 
@@ -56,7 +56,7 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   // credentials of the backup store.
   const own = [members, operator, ...(spec.backup === undefined ? [] : [archiver])]
   // Pravega's readiness probe connects through the client Service, which a migration takes over.
-  const from = [...own, labelled, ...clientsFrom, ...oldPeers(input)]
+  const from = [...own, labelled, ...clientsFrom, ...oldMemberPolicyPeers(input)]
   const clientRule = clients === 'Any' ? { ports } : { from, ports }
   // Observers may synchronise with a follower instead of the leader. They then use
   // `observerMasterPort`, which the user sets in `spec.config`.
@@ -67,12 +67,12 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
     { ...(clients === 'Any' ? {} : { from: admitted }), ports: [tcp(TUNNEL_PORT)] },
     { from: PROBES_FROM, ports: [tcp(PORTS.admin)] },
   ]
-  return manifest(input, KINDS.networkPolicy, names.voters(meta.name), {
+  return ownedManifest(input, KINDS.networkPolicy, names.voters(meta.name), {
     spec: {
       podSelector: { matchLabels: clusterSelector(meta.name) },
       policyTypes: ['Ingress'],
       ingress: [
-        { from: [members, ...oldPeers(input)], ports: peers.map(tcp) },
+        { from: [members, ...oldMemberPolicyPeers(input)], ports: peers.map(tcp) },
         ...(spec.backup === undefined ? [] : [{ from: [archiver], ports: [tcp(PORTS.quorum)] }]),
         { from: [members, operator, ...adminFrom], ports: [tcp(PORTS.admin)] },
         clientRule,

@@ -3,16 +3,16 @@
  * those that a ZkCluster would lose into fields of the spec.
  */
 import {
-  DIGEST_KEY,
-  flagOf,
-  fromProperties,
-  fromZooCfg,
+  DIGEST_ALGORITHM_KEY,
+  FOUR_LETTER_WORDS_KEY,
+  jvmFlagOf,
   lostSettings,
   MAX_BUFFER_KEY,
   printSettings,
-  type Settings,
-  sourceOf,
-  WORDS_KEY,
+  type ServerSettingValues,
+  settingsFromProperties,
+  settingsFromZooCfg,
+  sourceOfSetting,
 } from '../../client/migration/settings.ts'
 import { keyOfVariable } from '../../node/config/image/bitnami-variables.ts'
 import { findKey } from '../../node/config/keys.ts'
@@ -37,7 +37,7 @@ export interface SettingSources {
 }
 
 /** The variables with Java flags, in the order in which a server reads them. The last flag wins. */
-export const FLAG_VARIABLES: readonly string[] = [
+export const JVM_FLAG_VARIABLES: readonly string[] = [
   'JAVA_TOOL_OPTIONS',
   'JDK_JAVA_OPTIONS',
   'SERVER_JVMFLAGS',
@@ -51,11 +51,11 @@ const IMAGE_VARIABLES: Readonly<Record<string, string>> = {
   ZOO_MAX_SESSION_TIMEOUT: 'maxSessionTimeout',
   ZOO_MAX_CLIENT_CNXNS: 'maxClientCnxns',
   ZOO_MAX_CNXNS: 'maxCnxns',
-  ZOO_4LW_COMMANDS_WHITELIST: WORDS_KEY,
+  ZOO_4LW_COMMANDS_WHITELIST: FOUR_LETTER_WORDS_KEY,
 }
 
 /** Tuning that pravega's operator writes into every zoo.cfg, and that a live migration adds. */
-const STOCK_VALUES: Settings = new Map(
+const STOCK_VALUES: ServerSettingValues = new Map(
   Object.entries({
     minSessionTimeout: '4000',
     maxSessionTimeout: '40000',
@@ -73,22 +73,22 @@ const STOCK_VALUES: Settings = new Map(
 )
 
 /** The `-D` flags in a text, such as a variable or a shell script. */
-export function flagsIn(text: string): readonly (readonly [string, string])[] {
+export function jvmFlagsIn(text: string): readonly (readonly [string, string])[] {
   const flags = text.replace(/^\s*#.*/gm, '').matchAll(/-D([-\w.]+)=["']?([^\s"']*)/g)
   return [...flags].map(([, name = '', value = '']) => [name, value])
 }
 
 /** The flags of these variables. Kubernetes replaces `$(NAME)` with the value of that variable. */
-function flagsOfVariables(variables: Variables): ReturnType<typeof flagsIn> {
+function flagsOfVariables(variables: Variables): ReturnType<typeof jvmFlagsIn> {
   const expanded = (text: string = ''): string =>
     text.replace(/\$\((\w+)\)/g, (_all, name: string) => variables.get(name) ?? '')
-  return FLAG_VARIABLES.flatMap(name => flagsIn(expanded(variables.get(name))))
+  return JVM_FLAG_VARIABLES.flatMap(name => jvmFlagsIn(expanded(variables.get(name))))
 }
 
 export function readOldSettings(sources: SettingSources): OldServerSettings {
   const { variables, scripts } = sources
-  const flags = [...flagsOfVariables(variables), ...scripts.flatMap(flagsIn)].filter(
-    ([name]) => name.startsWith('zookeeper.') || sourceOf(name) === 'flag',
+  const flags = [...flagsOfVariables(variables), ...scripts.flatMap(jvmFlagsIn)].filter(
+    ([name]) => name.startsWith('zookeeper.') || sourceOfSetting(name) === 'flag',
   )
   const extra = variables.get('ZOO_CFG_EXTRA')?.replace(/\s+/g, '\n')
   // The images generate a zoo.cfg from their variables only if none is mounted.
@@ -103,7 +103,10 @@ export function readOldSettings(sources: SettingSources): OldServerSettings {
     .toSorted((a, b) => Number(b.name in IMAGE_VARIABLES) - Number(a.name in IMAGE_VARIABLES))
     .flatMap(({ key, value }) => (value === undefined ? [] : [[key, value] as const]))
   const file = parseProperties(sources.zooCfg ?? extra ?? '').entries
-  const values = new Map([...fromProperties(flags), ...fromZooCfg([...lines, ...file])])
+  const values = new Map([
+    ...settingsFromProperties(flags),
+    ...settingsFromZooCfg([...lines, ...file]),
+  ])
   const secret = generated.filter(({ value }) => value === undefined).map(({ key }) => key)
   const secretKeys = [...secret, ...[...values.keys()].filter(isPassword)]
   for (const key of secretKeys) values.delete(key)
@@ -115,13 +118,13 @@ function isPassword(key: string): boolean {
 }
 
 /** The settings that the user has given the members, in any field of the spec. */
-function givenSettings({ pod, config, maxBufferBytes }: ZkClusterSpec): Settings {
+function givenSettings({ pod, config, maxBufferBytes }: ZkClusterSpec): ServerSettingValues {
   const env = (pod.env ?? []).map(
     each => [textAt(each, 'name') ?? '', textAt(each, 'value')] as const,
   )
   return new Map([
-    ...fromProperties(flagsOfVariables(new Map(env))),
-    ...fromZooCfg(Object.entries(config)),
+    ...settingsFromProperties(flagsOfVariables(new Map(env))),
+    ...settingsFromZooCfg(Object.entries(config)),
     ...(maxBufferBytes === undefined ? [] : [[MAX_BUFFER_KEY, String(maxBufferBytes)] as const]),
   ])
 }
@@ -130,9 +133,9 @@ function givenSettings({ pod, config, maxBufferBytes }: ZkClusterSpec): Settings
  * The zoo.cfg keys and system properties of the new members, except for those that secure the
  * connections between members.
  */
-export function memberSettings(spec: ZkClusterSpec): Settings {
+export function memberSettings(spec: ZkClusterSpec): ServerSettingValues {
   const { entries } = parseProperties(zooCfg(spec, undefined, undefined, spec.auth && 'clients'))
-  return new Map([...givenSettings(spec), ...fromZooCfg(entries)])
+  return new Map([...givenSettings(spec), ...settingsFromZooCfg(entries)])
 }
 
 function isAllowedInConfig(key: string): boolean {
@@ -150,7 +153,7 @@ export function lostTuning(old: OldServerSettings, spec: ZkClusterSpec): OldServ
     findKey(key)?.use === 'honoured' && isAllowedInConfig(key)
   // For a key on the list for applications, `lostSettings` judges whether the spec's value will do.
   const isJudged = (key: string): boolean =>
-    key === WORDS_KEY || (sourceOf(key) !== undefined && given.has(key))
+    key === FOUR_LETTER_WORDS_KEY || (sourceOfSetting(key) !== undefined && given.has(key))
   const values = [...old.values].filter(
     ([key, value]) =>
       isSettable(key) &&
@@ -166,13 +169,16 @@ export function lostTuning(old: OldServerSettings, spec: ZkClusterSpec): OldServ
  * servers had the default. Otherwise its value doesn't count as a decision, because it may be a
  * default of our chart.
  */
-export function lostInAdoption(old: OldServerSettings, spec: ZkClusterSpec): OldServerSettings {
+export function settingsLostInAdoption(
+  old: OldServerSettings,
+  spec: ZkClusterSpec,
+): OldServerSettings {
   const given = givenSettings(spec)
   const chosen = lostSettings(old.values, new Map(), () => true)
   const isDecided = (key: string, value: string): boolean => {
     // Old and new servers never run together, so a larger limit does no harm.
     if (key === MAX_BUFFER_KEY && Number(given.get(key)) >= Number(value)) return true
-    return given.has(key) && (!chosen.has(key) || key === DIGEST_KEY)
+    return given.has(key) && (!chosen.has(key) || key === DIGEST_ALGORITHM_KEY)
   }
   const needed = [...lostSettings(old.values, memberSettings(spec), () => true)].filter(
     ([key, value]) => !isDecided(key, value) && !old.secretKeys.includes(key),
@@ -182,7 +188,7 @@ export function lostInAdoption(old: OldServerSettings, spec: ZkClusterSpec): Old
 }
 
 /** Names settings with their values, as in `tickTime=500, a.b (its value is secret)`. */
-export function lostText({ values, secretKeys }: OldServerSettings): string {
+export function lostSettingsText({ values, secretKeys }: OldServerSettings): string {
   const secret = secretKeys.map(key => `${key} (its value is secret)`)
   return [printSettings(values), ...secret].filter(each => each !== '').join(', ')
 }
@@ -191,12 +197,15 @@ export function lostText({ values, secretKeys }: OldServerSettings): string {
  * Builds the command that gives these settings to the members. Returns undefined if the spec has no
  * place for any of them.
  */
-export function copySettings(cluster: ZkCluster, settings: Settings): string | undefined {
+export function copySettings(
+  cluster: ZkCluster,
+  settings: ServerSettingValues,
+): string | undefined {
   const bytes = Number(settings.get(MAX_BUFFER_KEY))
   const hasField = bytes >= MAX_BUFFER_RANGE.min && bytes <= MAX_BUFFER_RANGE.max
   const rest = [...settings].filter(([key]) => !(hasField && key === MAX_BUFFER_KEY))
-  const lines = fromZooCfg(rest).filter(([key]) => isAllowedInConfig(key))
-  const flags = rest.filter(([key]) => sourceOf(key) === 'flag').map(flagOf)
+  const lines = settingsFromZooCfg(rest).filter(([key]) => isAllowedInConfig(key))
+  const flags = rest.filter(([key]) => sourceOfSetting(key) === 'flag').map(jvmFlagOf)
   const env = flags.length === 0 ? undefined : withFlags(cluster.spec, flags.join(' '))
   const patch = {
     ...(hasField && { maxBufferBytes: bytes }),

@@ -1,12 +1,12 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
-import { desire } from './desired.ts'
-import { podViolation, secretsOf } from './pod-guard.ts'
+import { buildDesiredState } from './desired.ts'
+import { podViolation, secretsUsedByPod } from './pod-guard.ts'
 import { testCluster, testInput } from './testing/input.ts'
 
 function podOf(spec: JsonObject): JsonObject {
-  const set = desire(testInput(testCluster(spec))).voterSet(3)
+  const set = buildDesiredState(testInput(testCluster(spec))).voterSet(3)
   const { template } = set['spec'] as { readonly template: { readonly spec: JsonObject } }
   return template.spec
 }
@@ -16,7 +16,7 @@ test("the operator's own pods pass the guard", () => {
     const tls = { clients: { secretName: 'server', clientAuth: 'none', plaintext: true } }
     const pod = podOf({ storage, tls })
     equal(podViolation(pod), undefined)
-    deepEqual([...secretsOf(pod)].sort(), ['server', 'zk-operator'])
+    deepEqual([...secretsUsedByPod(pod)].sort(), ['server', 'zk-operator'])
   }
 })
 
@@ -62,7 +62,7 @@ test('Secrets are found wherever a pod may name them', () => {
       ],
     },
   })
-  deepEqual([...secretsOf(pod)].sort(), ['a', 'b', 'c', 'd', 'e', 'zk-operator'])
+  deepEqual([...secretsUsedByPod(pod)].sort(), ['a', 'b', 'c', 'd', 'e', 'zk-operator'])
 })
 
 test('the guard knows each way to name an existing disk, and to gain privileges', () => {

@@ -78,7 +78,7 @@ export function withoutClaims(pod: JsonObject): readonly [JsonObject, readonly s
 }
 
 /** Names of all Secrets that the containers or volumes of a pod use. */
-export function secretsOf(pod: JsonObject): ReadonlySet<string> {
+export function secretsUsedByPod(pod: JsonObject): ReadonlySet<string> {
   const names = new Set<string>()
   const visit = (value: Json | undefined): void => {
     if (Array.isArray(value)) for (const item of value as readonly Json[]) visit(item)

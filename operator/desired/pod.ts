@@ -1,22 +1,22 @@
 /** Builds the pod of a member. The member may be a voter or an observer. */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { CONTAINER } from '../api/limits.ts'
-import type { Labels, Part } from '../api/manifest.ts'
+import { MEMBER_CONTAINER_NAME } from '../api/limits.ts'
+import type { Labels, ManifestPart } from '../api/manifest.ts'
 import { POD_SECURITY } from '../api/pod-fields.ts'
 import { DEFAULT_SIZE } from '../api/storage-fields.ts'
 import type { Placement, Probe, ZkClusterSpec } from '../api/types.ts'
 import { affinityOf } from './affinity.ts'
 import { authMounts, authVolumes } from './auth.ts'
 import { dashboardMounts, dashboardVolumes } from './dashboard.ts'
-import { environment } from './environment.ts'
+import { containerEnvironment } from './environment.ts'
 import { kerberosAnnotations, kerberosMounts, kerberosVolumes } from './kerberos.ts'
 import { Annotation, givenLabels, ZONE_LABEL } from './labels.ts'
 import { type ClaimVolume, names, type PortName, volumeName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 import { tlsMountPath, tlsSecretsOf } from './tls.ts'
-import { Path } from './zoo-cfg.ts'
+import { PodPath } from './zoo-cfg.ts'
 
 /** The input for building a pod, including what differs between voters and observer pools. */
 export interface PodInput {
@@ -33,13 +33,13 @@ export interface PodInput {
    * (`membership: Pinned`).
    */
   readonly isPinned: boolean
-  readonly resources: Part
+  readonly resources: ManifestPart
   readonly placement: Placement
   /** Names of volumes that come from claims. */
   readonly claimed: readonly string[]
 }
 
-export function podTemplate(pod: PodInput): Part {
+export function podTemplate(pod: PodInput): ManifestPart {
   const { meta, spec } = pod.input.cluster
   const { memberTls, restartAsked } = pod.input.facts
   const clientTls = spec.tls?.clients
@@ -50,7 +50,7 @@ export function podTemplate(pod: PodInput): Part {
         ...spec.pod.annotations,
         [Annotation.credentials]: pod.input.facts.credentialsUid,
         ...kerberosAnnotations(pod.input.facts.kerberos),
-        ...defined({
+        ...omitUndefined({
           [Annotation.auth]: pod.input.facts.auth,
           [Annotation.memberTls]: memberTls?.stage,
           [Annotation.clientTls]: clientTls?.clientAuth,
@@ -68,9 +68,9 @@ export function podTemplate(pod: PodInput): Part {
       enableServiceLinks: false,
       terminationGracePeriodSeconds: spec.pod.terminationGracePeriodSeconds,
       securityContext: securityContext(pod.input),
-      ...defined({ imagePullSecrets: spec.imagePullSecrets }),
+      ...omitUndefined({ imagePullSecrets: spec.imagePullSecrets }),
       ...scheduling(pod),
-      ...defined({ initContainers: spec.pod.initContainers }),
+      ...omitUndefined({ initContainers: spec.pod.initContainers }),
       containers: [container(pod), ...(spec.pod.sidecars ?? [])],
       volumes: volumes(pod),
     },
@@ -89,9 +89,9 @@ const USERS: readonly string[] = ['runAsUser', 'runAsGroup', 'fsGroup']
  * that field. The default user and group ids are left out if Kubernetes assigns ids itself, as on
  * OpenShift.
  */
-export function securityContext({ cluster, settings }: DesiredInput): Part {
-  const defaults: Part = POD_SECURITY
-  const all: Part = { ...defaults, ...cluster.spec.pod.securityContext }
+export function securityContext({ cluster, settings }: DesiredInput): ManifestPart {
+  const defaults: ManifestPart = POD_SECURITY
+  const all: ManifestPart = { ...defaults, ...cluster.spec.pod.securityContext }
   const isGiven = (key: string): boolean =>
     settings.givesUsers === true && USERS.includes(key) && all[key] === defaults[key]
   return Object.fromEntries(
@@ -99,22 +99,26 @@ export function securityContext({ cluster, settings }: DesiredInput): Part {
   )
 }
 
-export const CONTAINER_SECURITY: Part = {
+export const CONTAINER_SECURITY: ManifestPart = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
 }
 
-function container(pod: PodInput): Part {
+function container(pod: PodInput): ManifestPart {
   const { spec } = pod.input.cluster
   return {
-    name: CONTAINER,
+    name: MEMBER_CONTAINER_NAME,
     image: pod.input.facts.heldImage ?? wantedImage(pod.input),
     imagePullPolicy: spec.imagePullPolicy,
     args: ['--pod'],
-    env: environment(pod),
-    ...defined({ envFrom: spec.pod.envFrom }),
-    ports: portsOf(spec).map(name => ({ name, containerPort: PORTS[name], protocol: 'TCP' })),
+    env: containerEnvironment(pod),
+    ...omitUndefined({ envFrom: spec.pod.envFrom }),
+    ports: memberPortNames(spec).map(name => ({
+      name,
+      containerPort: PORTS[name],
+      protocol: 'TCP',
+    })),
     resources: pod.resources,
     startupProbe: probe('/live', spec.probes.startup),
     livenessProbe: probe('/live', spec.probes.liveness),
@@ -122,12 +126,12 @@ function container(pod: PodInput): Part {
     terminationMessagePolicy: 'FallbackToLogsOnError',
     securityContext: CONTAINER_SECURITY,
     volumeMounts: [
-      { name: 'data', mountPath: Path.data },
+      { name: 'data', mountPath: PodPath.data },
       ...(spec.storage.log === undefined
         ? []
-        : [{ name: volumeName(spec, 'log'), mountPath: Path.log }]),
-      { name: 'config', mountPath: Path.config, readOnly: true },
-      { name: 'ensemble', mountPath: Path.ensemble, readOnly: true },
+        : [{ name: volumeName(spec, 'log'), mountPath: PodPath.log }]),
+      { name: 'config', mountPath: PodPath.config, readOnly: true },
+      { name: 'ensemble', mountPath: PodPath.ensemble, readOnly: true },
       ...tlsSecretsOf(pod.input).map(({ volume }) => ({
         name: volume,
         mountPath: tlsMountPath(volume),
@@ -142,7 +146,7 @@ function container(pod: PodInput): Part {
 }
 
 /** The names of the ports that members listen on, in the order in which manifests list them. */
-export function portsOf(spec: ZkClusterSpec): readonly PortName[] {
+export function memberPortNames(spec: ZkClusterSpec): readonly PortName[] {
   return [
     'client',
     ...(spec.tls?.clients === undefined ? [] : (['secure'] as const)),
@@ -162,11 +166,11 @@ export function wantedImage({
   return cluster.spec.image ?? settings.image
 }
 
-function probe(path: string, times: Probe): Part {
+function probe(path: string, times: Probe): ManifestPart {
   return { httpGet: { path, port: 'admin' }, ...times }
 }
 
-function volumes(pod: PodInput): readonly Part[] {
+function volumes(pod: PodInput): readonly ManifestPart[] {
   const { spec, meta } = pod.input.cluster
   const needed: readonly ClaimVolume[] = spec.storage.log === undefined ? ['data'] : ['data', 'log']
   return [
@@ -190,9 +194,9 @@ function volumes(pod: PodInput): readonly Part[] {
  * Spreads the members of a group over nodes and zones. Pods outside the group aren't taken into
  * account.
  */
-function scheduling({ input, set, placement, selector }: PodInput): Part {
+function scheduling({ input, set, placement, selector }: PodInput): ManifestPart {
   const isPostponed = input.facts.postponedSeparations?.has(set) === true
-  return defined({
+  return omitUndefined({
     nodeSelector: placement.nodeSelector,
     tolerations: placement.tolerations,
     priorityClassName: placement.priorityClassName,
@@ -202,7 +206,10 @@ function scheduling({ input, set, placement, selector }: PodInput): Part {
   })
 }
 
-function zoneSpread({ separateZones }: Placement, selector: Labels): readonly Part[] | undefined {
+function zoneSpread(
+  { separateZones }: Placement,
+  selector: Labels,
+): readonly ManifestPart[] | undefined {
   if (!separateZones) return undefined
   return [
     {
@@ -215,18 +222,22 @@ function zoneSpread({ separateZones }: Placement, selector: Labels): readonly Pa
 }
 
 /** The template of a volume claim. */
-export function claimTemplate(spec: ZkClusterSpec, volume: ClaimedVolume, selector: Labels): Part {
+export function claimTemplate(
+  spec: ZkClusterSpec,
+  volume: ClaimedVolume,
+  selector: Labels,
+): ManifestPart {
   const labels = { ...volume.givenLabels, ...selector }
   const name = volumeName(spec, volume.name)
-  const metadata = defined({ name, labels, annotations: volume.annotations })
+  const metadata = omitUndefined({ name, labels, annotations: volume.annotations })
   return { ...KINDS.claim, metadata, spec: claimSpec(volume) }
 }
 
-export function claimSpec({ size, storageClassName }: ClaimedVolume): Part {
+export function claimSpec({ size, storageClassName }: ClaimedVolume): ManifestPart {
   return {
     accessModes: ['ReadWriteOnce'],
     resources: { requests: { storage: size } },
-    ...defined({ storageClassName }),
+    ...omitUndefined({ storageClassName }),
   }
 }
 

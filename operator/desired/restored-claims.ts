@@ -2,7 +2,7 @@
  * Builds the PersistentVolumeClaims whose volumes are restored from a VolumeSnapshot or a backup.
  */
 import { KINDS } from '../api/kinds.ts'
-import { contentHash, type Labels, type Manifest, type Part } from '../api/manifest.ts'
+import { contentHash, type Labels, type Manifest, type ManifestPart } from '../api/manifest.ts'
 import { Annotation, voterSelector } from './labels.ts'
 import { names, podName, volumeName } from './names.ts'
 import { type ClaimedVolume, claimedVolumes, claimSpec } from './pod.ts'
@@ -24,7 +24,7 @@ function firstClaim(
   { cluster }: DesiredInput,
   volume: ClaimedVolume,
   annotations: Labels,
-  more: Part,
+  more: ManifestPart,
 ): Manifest {
   const { name, namespace, uid } = cluster.meta
   const metadata = {
@@ -50,7 +50,7 @@ export function restoredClaims(input: DesiredInput): readonly RestoredClaim[] {
  * The prefix of `RestoredClaim.from` if the volume is restored from a backup rather than a
  * VolumeSnapshot. No VolumeSnapshot's name can start with this prefix.
  */
-export const FROM_BACKUP = 'backup:'
+export const FROM_BACKUP_PREFIX = 'backup:'
 
 /**
  * Builds the PersistentVolumeClaim into which `spec.restore` restores a backup. The volume starts
@@ -61,6 +61,6 @@ export function claimForBackup(input: DesiredInput): RestoredClaim | undefined {
   const [data] = claimedVolumes(spec)
   if (spec.restore === undefined || data === undefined) return undefined
   const { source: _source, ...moment } = spec.restore
-  const from = FROM_BACKUP + contentHash(moment)
+  const from = FROM_BACKUP_PREFIX + contentHash(moment)
   return { from, manifest: firstClaim(input, data, { [Annotation.restoredFrom]: from }, {}) }
 }

@@ -1,8 +1,8 @@
 import { deepEqual, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
-import { SERVICE } from '../api/service-fields.ts'
-import { clusterSelector, poolSelector, SERVES_ALL } from './labels.ts'
+import { SERVICE_SCHEMA } from '../api/service-fields.ts'
+import { clusterSelector, poolSelector, SERVES_ALL_CLIENTS_LABELS } from './labels.ts'
 import {
   clientService,
   extraServices,
@@ -26,7 +26,7 @@ function servicesOf(clusterSpec: JsonObject, poolSpec: JsonObject = {}) {
   }
 }
 
-const SERVING = { ...clusterSelector('zk'), ...SERVES_ALL }
+const SERVING = { ...clusterSelector('zk'), ...SERVES_ALL_CLIENTS_LABELS }
 const selectorOf = (service: Manifest) => (service['spec'] as JsonObject)['selector']
 
 test('every setting reaches the Service of a cluster, and that of a pool', () => {
@@ -37,7 +37,7 @@ test('every setting reaches the Service of a cluster, and that of a pool', () =>
     externalTrafficPolicy: 'Local',
   }
   const service = { ...copied, annotations, nodePort: 31_000 }
-  deepEqual(Object.keys(service).sort(), Object.keys(SERVICE.fields).sort())
+  deepEqual(Object.keys(service).sort(), Object.keys(SERVICE_SCHEMA.fields).sort())
   const ports = [{ port: 2181, nodePort: 31_000 }]
   const expected = { metadata: { annotations }, spec: { ...copied, ports } }
   partialDeepStrictEqual(servicesOf({ clientService: service }).client, expected)

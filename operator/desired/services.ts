@@ -1,24 +1,24 @@
 /** Services: one for DNS names, one for clients of the whole cluster, one for each pool. */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { SERVICE_NAME_MAX } from '../api/limits.ts'
-import type { Labels, Manifest, OwnerReference, Part } from '../api/manifest.ts'
+import type { Labels, Manifest, ManifestPart, OwnerReference } from '../api/manifest.ts'
 import type { ClientService, HeadlessService, MemberServices, ZkClusterSpec } from '../api/types.ts'
 import { clusterSelector, Label, poolSelector, Role, servingSelector } from './labels.ts'
-import { manifest, ownerOf } from './manifest.ts'
+import { ownedManifest, ownerReferenceTo } from './manifest.ts'
 import { names, podName, voterId } from './names.ts'
-import { portsOf } from './pod.ts'
-import type { DesiredInput, Pool } from './settings.ts'
+import { memberPortNames } from './pod.ts'
+import type { DesiredInput, ObserverPool } from './settings.ts'
 import { clientPorts } from './tls.ts'
 
-function port(name: keyof typeof PORTS): Part {
+function port(name: keyof typeof PORTS): ManifestPart {
   return { name, port: PORTS[name], targetPort: name, protocol: 'TCP' }
 }
 
-function families({ ipFamilyPolicy, ipFamilies }: HeadlessService): Part {
-  return defined({ ipFamilyPolicy, ipFamilies })
+function families({ ipFamilyPolicy, ipFamilies }: HeadlessService): ManifestPart {
+  return omitUndefined({ ipFamilyPolicy, ipFamilies })
 }
 
 /**
@@ -27,13 +27,13 @@ function families({ ipFamilyPolicy, ipFamilies }: HeadlessService): Part {
  */
 export function headlessService(input: DesiredInput): Manifest {
   const { cluster } = input
-  return manifest(input, KINDS.service, names.headless(cluster.meta.name), {
+  return ownedManifest(input, KINDS.service, names.headless(cluster.meta.name), {
     spec: {
       clusterIP: 'None',
       ...cluster.spec.headlessService,
       publishNotReadyAddresses: true,
       selector: clusterSelector(cluster.meta.name),
-      ports: portsOf(cluster.spec).map(port),
+      ports: memberPortNames(cluster.spec).map(port),
     },
   })
 }
@@ -57,7 +57,7 @@ export function adoptedServices(input: DesiredInput): readonly Manifest[] {
     const name = `${meta.name}-${suffix}`
     // Skip a name that is too long. Pravega's operator couldn't have created that Service either.
     if (name.length > SERVICE_NAME_MAX) return []
-    return manifest(input, KINDS.service, name, { spec: { selector, ports } })
+    return ownedManifest(input, KINDS.service, name, { spec: { selector, ports } })
   })
 }
 
@@ -72,16 +72,16 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
   return wanted.map(({ name, type, annotations, ...service }) => {
     const ports = clientPorts(spec).map(each => ({
       ...port(each),
-      ...defined({ port: each === 'secure' ? service.securePort : service.port }),
+      ...omitUndefined({ port: each === 'secure' ? service.securePort : service.port }),
     }))
     const body = {
-      ...defined({ type }),
+      ...omitUndefined({ type }),
       ...families(service),
       selector: servingSelector(meta.name),
       ports,
     }
     const labels = { [Label.role]: Role.extraService }
-    return manifest(input, KINDS.service, name, { spec: body }, { annotations, labels })
+    return ownedManifest(input, KINDS.service, name, { spec: body }, { annotations, labels })
   })
 }
 
@@ -93,13 +93,13 @@ export function extraServices(input: DesiredInput): readonly Manifest[] {
  * It wouldn't be safe to switch the selector only when the pool becomes empty. The change would
  * have to reach all Kubernetes nodes before the last observer is drained.
  */
-export function poolService(input: DesiredInput, pool: Pool): Manifest {
+export function poolService(input: DesiredInput, pool: ObserverPool): Manifest {
   const { meta, spec } = pool.resource
   const mayBeEmpty = spec.autoscaling?.minReplicas === 0
   const selector = mayBeEmpty
     ? servingSelector(spec.cluster)
     : poolSelector(spec.cluster, meta.name)
-  const owner = ownerOf('ZkObservers', meta)
+  const owner = ownerReferenceTo('ZkObservers', meta)
   return serviceFor(input, names.pool(meta.name), spec.service, selector, owner)
 }
 
@@ -114,11 +114,11 @@ function serviceFor(
   const spec = {
     type,
     selector,
-    ...defined({ externalTrafficPolicy, loadBalancerSourceRanges }),
+    ...omitUndefined({ externalTrafficPolicy, loadBalancerSourceRanges }),
     ...families(service),
     ports: servicePorts(input.cluster.spec, nodePort),
   }
-  return manifest(input, KINDS.service, name, { spec }, { annotations, owner })
+  return ownedManifest(input, KINDS.service, name, { spec }, { annotations, owner })
 }
 
 /** A member that clients outside Kubernetes connect to. */
@@ -130,18 +130,21 @@ interface ExternalMember {
 }
 
 /** Replaces `$(POD)` and `$(ID)` with the member's pod name and id. */
-export function ofMember(text: string, { set, ordinal, id }: ExternalMember): string {
+export function expandMemberPlaceholders(
+  text: string,
+  { set, ordinal, id }: ExternalMember,
+): string {
   return text.replaceAll('$(POD)', podName(set, ordinal)).replaceAll('$(ID)', String(id))
 }
 
 /** The Service of the member with this ordinal. */
-export type ServiceOf = (ordinal: number) => Manifest
+export type ServiceForOrdinal = (ordinal: number) => Manifest
 
 /**
  * Returns a function that builds the Service for a single voter, or undefined if the spec has no
  * `memberServices`.
  */
-export function voterServices(input: DesiredInput): ServiceOf | undefined {
+export function voterServices(input: DesiredInput): ServiceForOrdinal | undefined {
   const { meta, spec } = input.cluster
   const services = spec.memberServices
   return (
@@ -149,10 +152,13 @@ export function voterServices(input: DesiredInput): ServiceOf | undefined {
   )
 }
 
-export function observerServices(input: DesiredInput, pool: Pool): ServiceOf | undefined {
+export function observerServices(
+  input: DesiredInput,
+  pool: ObserverPool,
+): ServiceForOrdinal | undefined {
   const { meta, spec } = pool.resource
   const services = spec.memberServices
-  const owner = ownerOf('ZkObservers', meta)
+  const owner = ownerReferenceTo('ZkObservers', meta)
   return services && memberServices(input, services, names.pool(meta.name), pool.firstId, owner)
 }
 
@@ -166,13 +172,16 @@ function memberServices(
   set: string,
   firstId: number,
   owner?: OwnerReference,
-): ServiceOf {
+): ServiceForOrdinal {
   const { externalTrafficPolicy, loadBalancerClass, loadBalancerSourceRanges } = service
   return ordinal => {
     const pod = podName(set, ordinal)
     const member = { set, ordinal, id: firstId + ordinal }
     const annotations = Object.fromEntries(
-      Object.entries(service.annotations ?? {}).map(([key, text]) => [key, ofMember(text, member)]),
+      Object.entries(service.annotations ?? {}).map(([key, text]) => [
+        key,
+        expandMemberPlaceholders(text, member),
+      ]),
     )
     const nodePort = firstNodePort === undefined ? undefined : firstNodePort + ordinal
     const spec = {
@@ -182,11 +191,11 @@ function memberServices(
         ...clusterSelector(input.cluster.meta.name),
         'statefulset.kubernetes.io/pod-name': pod,
       },
-      ...defined({ loadBalancerClass, loadBalancerSourceRanges }),
+      ...omitUndefined({ loadBalancerClass, loadBalancerSourceRanges }),
       ...families(service),
       ports: servicePorts(input.cluster.spec, nodePort),
     }
-    return manifest(input, KINDS.service, names.member(pod), { spec }, { annotations, owner })
+    return ownedManifest(input, KINDS.service, names.member(pod), { spec }, { annotations, owner })
   }
 }
 
@@ -194,7 +203,7 @@ function memberServices(
  * The ports of a Service. `nodePort` applies to the first port, and Kubernetes picks the node port
  * of the second.
  */
-function servicePorts(spec: ZkClusterSpec, nodePort: number | undefined): readonly Part[] {
+function servicePorts(spec: ZkClusterSpec, nodePort: number | undefined): readonly ManifestPart[] {
   const [first, ...others] = clientPorts(spec).map(port)
-  return [{ ...first, ...defined({ nodePort }) }, ...others]
+  return [{ ...first, ...omitUndefined({ nodePort }) }, ...others]
 }

@@ -2,7 +2,7 @@
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import type { Part } from '../api/manifest.ts'
+import type { ManifestPart } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { MigrationRecord } from '../api/types.ts'
@@ -23,7 +23,7 @@ export interface OperatorSettings {
 }
 
 /** Observations that the manifests depend on. */
-export interface Facts {
+export interface ObservedFacts {
   /**
    * The time until which members may start with an empty disk, in seconds since 1970. Undefined
    * once the ensemble has been created.
@@ -45,7 +45,7 @@ export interface Facts {
    */
   readonly heldImage: string | undefined
   /** The existing pod templates that stay until the ensemble's upgrade, by StatefulSet. */
-  readonly keptTemplates?: ReadonlyMap<string, Part | undefined>
+  readonly keptTemplates?: ReadonlyMap<string, ManifestPart | undefined>
   /** True if the archiver's objects stay as they are until the ensemble's upgrade. */
   readonly keepsArchiver?: boolean
   /** TLS between members, or undefined if they use plaintext. */
@@ -101,7 +101,7 @@ export interface Facts {
   readonly migration?: MigrationRecord | undefined
 }
 
-export interface Pool {
+export interface ObserverPool {
   readonly resource: ZkObservers
   readonly firstId: number
   /**
@@ -113,7 +113,7 @@ export interface Pool {
 
 export interface DesiredInput {
   readonly cluster: ZkCluster
-  readonly pools: readonly Pool[]
+  readonly pools: readonly ObserverPool[]
   readonly settings: OperatorSettings
-  readonly facts: Facts
+  readonly facts: ObservedFacts
 }

@@ -1,11 +1,17 @@
 /** The StatefulSets of voters and of pools. */
 import { KINDS } from '../api/kinds.ts'
-import type { Manifest, Part } from '../api/manifest.ts'
-import { Annotation, commonLabels, poolSelector, SERVES_ALL, voterSelector } from './labels.ts'
-import { type Extra, manifest, ownerOf } from './manifest.ts'
+import type { Manifest, ManifestPart } from '../api/manifest.ts'
+import {
+  Annotation,
+  commonLabels,
+  poolSelector,
+  SERVES_ALL_CLIENTS_LABELS,
+  voterSelector,
+} from './labels.ts'
+import { type ExtraMetadata, ownedManifest, ownerReferenceTo } from './manifest.ts'
 import { names, voterId } from './names.ts'
 import { claimedVolumes, claimTemplate, type PodInput, podTemplate } from './pod.ts'
-import type { DesiredInput, Pool } from './settings.ts'
+import type { DesiredInput, ObserverPool } from './settings.ts'
 
 /**
  * Pods start in parallel, and only the operator replaces them, because a StatefulSet knows neither
@@ -22,7 +28,7 @@ const MANAGEMENT = {
  * members join and leave one at a time. `sizes` has the volume sizes from the existing
  * StatefulSet's claim templates, which Kubernetes doesn't allow to change.
  */
-export function voterSet(
+export function voterStatefulSet(
   input: DesiredInput,
   configName: string,
   replicas: number,
@@ -39,7 +45,7 @@ export function voterSet(
     input,
     set: names.voters(meta.name),
     selector,
-    labels: { ...commonLabels(meta.name), ...SERVES_ALL },
+    labels: { ...commonLabels(meta.name), ...SERVES_ALL_CLIENTS_LABELS },
     configName,
     firstId: voterId(input.cluster, 0),
     isVoter: true,
@@ -60,9 +66,9 @@ export function voterSet(
   })
 }
 
-export function poolSet(
+export function poolStatefulSet(
   input: DesiredInput,
-  pool: Pool,
+  pool: ObserverPool,
   configName: string,
   replicas: number,
 ): Manifest {
@@ -71,7 +77,7 @@ export function poolSet(
     input,
     set: names.pool(meta.name),
     selector: poolSelector(spec.cluster, meta.name),
-    labels: { ...commonLabels(spec.cluster), ...(spec.dedicated ? {} : SERVES_ALL) },
+    labels: { ...commonLabels(spec.cluster), ...(spec.dedicated ? {} : SERVES_ALL_CLIENTS_LABELS) },
     configName,
     firstId: pool.firstId,
     isVoter: false,
@@ -81,14 +87,19 @@ export function poolSet(
     claimed: [],
   }
   const annotations = { [Annotation.firstId]: String(pool.firstId) }
-  return statefulSet(template, replicas, {}, { annotations, owner: ownerOf('ZkObservers', meta) })
+  return statefulSet(
+    template,
+    replicas,
+    {},
+    { annotations, owner: ownerReferenceTo('ZkObservers', meta) },
+  )
 }
 
 function statefulSet(
   pod: PodInput,
   replicas: number,
-  storage: Part,
-  extra: Omit<Extra, 'labels'> = {},
+  storage: ManifestPart,
+  extra: Omit<ExtraMetadata, 'labels'> = {},
 ): Manifest {
   const { meta, spec } = pod.input.cluster
   const body = {
@@ -101,5 +112,5 @@ function statefulSet(
     ...storage,
   }
   const more = { ...extra, labels: pod.selector }
-  return manifest(pod.input, KINDS.statefulSet, pod.set, { spec: body }, more)
+  return ownedManifest(pod.input, KINDS.statefulSet, pod.set, { spec: body }, more)
 }

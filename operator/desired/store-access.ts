@@ -1,18 +1,18 @@
 /** What the archiver's pod and a restore's pod need to reach the store of the backups. */
-import type { Labels, Part } from '../api/manifest.ts'
+import type { Labels, ManifestPart } from '../api/manifest.ts'
 import type { BackupDestination } from '../api/types.ts'
 
 export interface Mount {
   readonly name: string
   readonly mountPath: string
-  readonly source: Part
+  readonly source: ManifestPart
   readonly subPath?: string | undefined
 }
 
 interface Access {
   readonly location: string
   readonly labels: Labels
-  readonly env: readonly Part[]
+  readonly env: readonly ManifestPart[]
   readonly mounts: readonly Mount[]
 }
 
@@ -96,7 +96,7 @@ export function accessTo(place: BackupDestination): Access {
     location: literal(url),
     // Azure's webhook gives a token only to pods with this label.
     labels: vendor === 'azure' && !secretName ? { 'azure.workload.identity/use': 'true' } : {},
-    env: Object.entries(variables).flatMap(([name, value]): readonly Part[] => {
+    env: Object.entries(variables).flatMap(([name, value]): readonly ManifestPart[] => {
       if (value === undefined) return []
       return [
         typeof value === 'string' ? { name, value: literal(value) } : { name, valueFrom: value },

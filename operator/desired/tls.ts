@@ -87,14 +87,14 @@ export function tlsConfig(
           secureClientPort: String(PORTS.secure),
           'ssl.clientAuth': clients.clientAuth,
           ...(clients.plaintext ? {} : { 'client.tlsRequired': 'true' }),
-          ...stores('ssl.', TlsVolume.clients, clients.clientAuth !== 'none'),
+          ...tlsStoreSettings('ssl.', TlsVolume.clients, clients.clientAuth !== 'none'),
         }),
     ...(memberTls === undefined
       ? {}
       : {
           ...(memberTls.stage === 'required' ? {} : { portUnification: 'true' }),
           ...(memberTls.stage === 'accepted' ? {} : { sslQuorum: 'true' }),
-          ...stores('ssl.quorum.', TlsVolume.members, true),
+          ...tlsStoreSettings('ssl.quorum.', TlsVolume.members, true),
         }),
   }
 }
@@ -103,7 +103,7 @@ export function tlsConfig(
  * Returns the zoo.cfg settings for the key store and the trust store. Both stores are in the
  * mounted Secret (node/io/tls/stores.ts).
  */
-export function stores(
+export function tlsStoreSettings(
   prefix: string,
   volume: TlsVolumeName,
   hasTrustStore: boolean,

@@ -3,7 +3,7 @@
  * reload while they run.
  */
 
-import { WORDS_KEY } from '../../client/migration/settings.ts'
+import { FOUR_LETTER_WORDS_KEY } from '../../client/migration/settings.ts'
 import {
   DEFAULT_TIMES,
   FOUR_LETTER_WORDS,
@@ -21,11 +21,11 @@ import { authConfig } from './auth.ts'
 import { dashboardConfig } from './dashboard.ts'
 import { kerberosConfig } from './kerberos.ts'
 import { podName } from './names.ts'
-import type { Facts } from './settings.ts'
+import type { ObservedFacts } from './settings.ts'
 import { tlsConfig } from './tls.ts'
 
 /** Paths in a pod. */
-export const Path = {
+export const PodPath = {
   data: '/data',
   log: '/datalog',
   /**
@@ -68,8 +68,8 @@ export function zooCfg(
   auth?: AuthStage,
 ): string {
   const fixed: Readonly<Record<string, string>> = {
-    dataDir: dataDirOn(Path.data, spec.adoptFrom),
-    ...(spec.storage.log === undefined ? {} : { dataLogDir: Path.log }),
+    dataDir: dataDirOn(PodPath.data, spec.adoptFrom),
+    ...(spec.storage.log === undefined ? {} : { dataLogDir: PodPath.log }),
     reconfigEnabled: 'true',
     standaloneEnabled: 'false',
     // A member with an empty disk waits for the ensemble's data before it votes.
@@ -89,7 +89,7 @@ export function zooCfg(
     ...dashboardConfig(spec),
   }
   const free = Object.entries(spec.config).filter(
-    ([name]) => PLAIN_NAME.test(name) && name !== WORDS_KEY,
+    ([name]) => PLAIN_NAME.test(name) && name !== FOUR_LETTER_WORDS_KEY,
   )
   const all = { ...BASE, ...Object.fromEntries(free), ...fixed }
   return `${Object.entries(all)
@@ -105,12 +105,12 @@ function escapeValue(value: string): string {
 
 /** The settings that members re-read while they run. */
 export function hotSettings(spec: ZkClusterSpec): string {
-  const own = (spec.config[WORDS_KEY] ?? '')
+  const own = (spec.config[FOUR_LETTER_WORDS_KEY] ?? '')
     .split(',')
     .map(word => word.trim())
     .filter(word => word !== '')
   const words = [...new Set([...FOUR_LETTER_WORDS, ...own])]
-  return `${WORDS_KEY}=${words.join(',')}\nlogLevel=${spec.logLevel}\n`
+  return `${FOUR_LETTER_WORDS_KEY}=${words.join(',')}\nlogLevel=${spec.logLevel}\n`
 }
 
 /** The `server.N` line of a member. */
@@ -122,7 +122,7 @@ export function serverLine(id: number, host: string, role: 'participant' | 'obse
  * Returns the ids of the current voters in ascending order. The spec may ask for more or fewer
  * voters.
  */
-export function presentVoters({ startList }: Pick<Facts, 'startList'>): readonly PeerId[] {
+export function presentVoters({ startList }: Pick<ObservedFacts, 'startList'>): readonly PeerId[] {
   return votersOf(parseMembership(startList, true))
     .map(member => member.id)
     .sort((a, b) => a - b)

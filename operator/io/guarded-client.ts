@@ -9,7 +9,7 @@ import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Manifest } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
-import { podViolation, secretsOf, withoutClaims } from '../desired/pod-guard.ts'
+import { podViolation, secretsUsedByPod, withoutClaims } from '../desired/pod-guard.ts'
 import { KubeClient } from './kube-client.ts'
 
 const WITH_PODS: readonly string[] = ['StatefulSet', 'Deployment', 'Job']
@@ -47,7 +47,7 @@ export class GuardedClient extends KubeClient {
     const account = textAt(pod, 'serviceAccountName')
     const used = [
       ...(account === undefined ? [] : [{ ...KINDS.account, namespace, name: account }]),
-      ...[...secretsOf(pod)].map(name => ({ ...KINDS.secret, namespace, name })),
+      ...[...secretsUsedByPod(pod)].map(name => ({ ...KINDS.secret, namespace, name })),
       ...claims.map(name => ({ ...KINDS.claim, namespace, name })),
     ]
     for (const key of used) {

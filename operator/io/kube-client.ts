@@ -1,21 +1,21 @@
 /** The operator's client for the Kubernetes API. */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import {
-  errorOf,
-  hasReason,
+  hasErrorReason,
+  ignoreKubeError,
   type KubeAnswer,
   KubeError,
-  unless,
+  kubeErrorOf,
 } from '../../lib/kubernetes/errors.ts'
 import type { KubeAccount } from '../../lib/kubernetes/io/account.ts'
 import { ApiServer, type Timeouts } from '../../lib/kubernetes/io/api-server.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import {
   type JsonObject,
-  keyOf,
   type Manifest,
   type ObjectKey,
   type ObjectRef,
+  objectKeyOf,
 } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
 import { slim } from '../cache/sources.ts'
@@ -102,7 +102,7 @@ export class KubeClient implements KubeApi {
   }
 
   async get(key: ObjectKey): Promise<LiveObject | undefined> {
-    const found = await unless('NotFound', this.#server.get(pathOf(key)))
+    const found = await ignoreKubeError('NotFound', this.#server.get(pathOf(key)))
     if (found === undefined) return undefined
     return { ...(found as LiveObject), apiVersion: key.apiVersion, kind: key.kind }
   }
@@ -182,10 +182,10 @@ export class KubeClient implements KubeApi {
    */
   async #write(manifest: Manifest, suffix: string, body: unknown, type: string): Promise<void> {
     try {
-      await this.#call('PATCH', pathOf(keyOf(manifest)) + suffix, body, type)
+      await this.#call('PATCH', pathOf(objectKeyOf(manifest)) + suffix, body, type)
     } catch (error) {
       const bad = badQuantities(manifest)
-      if (!hasReason(error, 'Invalid') || bad.length === 0) throw error
+      if (!hasErrorReason(error, 'Invalid') || bad.length === 0) throw error
       throw new KubeError('Invalid', `${bad.join('; ')} (${error.message})`)
     }
   }
@@ -193,7 +193,7 @@ export class KubeClient implements KubeApi {
   async patch(key: ObjectKey, patch: JsonObject, only: Precondition): Promise<void> {
     const { metadata = {} } = patch as { metadata?: JsonObject }
     const { uid, resourceVersion } = only
-    const body = { ...patch, metadata: { ...metadata, ...defined({ uid, resourceVersion }) } }
+    const body = { ...patch, metadata: { ...metadata, ...omitUndefined({ uid, resourceVersion }) } }
     const path = `${pathOf(key)}?fieldManager=${FIELD_MANAGER}`
     await this.#call('PATCH', path, body, 'application/merge-patch+json')
   }
@@ -284,7 +284,7 @@ export class KubeClient implements KubeApi {
       for (const line of lines) {
         if (line === '') continue
         const { type, object } = JSON.parse(line) as { type: string; object: LiveObject }
-        if (type === 'ERROR') throw errorOf({ status: 410, body: JSON.stringify(object) })
+        if (type === 'ERROR') throw kubeErrorOf({ status: 410, body: JSON.stringify(object) })
         version = object.metadata.resourceVersion
         if (type === 'BOOKMARK') continue
         onEvent(type, { ...object, apiVersion: kind.apiVersion, kind: kind.kind })

@@ -3,12 +3,17 @@
  * reconfigurations.
  */
 
-import { defined } from '../../lib/base/defined.ts'
-import { askHttp, askJson, askPlainWord, askToShed } from '../../lib/base/io/ask.ts'
-import { type ShedRequest, shedBody } from '../../lib/base/rebalance.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import {
+  askHttp,
+  askJson,
+  askPlainFourLetterWord,
+  askToShedClients,
+} from '../../lib/base/io/ask.ts'
+import { type ShedRequest, shedRequestBody } from '../../lib/base/rebalance.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
-  type Answer,
+  type AdminAnswer,
   asList,
   asNumber,
   monitorMode,
@@ -19,7 +24,7 @@ import {
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import type { Mode } from '../../lib/wire/srvr.ts'
+import type { SrvrMode } from '../../lib/wire/srvr.ts'
 import { objectAt } from '../api/read.ts'
 import type {
   Credentials,
@@ -68,10 +73,10 @@ export class MemberClient implements EnsembleApi {
       ])
       // Send `conf` last. Otherwise `monitor` would count the connection that carries `conf` as a
       // client connection.
-      const conf = await askPlainWord(host, this.#ports.client, 'conf', leftMs())
+      const conf = await askPlainFourLetterWord(host, this.#ports.client, 'conf', leftMs())
       // Discard an incomplete answer to `conf`. It would look like a configuration in which some
       // members are missing.
-      return answerOf(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
+      return combineMemberAnswers(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
     } catch {
       // The state of a member that does not answer is unknown.
       return undefined
@@ -82,11 +87,11 @@ export class MemberClient implements EnsembleApi {
     return `http://${printHostPort({ host, port: this.#ports.admin })}${path}`
   }
 
-  async #get(host: string, path: string, timeoutMs: number): Promise<Answer> {
+  async #get(host: string, path: string, timeoutMs: number): Promise<AdminAnswer> {
     const { status, text } = await askHttp(this.#url(host, path), timeoutMs)
     if (status !== 200) return {}
     const answer: unknown = JSON.parse(text)
-    return typeof answer === 'object' && answer !== null ? (answer as Answer) : {}
+    return typeof answer === 'object' && answer !== null ? (answer as AdminAnswer) : {}
   }
 
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome> {
@@ -99,7 +104,7 @@ export class MemberClient implements EnsembleApi {
 
   shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
     const admin = printHostPort({ host, port: this.#ports.admin })
-    return askToShed(admin, `digest ${as.digest}`, shedBody(request))
+    return askToShedClients(admin, `digest ${as.digest}`, shedRequestBody(request))
   }
 
   async describeDisk(host: string): Promise<DiskAnswer | undefined> {
@@ -112,7 +117,7 @@ export class MemberClient implements EnsembleApi {
     voters: readonly number[] | undefined,
     token: string | undefined,
   ): Promise<string | undefined> {
-    const query = new URLSearchParams(defined({ voters: voters?.join(','), token }))
+    const query = new URLSearchParams(omitUndefined({ voters: voters?.join(','), token }))
     return this.#command(host, as, `/commands/recover?${query.toString()}`)
   }
 
@@ -152,10 +157,10 @@ function errorIn(body: string): string | undefined {
 }
 
 /** Combines a member's answers. Returns undefined if they don't contain its id. */
-export function answerOf(
-  pod: Answer,
-  zabState: Answer,
-  monitor: Answer,
+export function combineMemberAnswers(
+  pod: AdminAnswer,
+  zabState: AdminAnswer,
+  monitor: AdminAnswer,
   conf: string,
 ): MemberAnswer | undefined {
   const zab = readZabState(zabState)
@@ -175,7 +180,7 @@ export function answerOf(
     leader: role === 'leader' ? leaderOf(monitor) : undefined,
     connections: asNumber(monitor['num_alive_connections']) ?? 0,
     readLatencyMs: monitorP99(monitor, 'readlatency'),
-    ...defined({ load: loadOf(monitor) }),
+    ...omitUndefined({ load: loadOf(monitor) }),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
     ...(pod['confinesUsers'] === true && { confinesUsers: true }),
     ...('memory_clients_max_bytes' in monitor && { hasClientBudget: true }),
@@ -194,14 +199,14 @@ export function answerOf(
   }
 }
 
-function failedLookupsOf(pod: Answer): Pick<MemberAnswer, 'failedLookups'> {
+function failedLookupsOf(pod: AdminAnswer): Pick<MemberAnswer, 'failedLookups'> {
   const found = Object.entries(objectAt(pod, 'failedLookups')).flatMap(([host, code]) =>
     typeof code === 'string' ? [[host, code] as const] : [],
   )
   return found.length === 0 ? {} : { failedLookups: Object.fromEntries(found) }
 }
 
-function loadOf(monitor: Answer): MemberLoad | undefined {
+function loadOf(monitor: AdminAnswer): MemberLoad | undefined {
   const utilizationPercent = asNumber(monitor['load_utilization_percent'])
   if (utilizationPercent === undefined) return undefined
   const figure = (name: string): number => asNumber(monitor[name]) ?? 0
@@ -218,7 +223,7 @@ function loadOf(monitor: Answer): MemberLoad | undefined {
   }
 }
 
-function shadowOf(pod: Answer, monitor: Answer): ShadowAnswer {
+function shadowOf(pod: AdminAnswer, monitor: AdminAnswer): ShadowAnswer {
   return {
     calledBy: asList(pod['calledBy'], asNumber),
     hasComparedDigests: pod['hasComparedDigests'] === true,
@@ -227,7 +232,7 @@ function shadowOf(pod: Answer, monitor: Answer): ShadowAnswer {
   }
 }
 
-function ownDisk(answer: Answer): DiskAnswer | undefined {
+function ownDisk(answer: AdminAnswer): DiskAnswer | undefined {
   const { id, disks, epochRecovered, voters, isConflict, token } = readDisks(answer)
   const [own] = disks
   if (own === undefined || own.member !== id) return undefined
@@ -236,7 +241,7 @@ function ownDisk(answer: Answer): DiskAnswer | undefined {
   return { id, znodes, zxid, lastWrite, ensembleId, epochRecovered, voters, isConflict, token }
 }
 
-function spaceOf(pod: Answer): DiskSpace | undefined {
+function spaceOf(pod: AdminAnswer): DiskSpace | undefined {
   const freeBytes = asNumber(pod['freeBytes'])
   const snapshotBytes = asNumber(pod['snapshotBytes'])
   if (freeBytes === undefined || snapshotBytes === undefined) return undefined
@@ -245,11 +250,11 @@ function spaceOf(pod: Answer): DiskSpace | undefined {
   return logFreeBytes === undefined ? space : { ...space, logFreeBytes }
 }
 
-function roleOf(state: Mode | undefined): MemberRole {
+function roleOf(state: SrvrMode | undefined): MemberRole {
   return state === 'leader' || state === 'follower' || state === 'observer' ? state : 'looking'
 }
 
-function leaderOf(monitor: Answer): LeaderAnswer {
+function leaderOf(monitor: AdminAnswer): LeaderAnswer {
   const count = (name: string): number => asNumber(monitor[name]) ?? 0
   return {
     syncedFollowers: count('synced_followers'),

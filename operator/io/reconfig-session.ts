@@ -6,7 +6,7 @@
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError, type ZkErrorCode } from '../../client/errors.ts'
 import type { ConnectOptions } from '../../client/io/connect.ts'
-import { inSession } from '../../client/io/short-session.ts'
+import { runInShortSession } from '../../client/io/short-session.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { Credentials, ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
 
@@ -32,7 +32,7 @@ export async function reconfigure(
 ): Promise<ReconfigOutcome> {
   const options = { ...asSuperUser(credentials), connectTimeoutMs: CONNECT_MS }
   try {
-    await inSession({ host, port }, options, async client => {
+    await runInShortSession({ host, port }, options, async client => {
       await client.reconfig({ joining, leaving, fromConfig })
       await sync(client)
     })

@@ -10,9 +10,9 @@ import { connect } from '../../client/io/connect.ts'
 import { http } from '../../lib/base/io/builtin-http.ts'
 import { startEnsemble, startServer } from '../../node/io/dev/testing.ts'
 import { KINDS } from '../api/kinds.ts'
-import { OLD_ENSEMBLE } from '../migration/io/old-ensemble-client.ts'
+import { OLD_ENSEMBLE_CLIENT } from '../migration/io/old-ensemble-client.ts'
 import { GuardedClient } from './guarded-client.ts'
-import { answerOf, MemberClient } from './member-client.ts'
+import { combineMemberAnswers, MemberClient } from './member-client.ts'
 import { asSuperUser } from './reconfig-session.ts'
 import { TreeClient } from './tree-client.ts'
 
@@ -122,7 +122,7 @@ test("each of a member's figures reaches its own field", () => {
     digest_mismatches_count: 13,
   }
   partialDeepStrictEqual(
-    answerOf(
+    combineMemberAnswers(
       { ...space, ...same, lastSeenConfig: '0x20', calledBy: [2] },
       { myid: 1, zabstate: 'broadcast', error: null },
       monitor,
@@ -163,7 +163,10 @@ test('a reconfiguration that was decided on another version is refused', async (
     refusal,
   )
   const superUser = { username: btoa('super'), password: btoa('secret\n') }
-  deepEqual(await OLD_ENSEMBLE.reconfig({ host: HOST, port }, { superUser }, change), refusal)
+  deepEqual(
+    await OLD_ENSEMBLE_CLIENT.reconfig({ host: HOST, port }, { superUser }, change),
+    refusal,
+  )
 })
 
 test('znodes get their ACLs and hard quotas, and a removal takes nothing else along', async () => {

@@ -4,7 +4,7 @@ import type { RequestListener } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
 import { type TestContext, test } from 'node:test'
 import { http } from '../../lib/base/io/builtin-http.ts'
-import { pauseAfter, pauseAskedFor } from '../../lib/kubernetes/io/retry.ts'
+import { requestedRetryDelayMs, retryDelayMs } from '../../lib/kubernetes/io/retry.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import { KubeClient } from './kube-client.ts'
 
@@ -103,14 +103,21 @@ test('a connection that was closed while idle causes a retry, not an error', asy
 
 test('calls are retried in the same cases as in client-go', () => {
   deepEqual(
-    [pauseAskedFor(429, '2'), pauseAskedFor(503, '0'), pauseAskedFor(429, undefined)],
+    [
+      requestedRetryDelayMs(429, '2'),
+      requestedRetryDelayMs(503, '0'),
+      requestedRetryDelayMs(429, undefined),
+    ],
     [2000, 0, undefined],
   )
-  deepEqual([pauseAskedFor(409, '1'), pauseAskedFor(500, 'soon')], [undefined, undefined])
+  deepEqual(
+    [requestedRetryDelayMs(409, '1'), requestedRetryDelayMs(500, 'soon')],
+    [undefined, undefined],
+  )
   const error = Object.assign(new Error('reset'), { code: 'ECONNRESET' })
-  equal(pauseAfter({ method: 'GET', error, isReused: false }), 1000)
-  equal(pauseAfter({ method: 'PATCH', error, isReused: false }), undefined)
-  equal(pauseAfter({ method: 'PATCH', error, isReused: true }), 0)
+  equal(retryDelayMs({ method: 'GET', error, isReused: false }), 1000)
+  equal(retryDelayMs({ method: 'PATCH', error, isReused: false }), undefined)
+  equal(retryDelayMs({ method: 'PATCH', error, isReused: true }), 0)
   const late = new Error('no answer within 15000 ms')
-  equal(pauseAfter({ method: 'GET', error: late, isReused: true }), undefined)
+  equal(retryDelayMs({ method: 'GET', error: late, isReused: true }), undefined)
 })

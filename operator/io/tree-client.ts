@@ -4,27 +4,27 @@ import type { ZkClient } from '../../client/client.ts'
 import { ZkError } from '../../client/errors.ts'
 import { connect } from '../../client/io/connect.ts'
 import { op } from '../../client/multi.ts'
-import { TRANSIENT_ERRORS, unless } from '../../client/persist.ts'
+import { ignoreErrorCode, TRANSIENT_ERRORS } from '../../client/persist.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import {
   isWithin,
-  LIMITS_NAME,
   parentOf,
+  QUOTA_LIMITS_NAME,
   QUOTA_PATH,
-  STATS_NAME,
+  QUOTA_STATS_NAME,
   SYSTEM_PATH,
 } from '../../lib/wire/paths.ts'
 import { printQuota } from '../../lib/wire/quota-text.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
 import {
   type Grant,
-  type Limits,
+  type QuotaLimits,
+  type QuotaUsage,
   type TreeApi,
   TreeError,
   type TreeSession,
-  type Usage,
 } from '../ports/tree-api.ts'
 import { asSuperUser } from './reconfig-session.ts'
 
@@ -107,10 +107,10 @@ const OF_TENANT = 'tenant'
 async function setTenantQuota(
   zk: Znodes,
   path: string,
-  limits: Limits | undefined,
-): Promise<Usage | undefined> {
+  limits: QuotaLimits | undefined,
+): Promise<QuotaUsage | undefined> {
   const folder = QUOTA_PATH + path
-  const isMarked = (await unless('noNode', zk.getData(folder)))?.text === OF_TENANT
+  const isMarked = (await ignoreErrorCode('noNode', zk.getData(folder)))?.text === OF_TENANT
   if (limits === undefined) {
     if (isMarked) await zk.delete(folder, { recursive: true })
     return undefined
@@ -126,12 +126,12 @@ async function setTenantQuota(
 async function setQuota(
   zk: Znodes,
   path: string,
-  limits: Limits | undefined,
-): Promise<Usage | undefined> {
+  limits: QuotaLimits | undefined,
+): Promise<QuotaUsage | undefined> {
   const folder = QUOTA_PATH + path
   if (limits === undefined) {
     // Keep a quota that an administrator has set by hand, which we recognize by its different ACL.
-    if (await hasAcl(zk, `${folder}/${LIMITS_NAME}`, READ_ONLY)) await zk.deleteQuota(path)
+    if (await hasAcl(zk, `${folder}/${QUOTA_LIMITS_NAME}`, READ_ONLY)) await zk.deleteQuota(path)
     return undefined
   }
   await reconcileQuota(zk, folder, limits)
@@ -146,12 +146,12 @@ async function setQuota(
 async function reconcileQuota(
   zk: Znodes,
   folder: string,
-  { znodes, bytes }: Limits,
+  { znodes, bytes }: QuotaLimits,
 ): Promise<void> {
   await ensure(zk, folder, READ_ONLY)
   const text = printQuota({ count: -1, bytes: -1, countHardLimit: znodes, byteHardLimit: bytes })
-  const limits = `${folder}/${LIMITS_NAME}`
-  const both = [limits, `${folder}/${STATS_NAME}`]
+  const limits = `${folder}/${QUOTA_LIMITS_NAME}`
+  const both = [limits, `${folder}/${QUOTA_STATS_NAME}`]
   const isOwn = (await Promise.all(both.map(each => hasAcl(zk, each, READ_ONLY)))).every(Boolean)
   for (const name of (await zk.getChildren(folder)).children) {
     const child = `${folder}/${name}`
@@ -164,7 +164,7 @@ async function reconcileQuota(
 }
 
 async function ensure(zk: Znodes, path: string, acl: readonly Grant[]): Promise<void> {
-  const found = await unless('noNode', zk.getAcl(path))
+  const found = await ignoreErrorCode('noNode', zk.getAcl(path))
   if (found === undefined) await create(zk, path, acl)
   else if (found.stat.ephemeralOwner !== 0n) {
     throw new TreeError(`${path} is the ephemeral znode of a client`, false)
@@ -178,7 +178,7 @@ async function create(zk: Znodes, path: string, acl: readonly Grant[]): Promise<
 }
 
 async function hasAcl(zk: Znodes, path: string, acl: readonly Grant[]): Promise<boolean> {
-  return isSame((await unless('noNode', zk.getAcl(path)))?.acl ?? [], acl)
+  return isSame((await ignoreErrorCode('noNode', zk.getAcl(path)))?.acl ?? [], acl)
 }
 
 /** Whether two ACLs are equal, ignoring repeated entries, which members drop. */
@@ -192,7 +192,7 @@ async function remove(zk: Znodes, path: string, tenantPaths: readonly string[]):
   const signal = AbortSignal.timeout(DELETE_MS)
   try {
     for (const top of [path, QUOTA_PATH + path]) {
-      await unless('noNode', zk.delete(top, { recursive: true, signal }))
+      await ignoreErrorCode('noNode', zk.delete(top, { recursive: true, signal }))
     }
   } catch (error) {
     if (signal.aborted) return false
@@ -212,7 +212,7 @@ async function removeParents(zk: Znodes, path: string, tops: readonly string[]):
   const isBelowTop = (at: string): boolean =>
     !tops.includes(at) && tops.some(top => isWithin(at, top))
   for (let parent = parentOf(path); isBelowTop(parent); parent = parentOf(parent)) {
-    const found = await unless('noNode', zk.getAcl(parent))
+    const found = await ignoreErrorCode('noNode', zk.getAcl(parent))
     if (found === undefined) continue
     const { numChildren, dataLength } = found.stat
     if (numChildren > 0 || dataLength > 0 || !isSame(found.acl, READ_ONLY)) return

@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Backoff } from '../../lib/base/backoff.ts'
 import type { Log } from '../../lib/base/ports.ts'
-import { hasReason } from '../../lib/kubernetes/errors.ts'
+import { hasErrorReason } from '../../lib/kubernetes/errors.ts'
 import type { Change, Store } from '../cache/store.ts'
 import { type Wake, wakesOf } from '../cache/wakes.ts'
 import type { KubeClient } from './kube-client.ts'
@@ -71,7 +71,7 @@ async function watchOne(options: WatchOptions, store: Store): Promise<void> {
       since = undefined
       store.isWatching = false
       if (performance.now() - beganMs > HEALTHY_MS) backoff.reset()
-      const isSpared = wakes.length === 0 && hasReason(error, 'Forbidden')
+      const isSpared = wakes.length === 0 && hasErrorReason(error, 'Forbidden')
       // Add jitter, so that the watches don't all list their objects at once when the API server is
       // available again.
       retryMs = isSpared ? PAUSE_MS.forbidden : Math.round(backoff.nextMs() * (1 + Math.random()))

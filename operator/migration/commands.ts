@@ -3,7 +3,7 @@
 import { textHash } from '../../lib/base/text-hash.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
-import { kubectl, onlyIf, patchCluster, quoted } from '../api/kubectl.ts'
+import { guardedCommand, kubectlCommand, patchCluster, shellQuote } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep } from '../api/types.ts'
 import { clusterSelector, Label } from '../desired/labels.ts'
@@ -19,7 +19,7 @@ export function onlyWhileDue({ meta }: ZkCluster, step: NextStep): NextStep {
   if (step.command === undefined) return step
   const id = textHash(step.command)
   const isDue = `jsonpath={.status.migration.next.id}=${id}`
-  const check = onlyIf(meta.namespace, `zkcluster/${meta.name}`, isDue)
+  const check = guardedCommand(meta.namespace, `zkcluster/${meta.name}`, isDue)
   return { ...step, id, command: `${check} && ${step.command}` }
 }
 
@@ -29,7 +29,7 @@ export function onlyWhileDue({ meta }: ZkCluster, step: NextStep): NextStep {
  * that. Without the check, the command would replace or delete that whole application.
  */
 function helm({ name, namespace }: NonNullable<OldWorkload['release']>, verb: string): string {
-  const release = `-n ${quoted(namespace)} ${quoted(name)}`
+  const release = `-n ${shellQuote(namespace)} ${shellQuote(name)}`
   return `helm get metadata ${release} | grep -x 'CHART: zookeeper' && helm ${verb} ${release}`
 }
 
@@ -39,16 +39,16 @@ const CHART = 'oci://registry-1.docker.io/bitnamicharts/zookeeper'
  * A patch that switches a StatefulSet to OnDelete. It also removes the chart's `rollingUpdate: {}`,
  * which Kubernetes rejects together with OnDelete.
  */
-export const ON_DELETE: object = { updateStrategy: { type: 'OnDelete', rollingUpdate: null } }
+export const ON_DELETE_PATCH: object = { updateStrategy: { type: 'OnDelete', rollingUpdate: null } }
 
-export const KEEP_SERVICE: object = {
+export const KEEP_SERVICE_VALUES: object = {
   service: { annotations: { 'helm.sh/resource-policy': 'keep' } },
 }
 
 export function setValues({ release }: OldWorkload, purpose: string, values: object): NextStep {
   const description = `${purpose} No pod restarts. For a subchart or with GitOps, add these values yourself: ${JSON.stringify(values)}`
   if (release === undefined) return { description }
-  const flags = `--version ${quoted(release.version)} --reuse-values -f - <<< ${quoted(values)}`
+  const flags = `--version ${shellQuote(release.version)} --reuse-values -f - <<< ${shellQuote(values)}`
   return { description, command: `${helm(release, 'upgrade')} "\${CHART:-${CHART}}" ${flags}` }
 }
 
@@ -73,7 +73,7 @@ export function admitNewMembers(old: OldWorkload, { cluster, settings }: Desired
     metadata: { name: oldPolicyName(old.name, meta.name) },
     spec: { podSelector: { matchLabels: old.selector }, ingress },
   }
-  return `${kubectl(old.namespace, 'apply', '-f', '-')} <<< ${quoted(policy)}`
+  return `${kubectlCommand(old.namespace, 'apply', '-f', '-')} <<< ${shellQuote(policy)}`
 }
 
 /**
@@ -104,7 +104,7 @@ export function enableSettings(old: OldWorkload, pairs: readonly string[]): stri
  * values of the Helm release.
  */
 function setVariables(old: OldWorkload, pairs: readonly string[]): string {
-  return kubectl(
+  return kubectlCommand(
     old.namespace,
     'set',
     'env',
@@ -127,13 +127,13 @@ export function addSuperUser(
 ): string {
   const { name, namespace } = cluster.meta
   const secret = superUserSecret(cluster)
-  const create = kubectl(namespace, 'create', 'secret', 'generic', secret)
+  const create = kubectlCommand(namespace, 'create', 'secret', 'generic', secret)
   const flag = '-Dzookeeper.DigestAuthenticationProvider.superDigest'
   return [
     'password=$(openssl rand -hex 16)',
     'digest=$(printf super:%s "$password" | openssl sha1 -binary | base64)',
     `${create} --from-literal=username=super --from-literal=password="$password"`,
-    kubectl(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
+    kubectlCommand(namespace, 'label', 'secret', secret, `${Label.cluster}=${name}`),
     `${setVariables(old, pairs)} ${variable}="${flag}=super:$digest ${RETRY_FLAG}"`,
     patchCluster(cluster, { migrateFrom: { superUserSecret: secret } }),
   ].join(' && ')
@@ -152,8 +152,8 @@ export function restoreProbe(old: OldWorkload): string {
 /** Changes the server's container in the pod template, without restarting a pod. */
 function patchContainer({ namespace, name, container }: OldWorkload, fields: object): string {
   const template = { spec: { containers: [{ name: container, ...fields }] } }
-  return kubectl(namespace, 'patch', 'statefulset', name, '-p', {
-    spec: { ...ON_DELETE, template },
+  return kubectlCommand(namespace, 'patch', 'statefulset', name, '-p', {
+    spec: { ...ON_DELETE_PATCH, template },
   })
 }
 
@@ -162,7 +162,9 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
   const extraServices = [...new Map(entries.map(entry => [entry.name, entry])).values()]
   const metadata = { labels: clusterSelector(cluster.meta.name), ownerReferences: null }
   const names = services.map(({ entry }) => entry.name)
-  const label = kubectl(namespace, 'patch', 'service', ...names, '--type=merge', '-p', { metadata })
+  const label = kubectlCommand(namespace, 'patch', 'service', ...names, '--type=merge', '-p', {
+    metadata,
+  })
   return `${patchCluster(cluster, { extraServices })} && ${label}`
 }
 
@@ -170,32 +172,37 @@ export function takeOverServices({ namespace, services }: OldWorkload, cluster: 
  * Builds the command that deletes the old ensemble. Returns undefined if it is unknown what created
  * the StatefulSet.
  */
-export function deleteOld({ layout, namespace, name, release }: OldWorkload): string | undefined {
+export function deleteOldEnsembleCommand({
+  layout,
+  namespace,
+  name,
+  release,
+}: OldWorkload): string | undefined {
   if (layout !== 'pravega') return release && helm(release, 'uninstall')
   // Remove the finalizer ourselves, because Pravega's operator has been stopped by now. If that
   // operator were running, it would delete the PVCs and then remove the finalizer.
   const metadata = { finalizers: null }
   const patch = { metadata, spec: { persistence: { reclaimPolicy: 'Retain' } } }
   return [
-    kubectl(namespace, 'patch', 'zookeepercluster', name, '--type=merge', '-p', patch),
-    kubectl(namespace, 'delete', 'zookeepercluster', name),
+    kubectlCommand(namespace, 'patch', 'zookeepercluster', name, '--type=merge', '-p', patch),
+    kubectlCommand(namespace, 'delete', 'zookeepercluster', name),
   ].join(' && ')
 }
 
 export function deletePolicy({ namespace, name }: OldWorkload, { meta }: ZkCluster): string {
   const policy = `networkpolicy/${oldPolicyName(name, meta.name)}`
-  return kubectl(namespace, 'delete', policy, '--ignore-not-found')
+  return kubectlCommand(namespace, 'delete', policy, '--ignore-not-found')
 }
 
 /**
  * Builds the commands that remove `migrateFrom`, and that delete the objects created by the
  * migration's earlier commands.
  */
-export function cleanUp(old: OldWorkload, cluster: ZkCluster): string {
+export function cleanUpCommands(old: OldWorkload, cluster: ZkCluster): string {
   const secret = `secret/${superUserSecret(cluster)}`
   return [
     patchCluster(cluster, { migrateFrom: null }),
     deletePolicy(old, cluster),
-    kubectl(cluster.meta.namespace, 'delete', secret, '--ignore-not-found'),
+    kubectlCommand(cluster.meta.namespace, 'delete', secret, '--ignore-not-found'),
   ].join(' && ')
 }

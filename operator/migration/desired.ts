@@ -2,15 +2,15 @@
 
 import type { Member } from '../../lib/wire/config-string.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
-import { limitFor } from '../../node/config/memory.ts'
-import { canonical, type Part } from '../api/manifest.ts'
+import { memoryLimitForData } from '../../node/config/memory.ts'
+import { canonicalJson, type ManifestPart } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import { memberDomain, names, voterId } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { presentVoters } from '../desired/zoo-cfg.ts'
 
 /** The key under which the migration's record is stored in the ensemble's ConfigMap. */
-export const RECORD_KEY = 'migration'
+export const MIGRATION_RECORD_KEY = 'migration'
 
 /** Whether a member runs outside the pods of this cluster. */
 export function isOldMember({ name, namespace }: ObjectMeta, { addresses }: Member): boolean {
@@ -20,12 +20,12 @@ export function isOldMember({ name, namespace }: ObjectMeta, { addresses }: Memb
 
 /**
  * Returns the entries that a migration adds to the ConfigMap. Members read the entry `migrating`
- * (node/config/pod.ts), and the operator reads the entry under `RECORD_KEY`.
+ * (node/config/pod.ts), and the operator reads the entry under `MIGRATION_RECORD_KEY`.
  */
 export function migrationData(input: DesiredInput): Readonly<Record<string, string>> {
   const { migration } = input.facts
   if (migration === undefined) return {}
-  return { migrating: `${memberDomain(input)}\n`, [RECORD_KEY]: canonical(migration) }
+  return { migrating: `${memberDomain(input)}\n`, [MIGRATION_RECORD_KEY]: canonicalJson(migration) }
 }
 
 /**
@@ -40,7 +40,7 @@ export function ownMembers({ cluster, facts }: DesiredInput): readonly number[] 
 /**
  * Returns the NetworkPolicy peers that match the members of the old ensemble during a migration.
  */
-export function oldPeers({ cluster, facts }: DesiredInput): readonly Part[] {
+export function oldMemberPolicyPeers({ cluster, facts }: DesiredInput): readonly ManifestPart[] {
   if (facts.migration === undefined) return []
   const hosts = parseMembership(facts.startList, true)
     .members.filter(member => isOldMember(cluster.meta, member))
@@ -48,7 +48,7 @@ export function oldPeers({ cluster, facts }: DesiredInput): readonly Part[] {
   return [...hosts.flatMap(peerAt), ...(facts.migration.source.peers ?? [])]
 }
 
-function peerAt(host: string): readonly Part[] {
+function peerAt(host: string): readonly ManifestPart[] {
   if (host.includes(':')) return [{ ipBlock: { cidr: `${host}/128` } }]
   if (/^\d+(\.\d+){3}$/.test(host)) return [{ ipBlock: { cidr: `${host}/32` } }]
   const [pod, , namespace, kind] = host.split('.')
@@ -71,8 +71,8 @@ const STEP_MIB = 64
 const LEAST_MIB = 256
 
 /** Recommends a memory limit for a tree of this size, as a Kubernetes quantity. */
-export function memoryFor(treeBytes: number): string {
-  const steps = Math.ceil(limitFor(treeBytes / TREE_SHARE) / 2 ** 20 / STEP_MIB)
+export function recommendedMemoryLimit(treeBytes: number): string {
+  const steps = Math.ceil(memoryLimitForData(treeBytes / TREE_SHARE) / 2 ** 20 / STEP_MIB)
   return `${Math.max(LEAST_MIB, steps * STEP_MIB)}Mi`
 }
 

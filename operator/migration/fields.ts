@@ -1,11 +1,16 @@
 /** The live migration from another ensemble: spec.migrateFrom, and status.migration. */
 
-import { ACCEPTABLE } from '../../client/migration/obstacles.ts'
-import { foreignList } from '../api/pod-fields.ts'
-import { type Field, integer, OBJECT_NAME, type ValidationRule } from '../api/schema.ts'
+import { ACCEPTABLE_OBSTACLES } from '../../client/migration/obstacles.ts'
+import { foreignListSchema } from '../api/pod-fields.ts'
+import {
+  type Field,
+  integerSchema,
+  OBJECT_NAME_SCHEMA,
+  type ValidationRule,
+} from '../api/schema.ts'
 
 /** The stages of a migration, in order. */
-export const STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const
+export const MIGRATION_STAGES = ['Check', 'Shadow', 'Switch', 'Finish'] as const
 
 const SERVER = '([-a-zA-Z0-9_.]+|\\[[0-9a-fA-F:.]+\\]):[0-9]{1,5}'
 
@@ -20,31 +25,31 @@ const SOURCE_FIELDS: Readonly<Record<string, Field>> = {
       'list one server. Changes to this field are ignored once the Shadow stage has begun.',
   },
   superUserSecret: {
-    ...OBJECT_NAME,
+    ...OBJECT_NAME_SCHEMA,
     description:
       'Name of a Secret with the `username` and `password` of a digest user that is allowed ' +
       'to reconfigure the old ensemble.',
   },
   saslSecret: {
-    ...OBJECT_NAME,
+    ...OBJECT_NAME_SCHEMA,
     description:
       'Name of a Secret with the `username` and `password` that the operator uses to log in ' +
       'to the old ensemble with SASL (DIGEST-MD5).',
   },
   tlsSecret: {
-    ...OBJECT_NAME,
+    ...OBJECT_NAME_SCHEMA,
     description:
       'Name of a Secret for connecting to the old ensemble with TLS. It must contain ' +
       '`ca.crt`, and may contain a client certificate in `tls.crt` and `tls.key`. For TLS ' +
       'between the old and the new members, set `tls.members.secretName`.',
   },
   adminPort: {
-    ...integer(1, 65_535),
+    ...integerSchema(1, 65_535),
     default: 8080,
     description:
       'The AdminServer port of the old members, from which the operator reads their settings.',
   },
-  peers: foreignList(
+  peers: foreignListSchema(
     'networking/v1 NetworkPolicyPeer',
     'NetworkPolicy peers that match the old members, so that they can connect to the new ' +
       "ones. You don't need this field if the old `server.N` lines contain IP addresses or " +
@@ -52,7 +57,7 @@ const SOURCE_FIELDS: Readonly<Record<string, Field>> = {
   ),
 }
 
-export const MIGRATE_FROM: Field = {
+export const MIGRATE_FROM_SCHEMA: Field = {
   kind: 'object',
   name: 'MigrateFrom',
   description:
@@ -63,7 +68,7 @@ export const MIGRATE_FROM: Field = {
   fields: {
     stage: {
       kind: 'string',
-      enum: STAGES,
+      enum: MIGRATION_STAGES,
       default: 'Check',
       description:
         'The stage that the migration should advance to. `Check` only reports problems that ' +
@@ -81,7 +86,7 @@ export const MIGRATE_FROM: Field = {
       items: {
         kind: 'string',
         maxLength: 32,
-        pattern: `^(${ACCEPTABLE.join('|')}|MemberDown:[0-9]+)$`,
+        pattern: `^(${ACCEPTABLE_OBSTACLES.join('|')}|MemberDown:[0-9]+)$`,
         description: 'The name of an obstacle from `status.migration.obstacles`.',
       },
       description:
@@ -135,14 +140,14 @@ const RECORD: Field = {
       required: true,
     },
     firstId: {
-      ...integer(1, 255),
+      ...integerSchema(1, 255),
       required: true,
       description: 'Server ID of the first new voter.',
     },
     members: text(65_536, "The `server.N` lines of the ensemble's last committed configuration."),
     oldVoters: {
       ...list(
-        { ...integer(0), description: 'The server ID of an old member.' },
+        { ...integerSchema(0), description: 'The server ID of an old member.' },
         'The old members that become voters again if you roll back.',
       ),
       required: true,
@@ -161,7 +166,7 @@ const OBSTACLE: Field = {
     },
     blocks: {
       kind: 'string',
-      enum: STAGES,
+      enum: MIGRATION_STAGES,
       required: true,
       description: 'The stage that this obstacle blocks.',
     },
@@ -175,7 +180,7 @@ const OLD_MEMBER: Field = {
   name: 'OldMemberStatus',
   description: 'The state of one member of the old ensemble.',
   fields: {
-    id: { ...integer(0), required: true, description: "The member's server ID (myid)." },
+    id: { ...integerSchema(0), required: true, description: "The member's server ID (myid)." },
     address: {
       ...text(512, 'The address at which clients connect to this member.'),
       required: true,
@@ -190,7 +195,7 @@ const OLD_MEMBER: Field = {
       description: 'When the member took on its current role.',
     },
     connections: {
-      ...integer(0),
+      ...integerSchema(0),
       description: 'Number of clients that are connected to this member.',
     },
   },
@@ -216,7 +221,7 @@ const NEXT_STEP: Field = {
   },
 }
 
-export const MIGRATION_STATUS: Field = {
+export const MIGRATION_STATUS_SCHEMA: Field = {
   kind: 'object',
   name: 'MigrationStatus',
   description: 'The progress of the migration that `spec.migrateFrom` has started.',
@@ -224,7 +229,7 @@ export const MIGRATION_STATUS: Field = {
     stage: {
       kind: 'string',
       required: true,
-      enum: [...STAGES, 'Switching'],
+      enum: [...MIGRATION_STAGES, 'Switching'],
       description:
         'The stage that the migration has reached. `Switching` means that both old and new ' +
         'members are currently voters.',
@@ -240,7 +245,7 @@ export const MIGRATION_STATUS: Field = {
     ),
     oldMembers: list(OLD_MEMBER, 'The old members that are still part of the ensemble.'),
     lag: {
-      ...integer(0),
+      ...integerSchema(0),
       description: 'Number of transactions by which the slowest new member is behind.',
     },
     digests: {

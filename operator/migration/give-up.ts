@@ -4,15 +4,15 @@
  */
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
-import { kubectl } from '../api/kubectl.ts'
+import { kubectlCommand } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { ExtraService, NextStep } from '../api/types.ts'
 import { commonLabels, Label } from '../desired/labels.ts'
 import { memberDomain } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { clientPorts } from '../desired/tls.ts'
-import { listed } from '../plan/world.ts'
-import type { Observed } from '../ports/observed.ts'
+import { joinWithAnd } from '../plan/world.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { deletePolicy, setValues } from './commands.ts'
 import type { OldWorkload } from './old-ensemble.ts'
 
@@ -28,7 +28,7 @@ const FORMER_VALUES = { zooServers: '' }
  * to upgrade a release whose Service was modified.
  */
 export function giveUpStep(
-  observed: Observed,
+  observed: ObservedState,
   input: DesiredInput,
   old: OldWorkload | undefined,
 ): NextStep {
@@ -37,12 +37,15 @@ export function giveUpStep(
   return { description: `The stage Check gives the migration up. ${description}`, ...rest }
 }
 
-function returnServices({ cluster, objects }: Observed, old?: OldWorkload): NextStep | undefined {
+function returnServices(
+  { cluster, objects }: ObservedState,
+  old?: OldWorkload,
+): NextStep | undefined {
   const owned = (cluster.spec.extraServices ?? []).filter(
     ({ name }) => objects.get(`Service/${name}`)?.controllerUid === cluster.meta.uid,
   )
   if (owned.length === 0) return undefined
-  const names = listed(owned.map(({ name }) => `Service ${name}`))
+  const names = joinWithAnd(owned.map(({ name }) => `Service ${name}`))
   const description = `${names} would be deleted with this cluster. Lead its clients to the old members.`
   const isKnown = old?.layout === 'bitnami' || old?.layout === 'pravega'
   if (!isKnown || old.namespace !== cluster.meta.namespace) {
@@ -61,7 +64,7 @@ function returnService({ meta, spec }: ZkCluster, old: OldWorkload, service: Ext
       ? { port: securePort, name: 'tcp-client-tls', targetPort: 'client-tls' }
       : { port, name: 'tcp-client' },
   )
-  return kubectl(meta.namespace, 'patch', 'service', name, '-p', {
+  return kubectlCommand(meta.namespace, 'patch', 'service', name, '-p', {
     metadata: { labels, ownerReferences: null },
     spec: { selector: { $patch: 'replace', ...old.selector }, ports },
   })
@@ -78,13 +81,13 @@ function restoreValues(input: DesiredInput, old?: OldWorkload): NextStep | undef
     : { description: purpose }
 }
 
-function deleteCluster({ cluster, claims }: Observed, old?: OldWorkload): NextStep {
+function deleteCluster({ cluster, claims }: ObservedState, old?: OldWorkload): NextStep {
   const { name, namespace } = cluster.meta
   const description =
     'See that no client and no static configuration of an old member names the new members. Then delete them and their copies of the data.'
   const objects = [`zkcluster/${name}`, ...claims.map(claim => `pvc/${claim.name}`)]
   const commands = [
-    kubectl(namespace, 'delete', ...objects, '--ignore-not-found'),
+    kubectlCommand(namespace, 'delete', ...objects, '--ignore-not-found'),
     ...(old === undefined ? [] : [deletePolicy(old, cluster)]),
   ]
   return { description, command: commands.join(' && ') }

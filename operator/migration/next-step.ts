@@ -1,26 +1,26 @@
 /** Works out what the user has to do next in a migration, and builds the command for it. */
 
-import { ACCEPTABLE, type ObstacleName } from '../../client/migration/obstacles.ts'
+import { ACCEPTABLE_OBSTACLES, type ObstacleName } from '../../client/migration/obstacles.ts'
 import { printSettings } from '../../client/migration/settings.ts'
-import { defined } from '../../lib/base/defined.ts'
-import { kubectl, patchCluster } from '../api/kubectl.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import { kubectlCommand, patchCluster } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
 import { copySettings } from '../desired/old-settings.ts'
 import type { DesiredInput } from '../desired/settings.ts'
-import { quorumOf, servingLeader } from '../plan/gate.ts'
+import { quorumSize, servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
-import { knownVoters, listed, voterPods } from '../plan/world.ts'
-import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
+import { joinWithAnd, knownVoters, voterPods } from '../plan/world.ts'
+import type { ObservedMigration, ObservedState, OldMember } from '../ports/observed.ts'
 import {
   addSuperUser,
   admitNewMembers,
-  cleanUp,
-  deleteOld,
+  cleanUpCommands,
+  deleteOldEnsembleCommand,
   enableSettings,
-  KEEP_SERVICE,
-  ON_DELETE,
+  KEEP_SERVICE_VALUES,
+  ON_DELETE_PATCH,
   replaceProbe,
   restoreProbe,
   setValues,
@@ -30,7 +30,7 @@ import { giveUpStep } from './give-up.ts'
 import type { OldPod, OldWorkload } from './old-ensemble.ts'
 import {
   goneMembers,
-  isAccepted,
+  isObstacleAccepted,
   missingSettings,
   OLD_ADDRESS_MS,
   reachedStage,
@@ -38,7 +38,7 @@ import {
 import { staticServers, zooServers } from './static-servers.ts'
 
 interface Situation {
-  readonly observed: Observed
+  readonly observed: ObservedState
   readonly migration: ObservedMigration
   readonly input: DesiredInput
   readonly obstacles: readonly ObstacleStatus[]
@@ -136,14 +136,14 @@ function awaitRestart(now: Situation, { pods }: OldWorkload): NextStep | undefin
   return { description: `Wait until ${young.name} has restarted, and all old members serve.` }
 }
 
-export function afterFinish(cluster: ZkCluster, { workload }: ObservedMigration): NextStep {
+export function nextStepAfterFinish(cluster: ZkCluster, { workload }: ObservedMigration): NextStep {
   const description = 'Delete the old ensemble, but keep its data for now. Then remove migrateFrom.'
   if (typeof workload === 'string') return { description }
-  const left = listed(workload.services.map(({ entry }) => `Service ${entry.name}`))
+  const left = joinWithAnd(workload.services.map(({ entry }) => `Service ${entry.name}`))
   if (left === '') {
-    const deletion = deleteOld(workload)
-    const command = deletion && `${deletion} && ${cleanUp(workload, cluster)}`
-    return { description, ...defined({ command }) }
+    const deletion = deleteOldEnsembleCommand(workload)
+    const command = deletion && `${deletion} && ${cleanUpCommands(workload, cluster)}`
+    return { description, ...omitUndefined({ command }) }
   }
   return { description: `If clients use ${left}, add it to extraServices first. ${description}` }
 }
@@ -161,7 +161,7 @@ function has({ obstacles }: Situation, name: ObstacleName): boolean {
 function advise(obstacle: ObstacleStatus | undefined): NextStep | undefined {
   if (obstacle === undefined) return undefined
   const { name, message, remedy } = obstacle
-  const isAcceptable = name !== 'MemberDown' && ACCEPTABLE.some(each => each === name)
+  const isAcceptable = name !== 'MemberDown' && ACCEPTABLE_OBSTACLES.some(each => each === name)
   const accept = ` If you are sure that it does no harm, add ${name} to migrateFrom.accept.`
   return { description: `${message} ${remedy}${isAcceptable ? accept : ''}` }
 }
@@ -183,7 +183,9 @@ function takeSettings(now: Situation): NextStep | undefined {
     maxSessionTimeout: 'SessionTimeouts',
   }
   const { values } = missingSettings(observed, migration)
-  const due = [...values].filter(([key]) => !isAccepted(observed, obstacles[key] ?? 'Settings'))
+  const due = [...values].filter(
+    ([key]) => !isObstacleAccepted(observed, obstacles[key] ?? 'Settings'),
+  )
   const command = copySettings(observed.cluster, new Map(due))
   if (command === undefined) return undefined
   const description = `Give the new members these settings of the old ones: ${printSettings(due)}.`
@@ -192,7 +194,7 @@ function takeSettings(now: Situation): NextStep | undefined {
 
 const TEXT_MAX = 2000
 
-function awaitNewMembers(observed: Observed): NextStep | undefined {
+function awaitNewMembers(observed: ObservedState): NextStep | undefined {
   const { length } = voterPods(observed).filter(pod => pod.isReady)
   if (length >= observed.cluster.spec.voters) return undefined
   return { description: 'Wait until the new members are ready.' }
@@ -259,7 +261,7 @@ function enableReconfig(now: Situation, old: OldWorkload): NextStep | undefined 
   if (pairs.length === 0 && variable === undefined) return undefined
   if (!old.isOnDelete) {
     const purpose = 'Turn off rolling restarts of the old members, which do not wait for a quorum.'
-    return setValues(old, purpose, ON_DELETE)
+    return setValues(old, purpose, ON_DELETE_PATCH)
   }
   const ownPart =
     has(now, 'NoPermission') && variable === undefined
@@ -291,13 +293,13 @@ function superUserVariable({ variables }: OldWorkload): string | undefined {
 function preventSplit(now: Situation, old: OldWorkload): NextStep | undefined {
   const { observed, migration, input } = now
   const obstacle = staticServers(observed, migration)
-  if (obstacle === undefined || isAccepted(observed, obstacle.name)) return undefined
+  if (obstacle === undefined || isObstacleAccepted(observed, obstacle.name)) return undefined
   const areEnough = observed.cluster.spec.voters >= migration.record.oldVoters.length
   if (old.layout !== 'bitnami' || !areEnough) return advise(obstacle)
   const purpose = 'Keep old pods that restart from forming a second ensemble.'
-  const keep = old.services.some(each => each.goesWithRelease) ? KEEP_SERVICE : {}
+  const keep = old.services.some(each => each.goesWithRelease) ? KEEP_SERVICE_VALUES : {}
   return setValues(old, purpose, {
-    ...ON_DELETE,
+    ...ON_DELETE_PATCH,
     ...keep,
     zooServers: zooServers(migration, input),
   })
@@ -305,7 +307,7 @@ function preventSplit(now: Situation, old: OldWorkload): NextStep | undefined {
 
 function moveClients(now: Situation, old: OldWorkload): NextStep | undefined {
   if (old.layout === 'bitnami' && old.services.some(each => each.goesWithRelease)) {
-    return setValues(old, 'Keep the old Service when its release is removed.', KEEP_SERVICE)
+    return setValues(old, 'Keep the old Service when its release is removed.', KEEP_SERVICE_VALUES)
   }
   if (old.services.length > 0) {
     const description = 'Hand the old Services over to this cluster. They keep their addresses.'
@@ -358,7 +360,7 @@ function restartNext(
     const risk = 'The other voters are no quorum, so the ensemble is down until this pod is back.'
     return { description: `${description} ${risk} Choose the time yourself.` }
   }
-  return { description, command: kubectl(old.namespace, 'delete', 'pod', name) }
+  return { description, command: kubectlCommand(old.namespace, 'delete', 'pod', name) }
 }
 
 /** Whether the other voters that are serving now are a quorum. */
@@ -370,5 +372,5 @@ function survivesRestart(
   const others = [...observed.pods, ...migration.members].filter(
     ({ id, answer }) => id !== member.id && voters.includes(id) && answer?.isServing === true,
   )
-  return !voters.includes(member.id) || others.length >= quorumOf(voters.length)
+  return !voters.includes(member.id) || others.length >= quorumSize(voters.length)
 }

@@ -8,15 +8,15 @@ import type { OldEnsemble, OldServer } from '../../client/migration/old-ensemble
 import {
   clientAddressOf,
   type OldEnsembleSurvey,
-  placesIn,
-  surveyOld,
+  parseServerAddresses,
+  surveyOldEnsemble,
 } from '../../client/migration/survey.ts'
 import { MIGRATION_FIRST_IDS } from '../../lib/kubernetes/zk-cluster.ts'
 import {
   type Member,
   type Membership,
-  membershipIn,
   printDynamicFile,
+  tryParseMembership,
   votersOf,
 } from '../../lib/wire/config-string.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -24,14 +24,14 @@ import { annotationOf, objectAt, textAt } from '../api/read.ts'
 import type { MigrationRecord, MigrationSource } from '../api/types.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
-import { isChosen, judgeLeaders } from '../observe/leaders.ts'
+import { isAgreedConfig, judgeLeaders } from '../observe/leaders.ts'
 import { readFirstId } from '../observe/members.ts'
 import type { EnsembleApi, MemberAnswer } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedPod, OldMember } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState, OldMember } from '../ports/observed.ts'
 import { readOldCredentials } from './credentials.ts'
-import { isOldMember, RECORD_KEY } from './desired.ts'
+import { isOldMember, MIGRATION_RECORD_KEY } from './desired.ts'
 import type { OldEnsembleApi } from './old-ensemble.ts'
 import { observeWorkload } from './workload.ts'
 
@@ -46,7 +46,10 @@ interface Ports {
  * one of the two does no harm.
  */
 function recordOf(cluster: ZkCluster, map: LiveObject | undefined): MigrationRecord | undefined {
-  const found = [parseRecord(textAt(map, 'data', RECORD_KEY)), cluster.status.migration?.record]
+  const found = [
+    parseRecord(textAt(map, 'data', MIGRATION_RECORD_KEY)),
+    cluster.status.migration?.record,
+  ]
   return found.find(record => record?.uid === cluster.meta.uid)
 }
 
@@ -96,7 +99,7 @@ export function withFirstId(cluster: ZkCluster, objects: Objects): ZkCluster {
 }
 
 /** Checks whether this ZkCluster already has an ensemble of its own, or is creating one. */
-function hasEnsemble({ cluster, sets, claims }: Observed): boolean {
+function hasEnsemble({ cluster, sets, claims }: ObservedState): boolean {
   const isKept = claims.some(claim => claim.initialized !== undefined && !claim.isDeleting)
   const set = sets.get(names.voters(cluster.meta.name))
   return cluster.status.initialized === true || isKept || set?.controllerUid === cluster.meta.uid
@@ -108,16 +111,16 @@ function hasEnsemble({ cluster, sets, claims }: Observed): boolean {
  */
 export async function withMigration(
   ports: Ports,
-  observed: Observed,
+  observed: ObservedState,
   map: LiveObject | undefined,
-): Promise<Observed> {
+): Promise<ObservedState> {
   const { cluster } = observed
   const stored = recordOf(cluster, map)
   const source = sourceOf(cluster, stored)
   if (source === undefined) return observed
   const isOld = (member: Member): boolean => isOldMember(cluster.meta, member)
   const isNew = stored === undefined && !hasEnsemble(observed)
-  const recorded = stored && membershipIn(stored.members ?? observed.startList)
+  const recorded = stored && tryParseMembership(stored.members ?? observed.startList)
   const known = isNew ? undefined : knownMembership(observed, recorded)
   // A migration must continue while the configuration lists members of the old ensemble, even if no
   // `MigrationRecord` is stored. The record is missing if the ZkCluster was recreated in the middle
@@ -126,7 +129,7 @@ export async function withMigration(
   if (!isNew && isOver) return observed
   const isUntouched = known === undefined || votersOf(known).every(isOld)
   const survey = {
-    named: placesIn(source.servers),
+    named: parseServerAddresses(source.servers),
     hasTls: source.tlsSecret !== undefined,
     known,
     isOld,
@@ -182,15 +185,15 @@ function sourceOf(
 
 /** The newest configuration that a member of this cluster knows. */
 function knownMembership(
-  observed: Observed,
+  observed: ObservedState,
   recorded: Membership | undefined,
 ): Membership | undefined {
   const [newest] = observed.pods
-    .flatMap(({ answer }) => membershipIn(answer?.membership) ?? [])
+    .flatMap(({ answer }) => tryParseMembership(answer?.membership) ?? [])
     // `recorded` is the configuration that the operator last accepted. Ignore configurations that
     // its voters didn't agree to. A non-voting member may have received such a configuration from a
     // leader that those voters didn't elect.
-    .filter(config => isChosen(observed.cluster, config, observed.pods, recorded))
+    .filter(config => isAgreedConfig(observed.cluster, config, observed.pods, recorded))
     .toSorted((a, b) => Number(b.version - a.version))
   // Ignore a configuration with version 0, because it may never have been committed. A new member
   // reports version 0 if reconfig is disabled in the old ensemble. Its configuration is then just
@@ -206,7 +209,8 @@ async function observeOld(
   survey: OldEnsembleSurvey,
 ): Promise<OldEnsemble> {
   const credentials = await readOldCredentials(kube, cluster.meta, source)
-  if (!('secretProblem' in credentials)) return await surveyOld(old.questions(credentials), survey)
+  if (!('secretProblem' in credentials))
+    return await surveyOldEnsemble(old.questions(credentials), survey)
   const { known, isOld = () => true } = survey
   const servers = (known?.members ?? []).filter(isOld).map(member => {
     const place = clientAddressOf(member, survey)
@@ -256,7 +260,7 @@ function answerOf({ id }: Member, { state, session }: OldServer): MemberAnswer |
   if (state === undefined || session === undefined) return undefined
   const { mode, zxid, version, connections } = state
   const isServing = mode === 'leader' || mode === 'follower' || mode === 'observer'
-  const own = membershipIn(session.config)
+  const own = tryParseMembership(session.config)
   return {
     id,
     role: isServing ? mode : 'looking',

@@ -3,7 +3,7 @@
  * Kubernetes objects which run it.
  */
 
-import type { OldQuestions } from '../../client/migration/old-ensemble.ts'
+import type { OldMemberQueries } from '../../client/migration/old-ensemble.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import type { JsonObject, Labels } from '../api/manifest.ts'
 import type { OldServerSettings } from '../api/old-server-settings.ts'
@@ -20,7 +20,7 @@ export interface OldCredentials {
 }
 
 export interface OldEnsembleApi {
-  questions(credentials: OldCredentials): OldQuestions
+  questions(credentials: OldCredentials): OldMemberQueries
   /** Reconfigures the old ensemble. Rejects if no session could be opened. */
   reconfig(
     leader: HostPort,

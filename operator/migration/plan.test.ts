@@ -16,7 +16,7 @@ import { Annotation, voterSelector } from '../desired/labels.ts'
 import { networkPolicy } from '../desired/network-policy.ts'
 import { testCluster } from '../desired/testing/input.ts'
 import { serverLine } from '../desired/zoo-cfg.ts'
-import { SETTLED } from '../plan/steps.ts'
+import { SETTLED_STEP } from '../plan/steps.ts'
 import {
   APPLIED,
   all,
@@ -38,11 +38,11 @@ import {
 } from '../plan/testing/cases.ts'
 import { observedIn } from '../plan/testing/observed.ts'
 import type { ShadowAnswer } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedMigration, OldMember } from '../ports/observed.ts'
+import type { ObservedMigration, ObservedState, OldMember } from '../ports/observed.ts'
 import { nextStep } from './next-step.ts'
 import { withFirstId } from './observe.ts'
 import type { OldWorkload } from './old-ensemble.ts'
-import { goneMembers, obstaclesOf } from './progress.ts'
+import { goneMembers, unacceptedObstacles } from './progress.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
 import { migrationStatus } from './status.ts'
 import { TestOldWorkload } from './testing/old-workload.ts'
@@ -59,7 +59,7 @@ world.kube.create({
 })
 
 /** Skips the minutes in which the operator only waits. */
-async function reach(stage: string, isEnough = () => false): Promise<Observed> {
+async function reach(stage: string, isEnough = () => false): Promise<ObservedState> {
   world.edit({ migrateFrom: { stage } })
   for (let pass = 0; !(await world.settle(1)) && !isEnough(); pass++) {
     ok(pass < 100, world.plan.step.message)
@@ -182,7 +182,7 @@ test('an acceptance covers only the member that was meant', () => {
 test('obstacles to Switch', () => {
   assertCases(
     observed =>
-      obstaclesOf(observed, observed.migration!)
+      unacceptedObstacles(observed, observed.migration!)
         .filter(each => each.blocks === 'Switch')
         .map(each => each.name)
         .join(),
@@ -218,7 +218,7 @@ test('the status offers the command for the next safe step', () => {
     workload({ services: [{ entry: { name: 'former', port: 2182 }, goesWithRelease }] })
   const now = (...edits: Edit[]) => {
     const observed = all(...edits)(HEALTHY)
-    return migrationStatus(observed, inputOf(observed), SETTLED)
+    return migrationStatus(observed, inputOf(observed), SETTLED_STEP)
   }
   const next = (...edits: Edit[]) => now(...edits)?.next?.command ?? ''
   match(next(CHECK), /^kubectl -n apps wait .* && kubectl -n apps patch zkcluster zk .*"Shadow"/)
@@ -305,7 +305,7 @@ function advice(found: readonly ObstacleStatus['name'][], ...edits: readonly Edi
     migration: observed.migration!,
     input: inputOf(observed),
     obstacles,
-    step: SETTLED,
+    step: SETTLED_STEP,
   })
   return next?.command ?? next?.description ?? ''
 }
@@ -451,7 +451,7 @@ test('the status keeps the last step until migrateFrom is removed', () => {
   const next = { description: 'last' }
   const finished = { stage: 'Finish', next } as const
   const { record } = SWITCH(HEALTHY).migration!
-  assertCases(observed => migrationStatus(observed, inputOf(observed), SETTLED), [], {
+  assertCases(observed => migrationStatus(observed, inputOf(observed), SETTLED_STEP), [], {
     'just finished': [
       finished,
       ask('Finish'),
@@ -472,7 +472,7 @@ test('the status reports the slowest new member, and the largest tree', () => {
     at(2, 0x900000002n),
     shadow({ treeBytes: 2 ** 30 }),
   )(HEALTHY)
-  const found = migrationStatus(observed, inputOf(observed), SETTLED)
+  const found = migrationStatus(observed, inputOf(observed), SETTLED_STEP)
   equal(found?.lag, 7)
   ok(parseQuantity(found.memoryNeeded)! > 2 ** 30)
 })
@@ -551,7 +551,7 @@ test('a recreated cluster finds the ids of its migration on the claims that hold
 test('security between members must match the old ensemble, except for managed TLS', () => {
   assertCases(
     observed =>
-      obstaclesOf(observed, observed.migration!).some(({ name }) => /Tls|Sasl/.test(name)),
+      unacceptedObstacles(observed, observed.migration!).some(({ name }) => /Tls|Sasl/.test(name)),
     [CHECK],
     {
       'managed TLS, which begins afterwards': [false, spec({ tls: { members: {} } })],

@@ -8,48 +8,52 @@ import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-st
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { MigrateFrom } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
-import { gate, type OpenGate, problemSuffix } from '../plan/gate.ts'
-import { join } from '../plan/grow.ts'
+import { checkChangeGate, type OpenGate, problemSuffix } from '../plan/gate.ts'
+import { promoteToVoter } from '../plan/grow.ts'
 import type { Step } from '../plan/steps.ts'
 import {
   committedMember,
   hasOldVoters,
   isCommittedVoter,
-  joinerOf,
-  listed,
-  type Rule,
-  reconfig,
-  refused,
+  joinWithAnd,
+  nextJoiningPod,
+  type PlanContext,
+  type PlanRule,
+  reconfigStep,
+  refusedStep,
   voterPods,
   voterSetOf,
-  type World,
-  wait,
+  waitStep,
 } from '../plan/world.ts'
 import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedMember, ObservedMigration } from '../ports/observed.ts'
+import type { ObservedMember, ObservedMigration, ObservedState } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
-import { STAGES } from './fields.ts'
+import { MIGRATION_STAGES } from './fields.ts'
 import {
   goneMembers,
-  isAccepted,
+  isObstacleAccepted,
   OLD_ADDRESS_MS,
-  obstaclesOf,
+  oldMembersNotConnectedTo,
   reachedStage,
   roleSinceMs,
-  silentTowards,
+  unacceptedObstacles,
 } from './progress.ts'
 
 type Stage = MigrateFrom['stage']
 
 /** Returns the step that reports what blocks this stage, or undefined if nothing does. */
-function blocked(observed: Observed, migration: ObservedMigration, stage: Stage): Step | undefined {
-  const found = obstaclesOf(observed, migration).filter(
-    ({ blocks }) => STAGES.indexOf(blocks) <= STAGES.indexOf(stage),
+function blocked(
+  observed: ObservedState,
+  migration: ObservedMigration,
+  stage: Stage,
+): Step | undefined {
+  const found = unacceptedObstacles(observed, migration).filter(
+    ({ blocks }) => MIGRATION_STAGES.indexOf(blocks) <= MIGRATION_STAGES.indexOf(stage),
   )
   const [first] = found
   if (first === undefined) return undefined
-  const names = listed(found.map(({ name }) => name))
-  return refused(
+  const names = joinWithAnd(found.map(({ name }) => name))
+  return refusedStep(
     'MigrationBlocked',
     `${stage} waits for ${names}: ${first.message} ${first.remedy}`,
   )
@@ -59,7 +63,7 @@ function blocked(observed: Observed, migration: ObservedMigration, stage: Stage)
  * Delays the creation of the cluster's Kubernetes objects until nothing prevents the new members
  * from following the old ensemble's leader.
  */
-export const beginMigration: Rule = ({ observed, gate: open }) => {
+export const beginMigration: PlanRule = ({ observed, gate: open }) => {
   const { migration, cluster } = observed
   if (migration === undefined || migration.hasBegun) return undefined
   const stage = cluster.spec.migrateFrom?.stage
@@ -69,14 +73,14 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
   // We must not take that cluster over.
   if (stage === 'Switch' || stage === 'Finish') {
     const way = 'expected Check or Shadow first, or no migrateFrom for an empty ensemble'
-    return refused('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
+    return refusedStep('MigrationBlocked', `a migration cannot begin with ${stage}: ${way}`)
   }
   const step =
     blocked(observed, migration, 'Shadow') ??
     (stage === 'Shadow' ? undefined : blocked(observed, migration, 'Switch'))
   if (step !== undefined) return step
   if (observed.committed === undefined) {
-    return wait('NotSettled', `the old ensemble: ${open.isSettled ? '' : open.message}`)
+    return waitStep('NotSettled', `the old ensemble: ${open.isSettled ? '' : open.message}`)
   }
   if (stage === 'Shadow') return undefined
   return { step: 'settled', message: 'Check: nothing is in the way; the next stage is Shadow' }
@@ -86,7 +90,7 @@ export const beginMigration: Rule = ({ observed, gate: open }) => {
  * Takes the next step of the migration. This rule runs before the rules that wait for all members,
  * so that a broken pod can't block a rollback.
  */
-export const migrate: Rule = world => {
+export const migrate: PlanRule = world => {
   const { observed, desired } = world
   const { migration, cluster } = observed
   const set = voterSetOf(observed)
@@ -112,7 +116,10 @@ export const migrate: Rule = world => {
  * Checks whether `migration.members` covers every old member in the committed configuration. It may
  * lack a member that has just joined, because the operator hasn't queried that member yet.
  */
-function isComplete({ committed, cluster }: Observed, { members }: ObservedMigration): boolean {
+function isComplete(
+  { committed, cluster }: ObservedState,
+  { members }: ObservedMigration,
+): boolean {
   const old = committed?.members.filter(member => isOldMember(cluster.meta, member))
   return old?.every(({ id }) => members.some(asked => asked.id === id)) === true
 }
@@ -121,39 +128,45 @@ function isComplete({ committed, cluster }: Observed, { members }: ObservedMigra
  * Moves the votes to the new members. All new members become voters before the old ones lose their
  * votes, so the ensemble never has fewer voters than at the start.
  */
-function forward(world: World, migration: ObservedMigration, stage: Stage): Step | undefined {
+function forward(world: PlanContext, migration: ObservedMigration, stage: Stage): Step | undefined {
   const { observed } = world
   const gone = goneMembers(observed, migration)
-  const open = gate(observed, gone)
+  const open = checkChangeGate(observed, gone)
   if (!open.isSettled || voterPods(observed).some(pod => pod.isTerminating)) return undefined
   const members = migration.members.filter(({ id }) => committedMember(observed, id) !== undefined)
   const voting = members.filter(({ id }) => isCommittedVoter(observed, id))
-  const joiner = joinerOf(observed)
+  const joiner = nextJoiningPod(observed)
   // If no old member has a vote any more, let a new voter join right away. The checks below concern
   // old members, and must not hold up the repair of a new voter.
-  if (voting.length === 0 && joiner !== undefined) return join({ ...world, gate: open })
+  if (voting.length === 0 && joiner !== undefined) return promoteToVoter({ ...world, gate: open })
   if (voting.length === 0) {
     if (stage !== 'Finish' || blocked(observed, migration, stage) !== undefined) return undefined
     const leaving = members.map(({ id }) => id)
-    return reconfig(open, { leaving }, `Finish: removing ${listed(members.map(old => old.name))}`)
+    return reconfigStep(
+      open,
+      { leaving },
+      `Finish: removing ${joinWithAnd(members.map(old => old.name))}`,
+    )
   }
   // An old member closes its client connections when its role changes. Its clients then reconnect
   // to the other old members. So change no role until all old members are serving.
   const away = members.find(old => !old.isReady && !gone.has(old.id))
   if (away !== undefined)
-    return wait('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
+    return waitStep('MemberSyncing', `${away.name} does not serve${problemSuffix(away)}`)
   if (blocked(observed, migration, 'Switch') !== undefined) return undefined
   // If the user has declared an old voter gone, take its vote away before a new member gets one.
   // Otherwise the promotion of the new member might find no quorum. It needs a quorum of the new
   // configuration, and neither the gone voter nor the new member counts towards that quorum.
   const dead = voting.find(({ id }) => gone.has(id))
   if (joiner !== undefined && dead === undefined) {
-    const [silent] = isAccepted(observed, 'PodsUnreachable') ? [] : silentTowards(joiner, migration)
-    if (silent === undefined) return join({ ...world, gate: open })
+    const [silent] = isObstacleAccepted(observed, 'PodsUnreachable')
+      ? []
+      : oldMembersNotConnectedTo(joiner, migration)
+    if (silent === undefined) return promoteToVoter({ ...world, gate: open })
     // Wait until the old member `silent` has shown that it can reach the joining pod. If that pod
     // isn't ready, return no step instead, so that later rules can deal with the pod.
     const message = `${silent.name} has not shown yet that it reaches ${joiner.name}`
-    return joiner.isReady ? wait('MemberSyncing', message) : undefined
+    return joiner.isReady ? waitStep('MemberSyncing', message) : undefined
   }
   if (voterPods(observed).length < observed.cluster.spec.voters) return undefined
   const one = dead ?? voting.find(({ id }) => id !== open.leader.id) ?? open.leader
@@ -161,7 +174,7 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
   const hasLeader = next.some(({ id }) => id === open.leader.id)
   const early = hasLeader ? awaitAddresses(observed, voterPods(observed)) : undefined
   const change = next.length === 1 ? 'becomes an observer' : 'become observers'
-  const message = `Switch: ${listed(next.map(({ name }) => name))} ${change}`
+  const message = `Switch: ${joinWithAnd(next.map(({ name }) => name))} ${change}`
   return early ?? withRole(observed, open, next, 'observer', message)
 }
 
@@ -171,8 +184,8 @@ function forward(world: World, migration: ObservedMigration, stage: Stage): Step
  * leader refuses it. So such members must all lose their votes in the same reconfiguration, after
  * which only a new member can lead.
  */
-function promoteThemselves(observed: Observed, { workload }: ObservedMigration): boolean {
-  if (typeof workload === 'string') return isAccepted(observed, 'PravegaProbe')
+function promoteThemselves(observed: ObservedState, { workload }: ObservedMigration): boolean {
+  if (typeof workload === 'string') return isObstacleAccepted(observed, 'PravegaProbe')
   return workload.layout === 'pravega' && workload.pods.some(pod => pod.hasScriptProbe)
 }
 
@@ -180,7 +193,7 @@ function promoteThemselves(observed: Observed, { workload }: ObservedMigration):
  * Rolls the migration back. First the old voters get their votes back. Then the new members leave.
  * If one of them is the leader, it leaves last.
  */
-function back(observed: Observed, migration: ObservedMigration): Step | undefined {
+function back(observed: ObservedState, migration: ObservedMigration): Step | undefined {
   const { cluster, committed } = observed
   const own = committed?.members.filter(member => !isOldMember(cluster.meta, member)) ?? []
   if (own.length === 0) return unmark(observed)
@@ -188,7 +201,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
     voterPods(observed).find(pod => pod.id === id)?.answer?.isServing !== true
   const broken = own.map(({ id }) => id).filter(isBroken)
   const gone = goneMembers(observed, migration)
-  const open = gate(observed, new Set([...broken, ...gone]))
+  const open = checkChangeGate(observed, new Set([...broken, ...gone]))
   if (!open.isSettled) return undefined
   const wanted = migration.members.filter(
     ({ id }) => migration.record.oldVoters.includes(id) && !gone.has(id),
@@ -196,11 +209,11 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   // If no old voter is left, a rollback is impossible, because the ensemble can't do without the
   // new members.
   if (wanted.length === 0)
-    return refused('MigrationBlocked', 'no old voter serves for the way back')
+    return refusedStep('MigrationBlocked', 'no old voter serves for the way back')
   const next = wanted.find(({ id }) => !isCommittedVoter(observed, id))
   if (next !== undefined) {
     if (next.answer === undefined || isBehind(next.answer, open.leader.answer)) {
-      return wait('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
+      return waitStep('MemberSyncing', `${next.name} is not synced yet${problemSuffix(next)}`)
     }
     // `next` is still an observer, so it can't acknowledge the reconfiguration that gives it its
     // vote back. The running voters must form a quorum of the new configuration without it. If they
@@ -219,7 +232,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
   const id = broken[0] ?? own.find(each => each.id !== open.leader.id)?.id ?? open.leader.id
   const early = id === open.leader.id ? awaitAddresses(observed, wanted) : undefined
   const message = `the way back: ${voterName(cluster, id)} gives up its vote`
-  return early ?? reconfig(open, { leaving: [id] }, message)
+  return early ?? reconfigStep(open, { leaving: [id] }, message)
 }
 
 /**
@@ -228,7 +241,7 @@ function back(observed: Observed, migration: ObservedMigration): Step | undefine
  * trying its former address for `initLimit` ticks. They would serve no clients during that time.
  */
 function awaitAddresses(
-  observed: Observed,
+  observed: ObservedState,
   successors: readonly ObservedMember[],
 ): Step | undefined {
   const young = successors.find(pod => {
@@ -237,7 +250,7 @@ function awaitAddresses(
   })
   if (young === undefined) return undefined
   const message = 'so that the old members know its address'
-  return wait(
+  return waitStep(
     'NotSettled',
     `the leader stays until ${young.name} has served for a minute, ${message}`,
   )
@@ -247,7 +260,7 @@ function awaitAddresses(
  * After a rollback, removes the annotation that marks the PersistentVolumeClaims as holding data.
  * Otherwise a new ZkCluster that uses them would assume that its ensemble already exists.
  */
-function unmark(observed: Observed): Step | undefined {
+function unmark(observed: ObservedState): Step | undefined {
   const claims = observed.claims.filter(claim => claim.initialized !== undefined)
   if (claims.length === 0) return undefined
   return {
@@ -262,7 +275,7 @@ function unmark(observed: Observed): Step | undefined {
  * member's `server.N` line, because a reconfiguration needs one and the old line may lack it.
  */
 function withRole(
-  observed: Observed,
+  observed: ObservedState,
   open: OpenGate,
   members: readonly ObservedMember[],
   role: MemberRole,
@@ -274,30 +287,33 @@ function withRole(
     const clientAddress = member.clientAddress ?? { host: ANY_HOST, port: old.place.port }
     return `server.${id}=${printMember({ ...member, role, clientAddress })}`
   })
-  return joining.length === 0 ? undefined : reconfig(open, { joining }, message)
+  return joining.length === 0 ? undefined : reconfigStep(open, { joining }, message)
 }
 
 /** Reports why the migration takes no further step. It runs after the other migration rules. */
-export const reportMigration: Rule = ({ observed }) => {
+export const reportMigration: PlanRule = ({ observed }) => {
   const { migration, cluster } = observed
   if (migration === undefined) return undefined
   const [wanted, reached] = [cluster.spec.migrateFrom?.stage, reachedStage(observed, migration)]
   if (wanted === undefined) {
     const way = 'no vote moves until it is back'
-    return refused('MigrationHeld', `spec.migrateFrom is gone, but old members take part: ${way}`)
+    return refusedStep(
+      'MigrationHeld',
+      `spec.migrateFrom is gone, but old members take part: ${way}`,
+    )
   }
   if (reached !== (wanted === 'Check' ? 'Shadow' : wanted)) {
-    return blocked(observed, migration, wanted) ?? wait('NotSettled', `on the way to ${wanted}`)
+    return blocked(observed, migration, wanted) ?? waitStep('NotSettled', `on the way to ${wanted}`)
   }
   if (wanted === 'Check') {
     const message = 'only the old members vote; status.migration.next names the steps to give up'
     return { step: 'settled', message: `Check: ${message}` }
   }
   const next = reached === 'Shadow' ? 'Switch' : 'Finish'
-  const names = obstaclesOf(observed, migration).map(({ name }) => name)
+  const names = unacceptedObstacles(observed, migration).map(({ name }) => name)
   const state = reached === 'Shadow' ? 'the new members follow' : 'only the new members vote'
   const way =
-    names.length === 0 ? `the next stage is ${next}` : `${next} waits for ${listed(names)}`
+    names.length === 0 ? `the next stage is ${next}` : `${next} waits for ${joinWithAnd(names)}`
   return { step: 'settled', message: `${reached}: ${state}; ${way}` }
 }
 
@@ -305,9 +321,9 @@ export const reportMigration: Rule = ({ observed }) => {
  * Reports `migrateFrom` on an ensemble that already exists. Such an ensemble has its own
  * transaction history, so it can't join another ensemble.
  */
-export const reportLateMigration: Rule = ({ observed: { migration, cluster } }) => {
+export const reportLateMigration: PlanRule = ({ observed: { migration, cluster } }) => {
   const stage = cluster.spec.migrateFrom?.stage
   if (migration !== undefined || stage === undefined || stage === 'Finish') return undefined
   const message = `migrateFrom.stage is ${stage}, but this ensemble exists and has no old members`
-  return refused('MigrationBlocked', `${message}: remove migrateFrom, which has no effect`)
+  return refusedStep('MigrationBlocked', `${message}: remove migrateFrom, which has no effect`)
 }

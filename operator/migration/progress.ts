@@ -3,8 +3,8 @@
 import {
   findObstacles,
   hasOwnObstacle,
+  migrationObstacle,
   neededSettings,
-  obstacle,
   settingsObstacle,
   type TargetCluster,
 } from '../../client/migration/obstacles.ts'
@@ -12,11 +12,11 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { OldServerSettings } from '../api/old-server-settings.ts'
 import { parseTime } from '../api/time.ts'
 import type { MigrationStatus, ObstacleStatus } from '../api/types.ts'
-import { lostText, lostTuning, memberSettings } from '../desired/old-settings.ts'
+import { lostSettingsText, lostTuning, memberSettings } from '../desired/old-settings.ts'
 import { servingLeader } from '../plan/gate.ts'
-import { splitText, TWO_ENSEMBLES } from '../plan/split.ts'
-import { isCommittedVoter, knownVoters, listed, voterPods } from '../plan/world.ts'
-import type { Observed, ObservedMigration, ObservedPod, OldMember } from '../ports/observed.ts'
+import { splitBrainText, TWO_ENSEMBLES_REASON } from '../plan/split.ts'
+import { isCommittedVoter, joinWithAnd, knownVoters, voterPods } from '../plan/world.ts'
+import type { ObservedMigration, ObservedPod, ObservedState, OldMember } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 import { oldMembersRemedy } from './split-remedy.ts'
 import { staticServers } from './static-servers.ts'
@@ -27,7 +27,7 @@ import { staticServers } from './static-servers.ts'
  */
 export const OLD_ADDRESS_MS = 60_000
 
-export function isAccepted({ cluster }: Observed, name: string): boolean {
+export function isObstacleAccepted({ cluster }: ObservedState, name: string): boolean {
   return cluster.spec.migrateFrom?.accept?.includes(name) === true
 }
 
@@ -38,17 +38,17 @@ export function isAccepted({ cluster }: Observed, name: string): boolean {
  * Without this limit, a second member that is merely restarting would count as gone too.
  */
 export function goneMembers(
-  observed: Observed,
+  observed: ObservedState,
   { members }: ObservedMigration,
 ): ReadonlySet<PeerId> {
   const down = members.filter(old => !old.isReady).map(({ id }) => id)
   const isUnambiguous = down.length === 1 || down.length === members.length
-  if (isUnambiguous && isAccepted(observed, 'MemberDown')) return new Set(down)
-  return new Set(down.filter(id => isAccepted(observed, `MemberDown:${id}`)))
+  if (isUnambiguous && isObstacleAccepted(observed, 'MemberDown')) return new Set(down)
+  return new Set(down.filter(id => isObstacleAccepted(observed, `MemberDown:${id}`)))
 }
 
 export function reachedStage(
-  observed: Observed,
+  observed: ObservedState,
   { hasBegun }: ObservedMigration,
 ): MigrationStatus['stage'] {
   if (!hasBegun) return 'Check'
@@ -70,11 +70,11 @@ function oldUsers({ workload }: ObservedMigration): readonly string[] {
  * Returns the names of the users that can log in to the new cluster with a password from a ZkUser.
  * Returns undefined if the cluster doesn't use such passwords.
  */
-function newUsers({ cluster, logins }: Observed): readonly string[] | undefined {
+function newUsers({ cluster, logins }: ObservedState): readonly string[] | undefined {
   return cluster.spec.kerberos === undefined ? logins?.userNames : undefined
 }
 
-function targetOf(observed: Observed, migration: ObservedMigration): TargetCluster {
+function targetOf(observed: ObservedState, migration: ObservedMigration): TargetCluster {
   const { spec } = observed.cluster
   const { record } = migration
   const keys = memberSettings(spec)
@@ -96,7 +96,7 @@ function targetOf(observed: Observed, migration: ObservedMigration): TargetClust
  * and from their pod template, because many old members have no AdminServer.
  */
 export function missingSettings(
-  { cluster: { spec } }: Observed,
+  { cluster: { spec } }: ObservedState,
   { old, workload }: ObservedMigration,
 ): OldServerSettings {
   const none = { values: new Map<string, string>(), secretKeys: [] }
@@ -110,8 +110,8 @@ export function missingSettings(
 }
 
 /** Returns the obstacles that the user hasn't accepted. */
-export function obstaclesOf(
-  observed: Observed,
+export function unacceptedObstacles(
+  observed: ObservedState,
   migration: ObservedMigration,
 ): readonly ObstacleStatus[] {
   const found = findObstacles(migration.old, {
@@ -120,11 +120,11 @@ export function obstaclesOf(
   })
   const own = [...ofShadow(observed, migration)]
   const all = [...found.filter(({ name }) => !own.some(each => each.name === name)), ...own]
-  return all.filter(({ name }) => name === 'MemberDown' || !isAccepted(observed, name))
+  return all.filter(({ name }) => name === 'MemberDown' || !isObstacleAccepted(observed, name))
 }
 
 /** Returns the old members that are serving but haven't connected to this pod yet. */
-export function silentTowards(
+export function oldMembersNotConnectedTo(
   { answer }: ObservedPod,
   { members }: ObservedMigration,
 ): readonly OldMember[] {
@@ -138,11 +138,14 @@ export function silentTowards(
  */
 const CALLED_MS = 60_000
 
-function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<ObstacleStatus> {
+function* ofShadow(
+  observed: ObservedState,
+  migration: ObservedMigration,
+): Generator<ObstacleStatus> {
   const way = oldMembersRemedy(observed)
   if (way !== undefined) {
-    const message = `Old members have another configuration, and ${splitText(observed)}.`
-    yield obstacle(TWO_ENSEMBLES, 'Shadow', message, way)
+    const message = `Old members have another configuration, and ${splitBrainText(observed)}.`
+    yield migrationObstacle(TWO_ENSEMBLES_REASON, 'Shadow', message, way)
   }
   // Old members may forget a reconfiguration when they restart. Report that as an obstacle only in
   // the stage Shadow, while all voters are still old members. Later, some new members are already
@@ -152,18 +155,24 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   if (forgetful) yield forgetful
   const { values, secretKeys } = missingSettings(observed, migration)
   const others = new Map([...values].filter(([key]) => !hasOwnObstacle(key)))
-  const lost = lostText({ values: others, secretKeys })
+  const lost = lostSettingsText({ values: others, secretKeys })
   if (lost !== '') yield settingsObstacle(lost, [...others.keys(), ...secretKeys])
   const missing = oldUsers(migration).filter(user => newUsers(observed)?.includes(user) === false)
   if (missing.length > 0) {
-    const message = `The new members would refuse the SASL login of ${listed(missing)}.`
-    yield obstacle('ClientSasl', 'Switch', message, 'Create a ZkUser with the same password.')
+    const message = `The new members would refuse the SASL login of ${joinWithAnd(missing)}.`
+    yield migrationObstacle(
+      'ClientSasl',
+      'Switch',
+      message,
+      'Create a ZkUser with the same password.',
+    )
   }
   const pods = voterPods(observed)
   const unreached = pods.flatMap(pod => {
     const isDue = pod.isReady && observed.nowMs - pod.changedMs > CALLED_MS
-    const silent = isDue && !isCommittedVoter(observed, pod.id) ? silentTowards(pod, migration) : []
-    return silent.length === 0 ? [] : [`${pod.name} by ${listed(silent.map(old => old.name))}`]
+    const silent =
+      isDue && !isCommittedVoter(observed, pod.id) ? oldMembersNotConnectedTo(pod, migration) : []
+    return silent.length === 0 ? [] : [`${pod.name} by ${joinWithAnd(silent.map(old => old.name))}`]
   })
   // Look for a pod that was started without the settings for a migration. That can happen if the
   // ZkCluster was recreated during a migration. The operator then has to learn of the migration
@@ -173,9 +182,14 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   )
   if (unaware !== undefined) {
     const message = `${unaware.name} has not started as part of a migration, so it tests no route.`
-    yield obstacle('PodsUnreachable', 'Switch', message, 'Delete that pod. It has no vote.')
+    yield migrationObstacle(
+      'PodsUnreachable',
+      'Switch',
+      message,
+      'Delete that pod. It has no vote.',
+    )
   } else if (unreached.length > 0) {
-    yield obstacle(
+    yield migrationObstacle(
       'PodsUnreachable',
       'Switch',
       `Old members could not follow a new leader. Not reached: ${unreached.join('; ')}.`,
@@ -186,15 +200,15 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
     pod => pod.answer?.isServing === false && observed.nowMs - pod.changedMs > CALLED_MS,
   )
   if (alone.length > 0 && servingLeader(observed) !== undefined) {
-    yield obstacle(
+    yield migrationObstacle(
       'NotFollowing',
       'Switch',
-      `The leader is not followed by ${listed(alone.map(pod => pod.name))}.`,
+      `The leader is not followed by ${joinWithAnd(alone.map(pod => pod.name))}.`,
       'Let the pods reach the quorum and election ports of the old members, which their NetworkPolicy may forbid. Compare TLS and SASL between members. A large tree may only need time.',
     )
   }
-  if (digestsOf(observed) === 'Differed') {
-    yield obstacle(
+  if (digestComparisonOf(observed) === 'Differed') {
+    yield migrationObstacle(
       'DigestsDiffered',
       'Switch',
       'The tree of a new member has differed from that of the leader.',
@@ -204,14 +218,19 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
   const short = pods.find(({ answer }) => answer?.memoryProblem !== undefined)
   if (short !== undefined) {
     const remedy = 'Raise resources.limits.memory to status.migration.memoryNeeded, or more.'
-    yield obstacle('Memory', 'Switch', `${short.name}: ${short.answer?.memoryProblem}.`, remedy)
+    yield migrationObstacle(
+      'Memory',
+      'Switch',
+      `${short.name}: ${short.answer?.memoryProblem}.`,
+      remedy,
+    )
   }
   const used = migration.members.filter(({ answer }) => (answer?.connections ?? 0) > 0)
   if (used.length > 0 && reachedStage(observed, migration) === 'Switch') {
-    yield obstacle(
+    yield migrationObstacle(
       'ClientsLeft',
       'Finish',
-      `Clients are connected to ${listed(used.map(old => old.name))}.`,
+      `Clients are connected to ${joinWithAnd(used.map(old => old.name))}.`,
       'Lead their Service or connect string to the new members, then restart the old members one at a time.',
     )
   }
@@ -221,19 +240,21 @@ function* ofShadow(observed: Observed, migration: ObservedMigration): Generator<
  * Reports whether the data digest of a new member has ever differed from the leader's. Members
  * forget a mismatch when they restart, so the previous status counts too.
  */
-export function digestsOf(observed: Observed): NonNullable<MigrationStatus['digests']> {
+export function digestComparisonOf(
+  observed: ObservedState,
+): NonNullable<MigrationStatus['digests']> {
   const before = observed.cluster.status.migration?.digests
   const answers = observed.pods.flatMap(({ answer }) => answer?.shadow ?? [])
   if (before === 'Differed' || answers.some(each => each.digestMismatches > 0)) return 'Differed'
   return before === 'Equal' || answers.some(each => each.hasComparedDigests) ? 'Equal' : 'Unknown'
 }
 
-export function roleOf({ answer }: OldMember): string {
+export function oldMemberRole({ answer }: OldMember): string {
   return answer?.role ?? 'unreachable'
 }
 
 /** Returns the time at which the operator first saw this old member in its current role. */
-export function roleSinceMs({ cluster, nowMs }: Observed, member: OldMember): number {
+export function roleSinceMs({ cluster, nowMs }: ObservedState, member: OldMember): number {
   const before = cluster.status.migration?.oldMembers?.find(({ id }) => id === member.id)
-  return (before?.role === roleOf(member) ? parseTime(before.since) : undefined) ?? nowMs
+  return (before?.role === oldMemberRole(member) ? parseTime(before.since) : undefined) ?? nowMs
 }

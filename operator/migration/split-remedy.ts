@@ -3,15 +3,15 @@
  * migration.
  */
 
-import { hasOldVoters, knownVoters, listed } from '../plan/world.ts'
-import type { Observed } from '../ports/observed.ts'
+import { hasOldVoters, joinWithAnd, knownVoters } from '../plan/world.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 
 /**
  * Returns the advice for the user. Returns undefined if no migration is in progress, or if the
  * split brain is between this cluster's own pods.
  */
-export function oldMembersRemedy(observed: Observed): string | undefined {
+export function oldMembersRemedy(observed: ObservedState): string | undefined {
   const { cluster, migration, pods, split } = observed
   if (migration === undefined || split === undefined) return undefined
   const own = split.filter(({ name }) => pods.some(pod => pod.name === name))
@@ -26,5 +26,5 @@ export function oldMembersRemedy(observed: Observed): string | undefined {
     ...(hasOldVoters(observed) ? ['decide with spec.recover if no quorum is left'] : []),
   ]
   const loss = 'What the old members wrote on their own is lost'
-  return `To keep the data of the new members, ${listed(steps)}. ${loss}: see docs/migrate/live.md.`
+  return `To keep the data of the new members, ${joinWithAnd(steps)}. ${loss}: see docs/migrate/live.md.`
 }

@@ -1,10 +1,10 @@
-import { obstacle } from '../../client/migration/obstacles.ts'
+import { migrationObstacle } from '../../client/migration/obstacles.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { ObstacleStatus } from '../api/types.ts'
 import { memberDomain, voterName } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
-import { quorumOf } from '../plan/gate.ts'
-import type { Observed, ObservedMigration } from '../ports/observed.ts'
+import { quorumSize } from '../plan/gate.ts'
+import type { ObservedMigration, ObservedState } from '../ports/observed.ts'
 import { ownMembers } from './desired.ts'
 
 /**
@@ -12,7 +12,7 @@ import { ownMembers } from './desired.ts'
  * that risk as an obstacle to the migration.
  */
 export function staticServers(
-  { cluster }: Observed,
+  { cluster }: ObservedState,
   { workload, members, record }: ObservedMigration,
 ): ObstacleStatus | undefined {
   if (workload === 'machines') return undefined
@@ -21,7 +21,7 @@ export function staticServers(
     const message = `It is unknown whether old pods forget a reconfiguration when they restart. ${harm}`
     const remedy =
       'Keep their dynamic configuration on a volume, or list the new members as voters in their static one, so that the old ones are no majority.'
-    return obstacle('StaticServers', 'Switch', message, remedy)
+    return migrationObstacle('StaticServers', 'Switch', message, remedy)
   }
   if (workload.layout !== 'bitnami') return undefined
   const voters = listedVoters(workload.variables.get('ZOO_SERVERS') ?? '')
@@ -29,13 +29,13 @@ export function staticServers(
   // The old StatefulSet must use the OnDelete strategy, so that every restarted pod gets the
   // current ZOO_SERVERS. During a rolling update, a restarted pod could still get the previous
   // template.
-  const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumOf(voters.length)
+  const isSafe = workload.isOnDelete && voters.length > 1 && old.length < quorumSize(voters.length)
   if (isSafe) return undefined
   const { length } = record.oldVoters
   const more = cluster.spec.voters < length ? `Set voters to at least ${length} until Finish. ` : ''
   const remedy = `${more}Give the old release updateStrategy.type=OnDelete, and zooServers with the old and the new members. status.migration.next has the values when it is time.`
   const message = `Old pods forget every reconfiguration when they restart. ${harm}`
-  return obstacle('StaticServers', 'Switch', message, remedy)
+  return migrationObstacle('StaticServers', 'Switch', message, remedy)
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Builds `status.migration`. */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf } from '../../lib/wire/ids.ts'
 import { formatTime } from '../api/time.ts'
@@ -9,17 +9,23 @@ import type { DesiredInput } from '../desired/settings.ts'
 import { servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
 import { voterPods } from '../plan/world.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { onlyWhileDue } from './commands.ts'
-import { memoryFor } from './desired.ts'
-import { afterFinish, nextStep } from './next-step.ts'
-import { digestsOf, obstaclesOf, reachedStage, roleOf, roleSinceMs } from './progress.ts'
+import { recommendedMemoryLimit } from './desired.ts'
+import { nextStep, nextStepAfterFinish } from './next-step.ts'
+import {
+  digestComparisonOf,
+  oldMemberRole,
+  reachedStage,
+  roleSinceMs,
+  unacceptedObstacles,
+} from './progress.ts'
 
 /**
  * How far the new members lag behind the leader. It is undefined unless all of them serve in the
  * leader's epoch.
  */
-function lagOf(observed: Observed): number | undefined {
+function lagOf(observed: ObservedState): number | undefined {
   const zxid = servingLeader(observed)?.answer.zxid
   const lags = voterPods(observed).map(({ answer }) => {
     if (zxid === undefined || answer?.isServing !== true) return Number.NaN
@@ -32,7 +38,7 @@ function lagOf(observed: Observed): number | undefined {
 }
 
 export function migrationStatus(
-  observed: Observed,
+  observed: ObservedState,
   input: DesiredInput,
   step: Step,
 ): MigrationStatus | undefined {
@@ -42,22 +48,22 @@ export function migrationStatus(
     const isOver = before?.record !== undefined || before?.stage === 'Finish'
     const last = before?.stage === 'Finish' ? before.next : before?.afterFinish
     const next = cluster.spec.migrateFrom && last
-    return isOver ? { stage: 'Finish', ...defined({ next }) } : undefined
+    return isOver ? { stage: 'Finish', ...omitUndefined({ next }) } : undefined
   }
   const oldMembers = migration.members.map(member => ({
     id: member.id,
     address: printHostPort(member.old.place),
-    role: roleOf(member),
+    role: oldMemberRole(member),
     since: formatTime(roleSinceMs(observed, member)),
-    ...defined({ connections: member.answer?.connections }),
+    ...omitUndefined({ connections: member.answer?.connections }),
   }))
   const stage = reachedStage(observed, migration)
-  const obstacles = obstaclesOf(observed, migration)
+  const obstacles = unacceptedObstacles(observed, migration)
   const due = nextStep({ observed, migration, input, obstacles, step })
   const next = due && onlyWhileDue(cluster, due)
-  const status = { stage, ...defined({ next }), obstacles, oldMembers }
+  const status = { stage, ...omitUndefined({ next }), obstacles, oldMembers }
   if (!migration.hasBegun) return status
-  const digests = digestsOf(observed)
+  const digests = digestComparisonOf(observed)
   const since = digests === before?.digests ? before.digestsSince : undefined
   const trees = observed.pods.flatMap(({ answer }) => (answer?.isServing && answer.shadow) || [])
   const treeBytes = Math.max(...trees.map(each => each.treeBytes))
@@ -65,11 +71,13 @@ export function migrationStatus(
     ...status,
     digests,
     digestsSince: since ?? formatTime(observed.nowMs),
-    ...defined({
+    ...omitUndefined({
       afterFinish:
-        stage === 'Switch' ? onlyWhileDue(cluster, afterFinish(cluster, migration)) : undefined,
+        stage === 'Switch'
+          ? onlyWhileDue(cluster, nextStepAfterFinish(cluster, migration))
+          : undefined,
       lag: lagOf(observed),
-      memoryNeeded: trees.length === 0 ? before?.memoryNeeded : memoryFor(treeBytes),
+      memoryNeeded: trees.length === 0 ? before?.memoryNeeded : recommendedMemoryLimit(treeBytes),
     }),
     record: migration.record,
   }

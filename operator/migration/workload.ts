@@ -4,8 +4,8 @@
  */
 
 import type { OldServer } from '../../client/migration/old-ensemble.ts'
-import { defined } from '../../lib/base/defined.ts'
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject, Labels } from '../api/manifest.ts'
@@ -32,7 +32,9 @@ export async function observeWorkload(
   const sets = new Set(hosts.map(host => POD_HOST.exec(host)?.slice(1).join('/')))
   const [name, namespace] = [...sets][0]?.split('/') ?? []
   if (sets.size > 1 || name === undefined || namespace === undefined) return 'unknown'
-  return (await unless('Forbidden', readWorkload(kube, cluster, namespace, name))) ?? 'unknown'
+  return (
+    (await ignoreKubeError('Forbidden', readWorkload(kube, cluster, namespace, name))) ?? 'unknown'
+  )
 }
 
 async function readWorkload(
@@ -144,7 +146,7 @@ function readService(service: LiveObject, set: LiveObject): OldService | undefin
   const { name } = service.metadata
   const isOfRelease = name === set.metadata.name && annotationOf(service, RELEASE) !== undefined
   return {
-    entry: { name, ...defined({ port, securePort }) },
+    entry: { name, ...omitUndefined({ port, securePort }) },
     goesWithRelease: isOfRelease && annotationOf(service, 'helm.sh/resource-policy') !== 'keep',
   }
 }

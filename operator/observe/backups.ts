@@ -1,7 +1,7 @@
 /** Observes the archiver, the restore Job and the ZkBackups of a cluster. */
 
-import { defined } from '../../lib/base/defined.ts'
-import { hasReason } from '../../lib/kubernetes/errors.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import { hasErrorReason } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkBackup, ZkCluster } from '../api/objects.ts'
@@ -14,7 +14,7 @@ import { names } from '../desired/names.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import type { ObservedArchiver, ObservedBackups, ObservedRestore } from '../ports/observed.ts'
-import { lastEndOf, podProblem } from './pods.ts'
+import { lastTerminationOf, podProblem } from './pods.ts'
 import { newestWarning } from './refusals.ts'
 import { readBackup } from './resources.ts'
 
@@ -33,7 +33,7 @@ export async function observeBackupRequests(
   cluster: string,
 ): Promise<readonly ZkBackup[]> {
   const all = await kube.list(KINDS.backup, namespace, '').catch((error: unknown) => {
-    if (hasReason(error, 'NotFound', 'Forbidden')) return []
+    if (hasErrorReason(error, 'NotFound', 'Forbidden')) return []
     throw error
   })
   return all.filter(each => textAt(each, 'spec', 'cluster') === cluster).map(readBackup)
@@ -132,7 +132,9 @@ async function observeRestore(
     // A container that keeps failing runs briefly between restarts, and its pod is Ready during
     // that time. So also check how the container last exited.
     problem:
-      pod === undefined ? refusal : ((await notRunningReason(kube, pod)) ?? lastEndOf(container)),
+      pod === undefined
+        ? refusal
+        : ((await notRunningReason(kube, pod)) ?? lastTerminationOf(container)),
     hasFailed: refusal !== undefined || (numberAt(container, 'restartCount') ?? 0) > 0,
   }
 }
@@ -168,5 +170,5 @@ function resultIn(message: string | undefined): RestoreStatus {
   const [timeline, zxid, time, digest] = ['timeline', 'zxid', 'time', 'digest'].map(key =>
     textAt(report, key),
   )
-  return defined({ timeline, zxid, time, digest, znodes: numberAt(report, 'znodes') })
+  return omitUndefined({ timeline, zxid, time, digest, znodes: numberAt(report, 'znodes') })
 }

@@ -1,6 +1,6 @@
 /** Finds pods that more than one PodDisruptionBudget selects. Kubernetes refuses to evict those. */
 import { objectAt } from '../api/read.ts'
-import { selects } from '../api/selectors.ts'
+import { selectorMatches } from '../api/selectors.ts'
 import { Label } from '../desired/labels.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { BudgetConflict } from '../ports/observed.ts'
@@ -20,7 +20,9 @@ export function budgetConflict(
   const conflicts = pods
     .map(({ metadata: { name, labels } }) => ({
       name,
-      found: selecting.filter(budget => selects(objectAt(budget, 'spec', 'selector'), labels)),
+      found: selecting.filter(budget =>
+        selectorMatches(objectAt(budget, 'spec', 'selector'), labels),
+      ),
     }))
     .filter(({ found }) => found.length > 1)
   if (conflicts.length === 0) return undefined

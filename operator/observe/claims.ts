@@ -1,6 +1,6 @@
 /** Reads the PersistentVolumeClaims of voters, and finds out why one doesn't grow. */
 
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
@@ -51,7 +51,7 @@ export async function observeStorageClasses(
     if (name === '' || !isLacked) continue
     const reading = kube.get({ ...KINDS.storageClass, namespace: '', name })
     const isMissing = reading.then(found => found === undefined)
-    if ((await unless('Forbidden', isMissing)) === true) return name
+    if ((await ignoreKubeError('Forbidden', isMissing)) === true) return name
   }
   return undefined
 }

@@ -18,7 +18,7 @@ const TAINTS: readonly string[] = [
  */
 const TAINT_FAMILY = 'aws-node-termination-handler/'
 
-export function isClosing(node: unknown): boolean {
+export function isNodeClosing(node: unknown): boolean {
   if (booleanAt(node, 'spec', 'unschedulable')) return true
   return listAt(node, 'spec', 'taints').some(taint => {
     const key = textAt(taint, 'key') ?? ''
@@ -27,6 +27,6 @@ export function isClosing(node: unknown): boolean {
 }
 
 /** Whether the node is not ready, or doesn't report to the API server. */
-export function isDown(node: unknown): boolean {
+export function isNodeDown(node: unknown): boolean {
   return (conditionOf(node, 'Ready')?.['status'] ?? 'True') !== 'True'
 }

@@ -29,11 +29,11 @@ export function containerStatuses(pod: unknown): readonly Json[] {
  * Returns the time of the latest exit among the pod's containers that are in a crash loop. Returns
  * undefined if no container is in a crash loop.
  */
-export function crashedMs(pod: unknown): number | undefined {
+export function lastCrashTimeMs(pod: unknown): number | undefined {
   // When a pod is deleted, its containers may exit with any code, which isn't a crash.
   if (textAt(pod, 'metadata', 'deletionTimestamp') !== undefined) return undefined
   const ends = containerStatuses(pod)
-    .filter(isLooping)
+    .filter(isCrashLooping)
     .map(status => parseTime(textAt(lastEnd(status), 'finishedAt')) ?? 0)
   return ends.length === 0 ? undefined : Math.max(...ends)
 }
@@ -43,7 +43,7 @@ export function crashedMs(pod: unknown): number | undefined {
  * because it appears only from the second failure on, and disappears while the container runs
  * again.
  */
-export function isLooping(status: unknown): boolean {
+export function isCrashLooping(status: unknown): boolean {
   if (textAt(status, 'state', 'waiting', 'reason') === 'CrashLoopBackOff') return true
   const end = lastEnd(status)
   const beganMs = parseTime(textAt(end, 'startedAt')) ?? Number.NEGATIVE_INFINITY

@@ -1,11 +1,11 @@
 /** Reads what a pod requires from its node and from a ResourceQuota. */
-import { canonical } from '../api/manifest.ts'
+import { canonicalJson } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { listAt, objectAt } from '../api/read.ts'
-import type { Footprint } from '../ports/observed.ts'
+import type { PodFootprint } from '../ports/observed.ts'
 
 /** Reads the resource requests and limits of a pod, or of a StatefulSet's pod template. */
-export function readFootprint(pod: unknown): Footprint {
+export function readFootprint(pod: unknown): PodFootprint {
   const amounts = new Map<string, number>()
   const containers = ['initContainers', 'containers'].flatMap(key => listAt(pod, 'spec', key))
   for (const container of containers) {
@@ -21,5 +21,5 @@ export function readFootprint(pod: unknown): Footprint {
     }
   }
   const choice = ['nodeSelector', 'affinity'].map(key => objectAt(pod, 'spec', key))
-  return { amounts, nodeChoice: canonical(choice) }
+  return { amounts, nodeChoice: canonicalJson(choice) }
 }

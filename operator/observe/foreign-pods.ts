@@ -1,11 +1,11 @@
 /** Reads the pods and templates of other ZooKeeper installations. */
-import { sourceOf } from '../../client/migration/settings.ts'
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { sourceOfSetting } from '../../client/migration/settings.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { OldServerSettings } from '../api/old-server-settings.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { FLAG_VARIABLES, flagsIn, readOldSettings } from '../desired/old-settings.ts'
+import { JVM_FLAG_VARIABLES, jvmFlagsIn, readOldSettings } from '../desired/old-settings.ts'
 import { type KubeApi, secretText } from '../ports/kube-api.ts'
 
 export function serverContainer(pod: unknown): Json | undefined {
@@ -35,7 +35,7 @@ export async function observeOldSettings(
 ): Promise<OldServerSettings> {
   const read: Reader = async (kind, name) => {
     if (name === undefined) return []
-    const found = await unless('Forbidden', kube.get({ ...KINDS[kind], namespace, name }))
+    const found = await ignoreKubeError('Forbidden', kube.get({ ...KINDS[kind], namespace, name }))
     return Object.keys(objectAt(found, 'data')).map(key => [
       key,
       kind === 'secret' ? harmlessFlags(secretText(found, key)) : textAt(found, 'data', key),
@@ -58,7 +58,9 @@ export async function observeOldSettings(
  * end up in a status, which more people can read than the Secret.
  */
 function harmlessFlags(text: string): string | undefined {
-  const flags = flagsIn(text).filter(([name]) => sourceOf(name.replace(/^zookeeper\./, '')))
+  const flags = jvmFlagsIn(text).filter(([name]) =>
+    sourceOfSetting(name.replace(/^zookeeper\./, '')),
+  )
   return flags.map(([name, value]) => `-D${name}=${value}`).join(' ') || undefined
 }
 
@@ -77,7 +79,7 @@ async function allVariables(read: Reader, container: unknown): Promise<Entries> 
     const kind = 'secretKeyRef' in objectAt(variable, 'valueFrom') ? 'secret' : 'configMap'
     const reference = objectAt(variable, 'valueFrom', `${kind}KeyRef`)
     // Don't fetch the Secrets with the servers' passwords.
-    const isWanted = kind === 'configMap' || FLAG_VARIABLES.includes(name)
+    const isWanted = kind === 'configMap' || JVM_FLAG_VARIABLES.includes(name)
     const entries = new Map(isWanted ? await read(kind, textAt(reference, 'name')) : [])
     found.push([name, textAt(variable, 'value') ?? entries.get(textAt(reference, 'key') ?? '')])
   }

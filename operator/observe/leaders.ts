@@ -5,13 +5,13 @@
 import {
   isSameMembership,
   type Membership,
-  membershipIn,
+  tryParseMembership,
   votersOf,
 } from '../../lib/wire/config-string.ts'
 import { counterOf, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { isOldMember } from '../migration/desired.ts'
-import type { Observed, ObservedMember } from '../ports/observed.ts'
+import type { ObservedMember, ObservedState } from '../ports/observed.ts'
 
 /**
  * Finds the committed configuration, and detects a split ensemble. `recorded` is the configuration
@@ -21,11 +21,11 @@ export function judgeLeaders(
   cluster: ZkCluster,
   members: readonly ObservedMember[],
   recorded: Membership | undefined,
-): Pick<Observed, 'committed' | 'split'> {
+): Pick<ObservedState, 'committed' | 'split'> {
   const leaders = members
     .filter(({ answer }) => answer?.role === 'leader' && answer.isServing)
     .map(({ name, old, answer }) => {
-      const config = membershipIn(answer?.membership)
+      const config = tryParseMembership(answer?.membership)
       const isStray =
         config !== undefined &&
         // We normally trust a configuration whose version is at least as high as the last version
@@ -35,7 +35,7 @@ export function judgeLeaders(
         // configuration and give it a higher version. So if the leader is an Apache server, or if
         // the version is lower, check whether the voters have agreed to the configuration.
         (old !== undefined || config.version < lastVersion(cluster)) &&
-        !isChosen(cluster, config, members, recorded)
+        !isAgreedConfig(cluster, config, members, recorded)
       return { name, config, isStray, voters: config === undefined ? [] : voterIds(config) }
     })
   const chosen = leaders.filter(({ isStray }) => !isStray)
@@ -56,7 +56,7 @@ export function judgeLeaders(
  * Checks whether the voters in `recorded` have agreed to `config`. `recorded` is the configuration
  * that the operator last accepted.
  */
-export function isChosen(
+export function isAgreedConfig(
   { meta }: ZkCluster,
   config: Membership,
   members: readonly ObservedMember[],
@@ -75,7 +75,7 @@ export function isChosen(
   // is above 0 after a reconfig, and is 0 if the version comes from a configuration file.
   if (counterOf(config.version as Zxid) > 0 && !haveSeparateQuorums(before, now)) return true
   const following = own.filter(({ id }) => {
-    const served = membershipIn(members.find(member => member.id === id)?.answer?.membership)
+    const served = tryParseMembership(members.find(member => member.id === id)?.answer?.membership)
     return served !== undefined && isSameMembership(served, config)
   })
   return following.length >= majority(own)

@@ -2,7 +2,7 @@
  * Reads how the pods use `spec.auth`, and how much of `spec.auth` has taken effect. The passwords
  * and ACLs themselves are applied by the code in operator/applications.
  */
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -63,9 +63,9 @@ async function deletedUsers(
   const namespaceOf = ({ name }: Login): string => /^(.+)\//.exec(name)?.[1] ?? clusterNamespace
   const deleted: string[] = []
   for (const [namespace, logins] of Map.groupBy(users, namespaceOf)) {
-    const objects = await unless(
+    const objects = await ignoreKubeError(
       'Forbidden',
-      unless('NotFound', kube.list(KINDS.user, namespace, '')),
+      ignoreKubeError('NotFound', kube.list(KINDS.user, namespace, '')),
     )
     if (objects === undefined) continue
     const uids = objects.flatMap(({ metadata }) => (metadata.deletionTimestamp ? [] : metadata.uid))

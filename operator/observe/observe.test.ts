@@ -6,10 +6,10 @@ import { type ObjectRef } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
 import { SEED } from '../controller/testing/story.ts'
 import { TestWorld } from '../controller/testing/world.ts'
-import { desire } from '../desired/desired.ts'
+import { buildDesiredState } from '../desired/desired.ts'
 import { backupSelector, clusterSelector, voterSelector } from '../desired/labels.ts'
 import { testCluster, testInput } from '../desired/testing/input.ts'
-import { answerOf } from '../io/member-client.ts'
+import { combineMemberAnswers } from '../io/member-client.ts'
 import {
   answer,
   assertCases,
@@ -26,17 +26,17 @@ import {
 } from '../plan/testing/cases.ts'
 import { observedIn } from '../plan/testing/observed.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
-import { type Observed } from '../ports/observed.ts'
+import { type ObservedState } from '../ports/observed.ts'
 import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
-import { isClosing } from './closing.ts'
-import { crashedMs } from './crashes.ts'
+import { isNodeClosing } from './closing.ts'
+import { lastCrashTimeMs } from './crashes.ts'
 import { readFootprint } from './footprint.ts'
-import { isChosen } from './leaders.ts'
+import { isAgreedConfig } from './leaders.ts'
 import { readPod } from './pods.ts'
-import { withSizes } from './sizes.ts'
+import { withExistingVolumeSizes } from './sizes.ts'
 import { readClaim, readService, readStatefulSet } from './stateful-sets.ts'
-import { observeSecrets, withSecrets } from './tls.ts'
+import { observeSecrets, withMissingSecretProblem } from './tls.ts'
 
 function live(kind: string, name: string, rest: object): LiveObject {
   return {
@@ -148,7 +148,7 @@ test('answers of a member are parsed, with both metrics providers', () => {
     p99_readlatency: '12.5',
   }
   const space = { freeBytes: 5000, snapshotBytes: 7, logFreeBytes: 9 }
-  const answer = answerOf(
+  const answer = combineMemberAnswers(
     { id: 1, lastSeenConfig: '0x100000001', settings: 'abc', ...space },
     zab,
     monitor,
@@ -171,28 +171,28 @@ test('answers of a member are parsed, with both metrics providers', () => {
 test('a member that looks for a leader differs from an unreachable member', () => {
   const error = 'This ZooKeeper instance is not currently serving requests'
   const pod = { id: 2, zxid: '0x500000003', settings: null }
-  const looking = answerOf(pod, { error }, { error }, '')
+  const looking = combineMemberAnswers(pod, { error }, { error }, '')
   deepEqual([looking?.id, looking?.role, looking?.isServing], [2, 'looking', false])
   equal(looking?.zxid, 0x500000003n)
   equal(looking?.space, undefined)
-  equal(answerOf({}, { error }, { error }, ''), undefined)
+  equal(combineMemberAnswers({}, { error }, { error }, ''), undefined)
 })
 
 test('a node that an autoscaler will drain is closed, like a cordoned node', () => {
   const node = (spec: object): LiveObject => live('Node', 'a', { spec })
   const tainted = (key: string): LiveObject => node({ taints: [{ key, effect: 'NoSchedule' }] })
-  ok(isClosing(node({ unschedulable: true })))
+  ok(isNodeClosing(node({ unschedulable: true })))
   for (const key of [
     'ToBeDeletedByClusterAutoscaler',
     'karpenter.sh/disrupted',
     'aws-node-termination-handler/spot-itn',
   ]) {
-    ok(isClosing(tainted(key)), key)
+    ok(isNodeClosing(tainted(key)), key)
   }
   for (const key of ['dedicated', 'DeletionCandidateOfClusterAutoscaler']) {
-    equal(isClosing(tainted(key)), false, key)
+    equal(isNodeClosing(tainted(key)), false, key)
   }
-  equal(isClosing(node({})), false)
+  equal(isNodeClosing(node({})), false)
 })
 
 test('a container in a crash loop is distinguished from one that restarted once', () => {
@@ -205,10 +205,10 @@ test('a container in a crash loop is distinguished from one that restarted once'
   }
   const running = { running: {} }
   const waiting = { waiting: { reason: 'CrashLoopBackOff' } }
-  equal(crashedMs(ended(1, 0, 1, running)), undefined)
-  equal(crashedMs(ended(1, 0, 1, waiting)), Date.parse(at(1)))
-  equal(crashedMs(ended(2, 0, 1, running)), Date.parse(at(1)))
-  equal(crashedMs(ended(9, 0, 30, running)), undefined, 'it ran for half an hour')
+  equal(lastCrashTimeMs(ended(1, 0, 1, running)), undefined)
+  equal(lastCrashTimeMs(ended(1, 0, 1, waiting)), Date.parse(at(1)))
+  equal(lastCrashTimeMs(ended(2, 0, 1, running)), Date.parse(at(1)))
+  equal(lastCrashTimeMs(ended(9, 0, 30, running)), undefined, 'it ran for half an hour')
   equal(readPod(ended(2, 0, 1, running), FIRST)?.problem, 'ended 2 times, exit code 2: no')
 })
 
@@ -226,8 +226,8 @@ test('a first end counts as a crash only if the container failed by itself', () 
       finishedAt: formatTime(30_000),
     }
     const state = { initContainerStatuses: [{ restartCount, state: { terminated } }] }
-    equal(crashedMs({ status: state }), expected ? 30_000 : undefined)
-    equal(crashedMs({ status: state, metadata: { deletionTimestamp: 'now' } }), undefined)
+    equal(lastCrashTimeMs({ status: state }), expected ? 30_000 : undefined)
+    equal(lastCrashTimeMs({ status: state, metadata: { deletionTimestamp: 'now' } }), undefined)
   }
 })
 
@@ -275,8 +275,8 @@ test('a Service is reached by its first port, and by its host name before its ad
 })
 
 test('a volume without a size in the spec keeps that of its template, or of its smallest claim', () => {
-  const sizes = ({ cluster, sets, claims }: Observed) => {
-    const { data, log } = withSizes(cluster, sets.get('zk'), claims).spec.storage
+  const sizes = ({ cluster, sets, claims }: ObservedState) => {
+    const { data, log } = withExistingVolumeSizes(cluster, sets.get('zk'), claims).spec.storage
     return [data.size, log?.size]
   }
   assertCases(
@@ -359,7 +359,7 @@ test('Secrets are read as long as pods mount them, without their empty keys', as
     memberTls,
     kerberos: { secretName: 'keytab', krb5Conf: '', members: undefined },
   }
-  const running = kube.create(desire({ ...input, facts }).voterSet(3))
+  const running = kube.create(buildDesiredState({ ...input, facts }).voterSet(3))
   for (const name of ['zk-managed-tls', 'keytab'])
     add(KINDS.secret, name, { data: { a: 'YQ==', b: '' } })
   deepEqual(Object.fromEntries(await observeSecrets(kube, input.cluster, [running], [])), {
@@ -376,10 +376,14 @@ test('Secrets are read as long as pods mount them, without their empty keys', as
     ),
     undefined,
   )
-  assertCases(({ pods }) => withSecrets(pods[0]!, new Map()).problem, [pod(0, { memberTls })], {
-    running: [NOTHING],
-    down: ['Secret zk-managed-tls does not exist', down(0)],
-  })
+  assertCases(
+    ({ pods }) => withMissingSecretProblem(pods[0]!, new Map()).problem,
+    [pod(0, { memberTls })],
+    {
+      running: [NOTHING],
+      down: ['Secret zk-managed-tls does not exist', down(0)],
+    },
+  )
 })
 
 test('a pod gets the state and the outer address of its node', async () => {
@@ -437,7 +441,7 @@ test('other voters count after one reconfiguration, or if most recorded voters f
     committed: { ...observed.committed!, version: 1n << 32n },
   })
   assertCases(
-    ({ cluster, committed, pods }) => isChosen(cluster, committed!, pods, HEALTHY.committed),
+    ({ cluster, committed, pods }) => isAgreedConfig(cluster, committed!, pods, HEALTHY.committed),
     [],
     {
       'two follow': [true, config([1]), silent(2)],

@@ -1,8 +1,8 @@
 /** Reads the current state of a cluster. */
 
 import type { Clock } from '../../lib/base/ports.ts'
-import { unless } from '../../lib/kubernetes/errors.ts'
-import { membershipIn } from '../../lib/wire/config-string.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
+import { tryParseMembership } from '../../lib/wire/config-string.ts'
 import { KINDS } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -16,9 +16,9 @@ import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type {
-  Observed,
   ObservedObject,
   ObservedPod,
+  ObservedState,
   ObservedStatefulSet,
 } from '../ports/observed.ts'
 import type { Pki } from '../ports/pki.ts'
@@ -26,25 +26,25 @@ import { observeBackups } from './backups.ts'
 import { budgetConflict } from './budgets.ts'
 import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
-import { isClosing, isDown } from './closing.ts'
+import { isNodeClosing, isNodeDown } from './closing.ts'
 import { withDnsProblems } from './dns.ts'
 import { judgeLeaders } from './leaders.ts'
 import { observeLogins } from './logins.ts'
 import { askMember } from './members.ts'
 import { readPod } from './pods.ts'
 import { observePredecessor } from './predecessor.ts'
-import { observePending, observeRefusals, withWarnings } from './refusals.ts'
+import { observePending, observeRefusals, withPodWarnings } from './refusals.ts'
 import { isPoolEdited, readCluster, readPool } from './resources.ts'
-import { withSizes } from './sizes.ts'
+import { withExistingVolumeSizes } from './sizes.ts'
 import {
   configMapsOfRevision,
+  objectsLackingLabels,
   readObject,
   readService,
   readStatefulSet,
-  unlabelledAmong,
 } from './stateful-sets.ts'
-import { observeSecrets, withSecrets } from './tls.ts'
-import { withUnscheduled } from './unscheduled.ts'
+import { observeSecrets, withMissingSecretProblem } from './tls.ts'
+import { markUnscheduledVoters } from './unscheduled.ts'
 
 interface ObservePorts {
   readonly kube: KubeApi
@@ -66,11 +66,11 @@ const APPLIED_KINDS = ['account', 'service', 'configMap', 'networkPolicy'] as co
  * Observes a cluster. Returns undefined if it doesn't exist, and rejects with KubeError if
  * Kubernetes can't be read.
  */
-export async function observe(
+export async function observeCluster(
   ports: ObservePorts,
   namespace: string,
   name: string,
-): Promise<Observed | undefined> {
+): Promise<ObservedState | undefined> {
   const { kube } = ports
   const found = await kube.get({ ...KINDS.cluster, namespace, name })
   if (found === undefined) return undefined
@@ -101,14 +101,14 @@ export async function observe(
     observePending(kube, claims, pods),
     observeSecrets(kube, cluster, sets, pods),
     // The permissions of an older version don't include revisions.
-    unless('Forbidden', kube.list(KINDS.revision, namespace, selector)),
+    ignoreKubeError('Forbidden', kube.list(KINDS.revision, namespace, selector)),
     observeClaims(kube, cluster, claims, pods),
     observeBackups(ports, cluster, others),
   ])
   const certificates = await observeCertificates(ports, cluster, [...ownSets.values(), ...seen])
-  const observed: Observed = {
+  const observed: ObservedState = {
     nowMs: ports.clock.wallMs(),
-    cluster: withSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
+    cluster: withExistingVolumeSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
     predecessor: sets.length === 0 ? await observePredecessor(kube, cluster, claims) : undefined,
     pools: ownPools.map(readPool),
     backups: forBackups.backups,
@@ -128,9 +128,11 @@ export async function observe(
         .filter(object => object.kind === 'Service')
         .map(object => [object.metadata.name, readService(object)]),
     ),
-    pods: withDnsProblems(seen.map(pod => withSecrets(withWarnings(pod, pending), secrets))),
+    pods: withDnsProblems(
+      seen.map(pod => withMissingSecretProblem(withPodWarnings(pod, pending), secrets)),
+    ),
     refusedPods: refusals,
-    unlabelled: unlabelledAmong(cluster, [...pods, ...(revisions ?? [])]),
+    unlabelled: objectsLackingLabels(cluster, [...pods, ...(revisions ?? [])]),
     budgetConflict: budgetConflict(budgets, pods),
     claims: ownClaims,
     missingClass: await observeStorageClasses(kube, cluster, ownClaims),
@@ -144,17 +146,20 @@ export async function observe(
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
-    ...judgeLeaders(cluster, seen, membershipIn(startListOf(ensembleMap))),
+    ...judgeLeaders(cluster, seen, tryParseMembership(startListOf(ensembleMap))),
   }
   const migrating = await withMigration(ports, observed, ensembleMap)
-  return await withDisks(ports, await withUnscheduled(kube, migrating, pods, claims))
+  return await withDisks(ports, await markUnscheduledVoters(kube, migrating, pods, claims))
 }
 
 /**
  * Asks the voters to describe their disks, and adds the answers to `observed`. It asks only if an
  * administrator may have to choose which voter's data to keep.
  */
-async function withDisks({ ensemble }: ObservePorts, observed: Observed): Promise<Observed> {
+async function withDisks(
+  { ensemble }: ObservePorts,
+  observed: ObservedState,
+): Promise<ObservedState> {
   const isInDoubt =
     observed.committed === undefined ||
     observed.split !== undefined ||
@@ -283,14 +288,14 @@ async function observeNodes(
     const node = await kube.get({ ...KINDS.node, namespace: '', name })
     const [problem, address] = [nodeProblem(name, node), addressOf(node)]
     const zone = node?.metadata.labels?.[ZONE_LABEL]
-    nodes.set(name, { isClosed: isClosing(node), problem, address, zone })
+    nodes.set(name, { isClosed: isNodeClosing(node), problem, address, zone })
   }
-  await Promise.all([...names].map(name => unless('Forbidden', observeNode(name))))
+  await Promise.all([...names].map(name => ignoreKubeError('Forbidden', observeNode(name))))
   return nodes
 }
 
 function nodeProblem(name: string, node: LiveObject | undefined): string | undefined {
-  return isDown(node) ? `its node ${name} is not ready` : undefined
+  return isNodeDown(node) ? `its node ${name} is not ready` : undefined
 }
 
 /**

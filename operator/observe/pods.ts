@@ -1,14 +1,14 @@
 /** Converts Kubernetes pods into the `ObservedPod` values that the planner uses. */
 
 import type { Json } from '../api/crd.ts'
-import { CONTAINER } from '../api/limits.ts'
+import { MEMBER_CONTAINER_NAME } from '../api/limits.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Annotation, Label, Role } from '../desired/labels.ts'
 import { ordinalOf } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { ObservedPod, PodSetup } from '../ports/observed.ts'
-import { containerStatuses, crashedMs, isLooping } from './crashes.ts'
+import { containerStatuses, isCrashLooping, lastCrashTimeMs } from './crashes.ts'
 import { readFootprint } from './footprint.ts'
 import { readAuth } from './logins.ts'
 import { readClientTls, readKerberos, readMemberTls } from './tls.ts'
@@ -44,10 +44,10 @@ export function readPod(
     node: textAt(object, 'spec', 'nodeName'),
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     problem: podProblem(object),
-    crashedMs: crashedMs(object),
+    crashedMs: lastCrashTimeMs(object),
     isBeingRestored: isBeingRestored(object),
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
-    ...readSetup(object),
+    ...readPodSetup(object),
   }
 }
 
@@ -74,8 +74,10 @@ function setOfOrphan(name: string): string {
 }
 
 /** Reads the settings of a pod, or of the pod template of a StatefulSet. */
-export function readSetup(pod: unknown): PodSetup {
-  const member = listAt(pod, 'spec', 'containers').find(each => textAt(each, 'name') === CONTAINER)
+export function readPodSetup(pod: unknown): PodSetup {
+  const member = listAt(pod, 'spec', 'containers').find(
+    each => textAt(each, 'name') === MEMBER_CONTAINER_NAME,
+  )
   const affinity = objectAt(pod, 'spec', 'affinity')
   return {
     image: textAt(member, 'image'),
@@ -107,7 +109,7 @@ export function podProblem(object: LiveObject): string | undefined {
     const problem = containerProblem(status) ?? (isReady ? undefined : crashText(status))
     if (problem === undefined) continue
     const name = textAt(status, 'name')
-    return name === CONTAINER ? problem : `container ${name}: ${problem}`
+    return name === MEMBER_CONTAINER_NAME ? problem : `container ${name}: ${problem}`
   }
   return undefined
 }
@@ -129,14 +131,14 @@ function containerProblem(status: Json): string | undefined {
 
 /** Describes a container that is in a crash loop but happens to be running now. */
 function crashText(status: Json): string | undefined {
-  return isLooping(status) ? lastEndOf(status) : undefined
+  return isCrashLooping(status) ? lastTerminationOf(status) : undefined
 }
 
 /**
  * Describes the last exit of a container that has been restarted. Returns undefined if it was never
  * restarted.
  */
-export function lastEndOf(status: Json | undefined): string | undefined {
+export function lastTerminationOf(status: Json | undefined): string | undefined {
   const count = numberAt(status, 'restartCount') ?? 0
   if (status === undefined || count === 0) return undefined
   return withLastWords(`ended ${count === 1 ? 'once' : `${count} times`}`, status)

@@ -3,7 +3,7 @@
  * StatefulSet while it still exists.
  */
 
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { numberAt, objectAt, textAt } from '../api/read.ts'
@@ -29,7 +29,7 @@ export async function observePredecessor(
       numberAt(serverContainer(template), 'securityContext', 'runAsUser') ??
       numberAt(template, 'spec', 'securityContext', 'runAsUser') ??
       IMAGE_USERS[adoptFrom],
-    claimWithFixedOwner: await unless('Forbidden', findFixedOwner(kube, claims)),
+    claimWithFixedOwner: await ignoreKubeError('Forbidden', findFixedOwner(kube, claims)),
   }
 }
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
-import { excessOf } from './quotas.ts'
+import { describeQuotaExcess } from './quotas.ts'
 
 const container = { resources: { requests: { cpu: '100m' }, limits: { memory: '1Gi' } } }
 const TEMPLATE = { spec: { initContainers: [container], containers: [container] } }
@@ -9,7 +9,7 @@ const TEMPLATE = { spec: { initContainers: [container], containers: [container] 
 function excess(key: string, used: string, hard: string, spec = {}) {
   const metadata = { name: 'team', namespace: 'default', uid: '1', resourceVersion: '1' }
   const status = { used: { [key]: used }, hard: { [key]: hard } }
-  return excessOf({ ...KINDS.quota, metadata, spec, status }, TEMPLATE)
+  return describeQuotaExcess({ ...KINDS.quota, metadata, spec, status }, TEMPLATE)
 }
 
 test('a pod may fill a quota, but not exceed it', () => {

@@ -2,7 +2,7 @@
  * Finds the pods that a ResourceQuota has no room for. Kubernetes events don't show this reliably:
  * after 25 events about a StatefulSet, Kubernetes records only one every five minutes.
  */
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
@@ -19,8 +19,10 @@ export async function quotaRefusals(
   set: LiveObject,
 ): Promise<readonly (readonly [pod: string, refusal: string])[]> {
   const { name, namespace } = set.metadata
-  const quotas = (await unless('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
-  const [excess] = quotas.flatMap(quota => excessOf(quota, objectAt(set, 'spec', 'template')))
+  const quotas = (await ignoreKubeError('Forbidden', kube.list(KINDS.quota, namespace, ''))) ?? []
+  const [excess] = quotas.flatMap(quota =>
+    describeQuotaExcess(quota, objectAt(set, 'spec', 'template')),
+  )
   if (excess === undefined) return []
   // Fetch the pods only now, after the quotas were fetched. In the opposite order, a pod that is
   // created in between would count towards the quota but be missing from the list of pods. We would
@@ -39,7 +41,7 @@ export async function quotaRefusals(
  * its containers request. Second, quotas with scopes are skipped, because they may not apply to the
  * pod.
  */
-export function excessOf(quota: LiveObject, template: unknown): readonly string[] {
+export function describeQuotaExcess(quota: LiveObject, template: unknown): readonly string[] {
   const selectors = listAt(quota, 'spec', 'scopeSelector', 'matchExpressions')
   const scopes = [...listAt(quota, 'spec', 'scopes'), ...selectors]
   if (scopes.some(scope => scope !== 'NotTerminating')) return []

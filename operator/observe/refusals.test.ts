@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { readPod } from './pods.ts'
-import { observePending, refusedPods, withWarnings } from './refusals.ts'
+import { observePending, refusedPods, withPodWarnings } from './refusals.ts'
 
 function event(second: number, message: string): LiveObject {
   const lastTimestamp = `2026-11-25T16:00:${String(second).padStart(2, '0')}Z`
@@ -67,5 +67,5 @@ test('a kubelet warning explains a scheduled pod that does not start', async () 
   deepEqual([...found], [['zk-0', attached]])
   const seen = readPod(pods[0]!, new Map([['zk', 1]]))!
   const more = { answer: undefined, isNodeClosed: undefined, nodeAddress: undefined }
-  equal(withWarnings({ ...seen, ...more }, found).problem, attached)
+  equal(withPodWarnings({ ...seen, ...more }, found).problem, attached)
 })

@@ -7,7 +7,7 @@
  *   addresses left.
  */
 
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { names } from '../desired/names.ts'
@@ -72,7 +72,7 @@ async function eventsAbout(
   { apiVersion, kind, metadata: { namespace, name, uid } }: LiveObject,
 ): Promise<readonly LiveObject[]> {
   const about = { apiVersion, kind, namespace, name, uid }
-  return (await unless('Forbidden', kube.eventsAbout(about))) ?? []
+  return (await ignoreKubeError('Forbidden', kube.eventsAbout(about))) ?? []
 }
 
 /** Returns why Kubernetes refuses to create the missing pods of these StatefulSets. */
@@ -138,7 +138,10 @@ function newestMessage(events: readonly LiveObject[]): string | undefined {
  * Adds the warnings about a pod and its PVCs to the pod's `problem`. The warnings about PVCs come
  * first, because they say more than the scheduler's message about a missing volume.
  */
-export function withWarnings(pod: ObservedPod, pending: ReadonlyMap<string, string>): ObservedPod {
+export function withPodWarnings(
+  pod: ObservedPod,
+  pending: ReadonlyMap<string, string>,
+): ObservedPod {
   const problems = (['data', 'log', 'data-log', 'datalog'] as const).flatMap(volume => {
     const claim = names.claim(volume, pod.name)
     const message = pending.get(claim)

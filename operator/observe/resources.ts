@@ -1,7 +1,7 @@
 /** Converts API objects to the custom resource types. */
 import type { Json } from '../api/crd.ts'
 import { isObject, withDefaults } from '../api/defaults.ts'
-import { canonical } from '../api/manifest.ts'
+import { canonicalJson } from '../api/manifest.ts'
 import type { ObjectMeta, ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import { controllerUid, objectAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
@@ -62,7 +62,7 @@ export function isPoolEdited({ spec, ownerUid }: ZkObservers, cluster: ZkCluster
 
 /** Whether `found` contains all wanted fields. */
 function holds(found: Json | undefined, wanted: Json): boolean {
-  if (!isObject(wanted)) return canonical(found) === canonical(wanted)
+  if (!isObject(wanted)) return canonicalJson(found) === canonicalJson(wanted)
   return Object.entries(wanted).every(([key, value]) => {
     return holds(isObject(found) ? found[key] : undefined, value)
   })

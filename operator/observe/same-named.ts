@@ -2,10 +2,10 @@
  * Finds existing objects that have a name which the cluster needs. The operator lists objects by
  * the cluster's label, so it sees an object without that label only if it requests it by name.
  */
-import { keyOf, type ObjectKey, shortKey } from '../api/manifest.ts'
+import { type ObjectKey, objectKeyOf, shortKey } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
-import type { Observed, ObservedObject } from '../ports/observed.ts'
+import type { ObservedObject, ObservedState } from '../ports/observed.ts'
 import { readObject } from './stateful-sets.ts'
 
 /**
@@ -13,11 +13,11 @@ import { readObject } from './stateful-sets.ts'
  * `observed` contains only objects that the operator found by listing the cluster's label. If
  * nothing is missing, no request is sent.
  */
-export async function observeSameNamed(
+export async function observeSameNamedObjects(
   kube: KubeApi,
-  observed: Observed,
+  observed: ObservedState,
   needed: readonly ObjectKey[],
-): Promise<Observed> {
+): Promise<ObservedState> {
   const { name } = observed.cluster.meta
   const unseen = needed.filter(key => !observed.objects.has(shortKey(key)))
   const found = await Promise.all(unseen.map(key => kube.get(key)))
@@ -28,7 +28,7 @@ export async function observeSameNamed(
     // objects. It is also missing if it was created by the StatefulSet controller rather than by
     // the operator.
     if (object === undefined || object.metadata.labels?.[Label.cluster] === name) continue
-    sameNamed.set(shortKey(keyOf(object)), readObject(object))
+    sameNamed.set(shortKey(objectKeyOf(object)), readObject(object))
   }
   return { ...observed, sameNamed }
 }

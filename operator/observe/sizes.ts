@@ -9,7 +9,7 @@ import type { ObservedClaim, ObservedStatefulSet } from '../ports/observed.ts'
  * size could make a volume grow, which can't be undone. The size comes from the StatefulSet, or
  * from the smallest PVC while the StatefulSet is being recreated.
  */
-export function withSizes(
+export function withExistingVolumeSizes(
   cluster: ZkCluster,
   set: ObservedStatefulSet | undefined,
   claims: readonly ObservedClaim[],

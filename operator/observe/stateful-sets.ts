@@ -9,7 +9,13 @@ import type { ZkCluster } from '../api/objects.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { annotationOf, conditionOf, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { Annotation, COUNTED_KINDS, givenLabels, Label, Role } from '../desired/labels.ts'
+import {
+  Annotation,
+  givenLabels,
+  KINDS_TRACKED_BY_GENERATION,
+  Label,
+  Role,
+} from '../desired/labels.ts'
 import { FIELD_MANAGER, ordinalOf, volumeName, voterId } from '../desired/names.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type {
@@ -19,7 +25,7 @@ import type {
   ObservedStatefulSet,
   UnlabelledObject,
 } from '../ports/observed.ts'
-import { readSetup } from './pods.ts'
+import { readPodSetup } from './pods.ts'
 
 export function readObject(object: LiveObject): ObservedObject {
   const controller = object.metadata.ownerReferences?.find(owner => owner.controller)
@@ -60,7 +66,7 @@ function templateLabels(template: unknown): Labels | undefined {
  * API server adds defaults and rewrites fields.
  */
 function isEdited(object: LiveObject): boolean | undefined {
-  if (!COUNTED_KINDS.includes(object.kind)) return false
+  if (!KINDS_TRACKED_BY_GENERATION.includes(object.kind)) return false
   const known = annotationOf(object, Annotation.generation)
   return known === undefined ? undefined : known !== String(object.metadata.generation)
 }
@@ -80,7 +86,7 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
   }
   return {
     ...readObject(object),
-    ...readSetup(objectAt(object, 'spec', 'template')),
+    ...readPodSetup(objectAt(object, 'spec', 'template')),
     replicas: numberAt(object, 'spec', 'replicas') ?? 1,
     template: objectAt(object, 'spec', 'template'),
     revision: isSeen ? textAt(object, 'status', 'updateRevision') : undefined,
@@ -95,7 +101,7 @@ export function readStatefulSet(object: LiveObject): ObservedStatefulSet {
 }
 
 /** Returns those of the voters' objects that lack a label of `spec.labels`. */
-export function unlabelledAmong(
+export function objectsLackingLabels(
   { spec }: ZkCluster,
   objects: readonly LiveObject[],
 ): readonly UnlabelledObject[] {
@@ -222,5 +228,5 @@ function restartedForOf(object: LiveObject): ObservedClaim['restartedFor'] {
  * Returns the ConfigMaps of a revision's pod template, which `kubectl rollout undo` can restore.
  */
 export function configMapsOfRevision(revision: LiveObject): readonly string[] {
-  return readSetup(objectAt(revision, 'data', 'spec', 'template')).configMaps
+  return readPodSetup(objectAt(revision, 'data', 'spec', 'template')).configMaps
 }

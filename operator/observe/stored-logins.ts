@@ -3,7 +3,7 @@ import { decodeBase64 } from '../../lib/wire/base64.ts'
 import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { textAt } from '../api/read.ts'
 
-export const STATE_KEY = 'state.json'
+export const LOGINS_STATE_KEY = 'state.json'
 
 export interface Login {
   /** The uid of the login's ZkUser. */
@@ -35,7 +35,7 @@ export interface Logins {
 /** Reads the logins, or returns undefined if the Secret is missing or damaged. */
 export function storedLogins(secret: unknown): Logins | undefined {
   try {
-    const found = JSON.parse(secretText(secret, STATE_KEY) ?? '') as Logins | null
+    const found = JSON.parse(secretText(secret, LOGINS_STATE_KEY) ?? '') as Logins | null
     if (Array.isArray(found?.users)) return found
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error

@@ -5,7 +5,7 @@ import { KINDS } from '../api/kinds.ts'
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { CLIENT_AUTHS } from '../api/tls-fields.ts'
+import { CLIENT_AUTH_MODES } from '../api/tls-fields.ts'
 import type { ClientTls } from '../api/types.ts'
 import { KEYTAB_VOLUME } from '../desired/kerberos.ts'
 import { Annotation } from '../desired/labels.ts'
@@ -31,7 +31,7 @@ export function readMemberTls(pod: unknown): MemberTls | undefined {
  */
 export function readClientTls(pod: unknown): ClientTls | undefined {
   const said = textAt(pod, 'metadata', 'annotations', Annotation.clientTls)
-  const clientAuth = CLIENT_AUTHS.find(each => each === said)
+  const clientAuth = CLIENT_AUTH_MODES.find(each => each === said)
   const secretName = secretOf(pod, TlsVolume.clients)
   if (clientAuth === undefined || secretName === undefined) return undefined
   const plaintext = textAt(pod, 'metadata', 'annotations', Annotation.plaintext) !== 'false'
@@ -87,7 +87,10 @@ export async function observeSecrets(
  * it only in an event. Running pods aren't affected, because they have their own copy of the
  * Secret.
  */
-export function withSecrets(pod: ObservedPod, secrets: ReadonlyMap<string, unknown>): ObservedPod {
+export function withMissingSecretProblem(
+  pod: ObservedPod,
+  secrets: ReadonlyMap<string, unknown>,
+): ObservedPod {
   const used = [pod.memberTls?.secretName, pod.clientTls?.secretName, pod.kerberos?.secretName]
   const missing = used.find(name => name !== undefined && !secrets.has(name))
   if (missing === undefined || pod.isReady || pod.answer !== undefined) return pod

@@ -3,29 +3,29 @@
  * the first obstacle on each node, and it checks CPU and memory before volumes and spreading. So it
  * reports "Insufficient cpu" even if the voter's volume is in a zone that has been lost.
  */
-import { kubectl, onlyIf, patchUnchangedCluster } from '../api/kubectl.ts'
+import { guardedCommand, kubectlCommand, patchUnchangedCluster } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { conditionOf, listAt, textAt } from '../api/read.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { observeStranded, type StrandedVolume } from './volume-ties.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { observeStrandedVolumes, type StrandedVolume } from './volume-ties.ts'
 
 const HOST_LABEL = 'kubernetes.io/hostname'
 
 /** Sets the field `unscheduled` on each voter pod for which the scheduler has found no node. */
-export async function withUnscheduled(
+export async function markUnscheduledVoters(
   kube: KubeApi,
-  observed: Observed,
+  observed: ObservedState,
   podObjects: readonly LiveObject[],
   claimObjects: readonly LiveObject[],
-): Promise<Observed> {
+): Promise<ObservedState> {
   const pods = observed.pods.map(async (pod): Promise<ObservedPod> => {
     const object = podObjects.find(({ metadata }) => metadata.uid === pod.uid)
     const isRefused = conditionOf(object, 'PodScheduled')?.['status'] === 'False'
     if (!pod.isVoter || pod.isTerminating || !isRefused) return pod
     const own = observed.claims.filter(claim => claim.ordinal === pod.ordinal)
     const claims = claimObjects.filter(each => own.some(({ uid }) => uid === each.metadata.uid))
-    const stranded = await observeStranded(kube, claims)
+    const stranded = await observeStrandedVolumes(kube, claims)
     const relaxing = relaxingAdvice(observed.cluster)
     const unscheduled = {
       isNominated: textAt(object, 'status', 'nominatedNodeName') !== undefined,
@@ -81,7 +81,7 @@ function relaxingAdvice(cluster: ZkCluster): string | undefined {
  * leader. Without a leader, the volume may hold writes that the other members lack.
  */
 function strandedText(
-  { cluster, committed }: Observed,
+  { cluster, committed }: ObservedState,
   { claim, place, kind }: StrandedVolume,
   pod: ObservedPod,
   claims: readonly LiveObject[],
@@ -94,10 +94,16 @@ function strandedText(
   if (relaxing !== undefined) return `${cause}. If the zone won't come back, first ${relaxing}`
   const { namespace, name } = cluster.meta
   const command = [
-    onlyIf(namespace, `zkcluster/${name}`, 'condition=QuorumAvailable'),
-    onlyIf(namespace, `pod/${pod.name}`, 'condition=PodScheduled=false'),
-    kubectl(namespace, 'delete', 'pvc', ...claims.map(each => each.metadata.name), '--wait=false'),
-    kubectl(namespace, 'delete', 'pod', pod.name),
+    guardedCommand(namespace, `zkcluster/${name}`, 'condition=QuorumAvailable'),
+    guardedCommand(namespace, `pod/${pod.name}`, 'condition=PodScheduled=false'),
+    kubectlCommand(
+      namespace,
+      'delete',
+      'pvc',
+      ...claims.map(each => each.metadata.name),
+      '--wait=false',
+    ),
+    kubectlCommand(namespace, 'delete', 'pod', pod.name),
   ].join(' && ')
   return `${cause}. If the ${kind} won't come back, give the voter a new volume, and it will copy the data from the others: ${command}`
 }

@@ -2,14 +2,14 @@
  * Local and zonal volumes tie a voter to certain nodes. This module finds out which nodes those
  * are, and explains the problem if none of them is ready.
  */
-import { unless } from '../../lib/kubernetes/errors.ts'
+import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
 import { KINDS } from '../api/kinds.ts'
 import { listAt, textAt } from '../api/read.ts'
 import { matchesNode } from '../api/selectors.ts'
 import { ZONE_LABEL } from '../desired/labels.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
-import { isDown } from './closing.ts'
+import { isNodeDown } from './closing.ts'
 
 /** A volume that no ready node can mount. */
 export interface StrandedVolume {
@@ -36,7 +36,7 @@ const ZONE_KEY = /zone$/i
  * Finds a claim whose volume no ready node can mount. A claim that has no volume yet can get one
  * anywhere. Returns undefined too if the operator isn't allowed to read volumes or nodes.
  */
-export async function observeStranded(
+export async function observeStrandedVolumes(
   kube: KubeApi,
   claims: readonly LiveObject[],
 ): Promise<StrandedVolume | undefined> {
@@ -46,7 +46,7 @@ export async function observeStranded(
     const terms = termsOf(await kube.get({ ...KINDS.volume, namespace: '', name }))
     return await findStranded(kube, claim.metadata.name, terms)
   })
-  return (await unless('Forbidden', Promise.all(found)))?.find(each => each !== undefined)
+  return (await ignoreKubeError('Forbidden', Promise.all(found)))?.find(each => each !== undefined)
 }
 
 /**
@@ -76,7 +76,7 @@ async function findStranded(
   const selectors = places.flatMap(({ key, values }) => values.map(value => `${key}=${value}`))
   const found = await Promise.all(selectors.map(each => kube.list(KINDS.node, '', each)))
   const nodes = found.flat().filter(node => matchesNode(terms, node.metadata))
-  if (nodes.some(node => !isDown(node))) return undefined
+  if (nodes.some(node => !isNodeDown(node))) return undefined
   const values = [...new Set(places.flatMap(place => place.values))]
   return { claim, ...describePlace({ key: first.key, values }, nodes.length > 0) }
 }

@@ -4,26 +4,37 @@
  * reported before the old ensemble is stopped.
  */
 
-import { DIGEST_KEY, DIGEST_LIMIT, flagOf } from '../../client/migration/settings.ts'
+import {
+  DIGEST_ALGORITHM_KEY,
+  DIGEST_NOT_COPYABLE_REASON,
+  jvmFlagOf,
+} from '../../client/migration/settings.ts'
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { type ObjectKey, shortKey } from '../api/manifest.ts'
 import { Label } from '../desired/labels.ts'
 import { names, podName, volumeName } from '../desired/names.ts'
-import { copySettings, lostInAdoption, lostText } from '../desired/old-settings.ts'
+import { copySettings, lostSettingsText, settingsLostInAdoption } from '../desired/old-settings.ts'
 import { securityContext } from '../desired/pod.ts'
-import type { Observed, ObservedClaim } from '../ports/observed.ts'
+import type { ObservedClaim, ObservedState } from '../ports/observed.ts'
 import { refuseMovedLog } from './create.ts'
-import { quorumOf } from './gate.ts'
-import type { World } from './world.ts'
-import { hasMembers, holderOf, listed, type Rule, refused, wait } from './world.ts'
+import { quorumSize } from './gate.ts'
+import type { PlanContext } from './world.ts'
+import {
+  hasMembers,
+  joinWithAnd,
+  ownerOfName,
+  type PlanRule,
+  refusedStep,
+  waitStep,
+} from './world.ts'
 
 /**
  * Checks whether the cluster still has to adopt the PersistentVolumeClaims of an old ensemble. That
  * is the case if no member has started, and no ZkCluster has used any of the claims. A cluster that
  * is being restored has no claims to adopt.
  */
-function isAboutToAdopt(observed: Observed): boolean {
+function isAboutToAdopt(observed: ObservedState): boolean {
   const { cluster, claims, startList } = observed
   const { adoptFrom, restore, storage } = cluster.spec
   if (hasMembers(observed) || startList !== undefined) return false
@@ -47,7 +58,7 @@ function isUnused({ initialized, leftAt, restored }: ObservedClaim): boolean {
  * keys include claims with ordinals beyond `spec.voters`. If such a claim exists, the old ensemble
  * had more servers than the spec asks for.
  */
-export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
+export function adoptionKeys(observed: ObservedState): readonly ObjectKey[] {
   if (!isAboutToAdopt(observed)) return []
   const { meta, spec } = observed.cluster
   const { namespace } = meta
@@ -60,20 +71,20 @@ export function adoptionKeys(observed: Observed): readonly ObjectKey[] {
   }).flat()
 }
 
-export const checkAdoptedClaims: Rule = world => {
+export const checkAdoptedClaims: PlanRule = world => {
   const { observed } = world
   if (!isAboutToAdopt(observed)) return undefined
   const surplus = surplusClaimsProblem(observed)
-  if (surplus !== undefined) return refused('ClaimInTheWay', surplus)
+  if (surplus !== undefined) return refusedStep('ClaimInTheWay', surplus)
   if (observed.cluster.spec.adoptFrom === undefined) return undefined
   const message =
     claimLabelProblem(observed) ??
     missingClaimsProblem(observed) ??
     claimDeletionRisk(observed) ??
     permissionProblem(world)
-  if (message !== undefined) return refused('ClaimInTheWay', message)
+  if (message !== undefined) return refusedStep('ClaimInTheWay', message)
   const settings = settingsMismatch(observed)
-  return settings === undefined ? refuseMovedLog(world) : refused('SettingsDiffer', settings)
+  return settings === undefined ? refuseMovedLog(world) : refusedStep('SettingsDiffer', settings)
 }
 
 /**
@@ -84,7 +95,7 @@ export const checkAdoptedClaims: Rule = world => {
 function permissionProblem({
   observed: { cluster, predecessor },
   desired,
-}: World): string | undefined {
+}: PlanContext): string | undefined {
   const claim = predecessor?.claimWithFixedOwner
   if (predecessor === undefined || claim === undefined) return undefined
   const own = securityContext(desired.input)['runAsUser']
@@ -94,22 +105,22 @@ function permissionProblem({
   return `${what}, not ${own}: see docs/migrate/volumes.md#files-of-another-user`
 }
 
-function settingsMismatch({ cluster, predecessor }: Observed): string | undefined {
+function settingsMismatch({ cluster, predecessor }: ObservedState): string | undefined {
   if (predecessor === undefined) return undefined
-  const lost = lostInAdoption(predecessor.settings, cluster.spec)
-  const names = lostText(lost)
+  const lost = settingsLostInAdoption(predecessor.settings, cluster.spec)
+  const names = lostSettingsText(lost)
   if (names === '') return undefined
   const problem = `the adoption would lose these settings of the old servers: ${names}`
   const command = copySettings(cluster, lost.values)
   const where = 'in your manifest or Helm values'
   if (command !== undefined) return `${problem}. Add them ${where}, or run: ${command}`
-  if (!lost.values.has(DIGEST_KEY)) {
+  if (!lost.values.has(DIGEST_ALGORITHM_KEY)) {
     return `${problem}. Add them ${where}: to config, or as -D flags to JVMFLAGS in pod.env`
   }
-  return `${problem}. ${DIGEST_LIMIT} Then confirm it with ${flagOf([DIGEST_KEY, 'SHA1'])} in JVMFLAGS of pod.env`
+  return `${problem}. ${DIGEST_NOT_COPYABLE_REASON} Then confirm it with ${jvmFlagOf([DIGEST_ALGORITHM_KEY, 'SHA1'])} in JVMFLAGS of pod.env`
 }
 
-function claimLabelProblem({ cluster: { meta }, sameNamed }: Observed): string | undefined {
+function claimLabelProblem({ cluster: { meta }, sameNamed }: ObservedState): string | undefined {
   const found = [...sameNamed.values()].filter(each => each.kind === KINDS.claim.kind)
   if (found.length === 0) return undefined
   const claims = found.map(each => each.name).join(' ')
@@ -125,7 +136,7 @@ const OLD_SIZE = 'set voters to the number of servers that the old ensemble has'
  * Adopting the wrong set of disks is dangerous, because the members could form a quorum that lacks
  * some writes.
  */
-function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string | undefined {
+function surplusClaimsProblem({ cluster, claims, sameNamed }: ObservedState): string | undefined {
   const { voters } = cluster.spec
   const unlabelled = [...sameNamed.values()].filter(each => each.kind === KINDS.claim.kind)
   const claim = [...unlabelled, ...claims]
@@ -136,9 +147,12 @@ function surplusClaimsProblem({ cluster, claims, sameNamed }: Observed): string 
   return `claim ${claim} exists, but voters is ${voters}: ${way}`
 }
 
-function missingClaimsProblem({ cluster: { meta, spec }, claims }: Observed): string | undefined {
+function missingClaimsProblem({
+  cluster: { meta, spec },
+  claims,
+}: ObservedState): string | undefined {
   const { length } = claims.filter(each => each.volume === 'data' && isAdopted(each))
-  if (length >= quorumOf(spec.voters)) return undefined
+  if (length >= quorumSize(spec.voters)) return undefined
   if (length > 0) {
     return `only ${length} of ${spec.voters} voters would have data: ${OLD_SIZE}, and raise it after the adoption`
   }
@@ -152,7 +166,7 @@ function missingClaimsProblem({ cluster: { meta, spec }, claims }: Observed): st
  * Reports claims that would be deleted along with the old ensemble's objects, which the user is
  * about to delete.
  */
-function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
+function claimDeletionRisk({ cluster, claims }: ObservedState): string | undefined {
   const owned = claims.find(each => each.ownerUid !== undefined)
   if (owned !== undefined) {
     const way = 'set its persistentVolumeClaimRetentionPolicy.whenDeleted to Retain'
@@ -174,20 +188,20 @@ function claimDeletionRisk({ cluster, claims }: Observed): string | undefined {
  * cluster needs.
  */
 export function awaitOldEnsemble(
-  observed: Observed,
+  observed: ObservedState,
   needed: readonly ObjectKey[],
-): ReturnType<Rule> {
+): ReturnType<PlanRule> {
   if (observed.cluster.spec.adoptFrom === undefined || !isAboutToAdopt(observed)) return undefined
-  const left = needed.filter(key => holderOf(observed, key) === 'other').map(shortKey)
+  const left = needed.filter(key => ownerOfName(observed, key) === 'other').map(shortKey)
   if (left.length === 0) return undefined
   const kept = left.filter(key => observed.sameNamed.get(key)?.isKeptByHelm === true)
   if (kept.length > 0 && observed.predecessor !== undefined) {
     const way = "remove the annotation helm.sh/resource-policy from the old release's values"
-    return refused(
+    return refusedStep(
       'NameTaken',
-      `${listed(kept)} would outlast helm uninstall, and no member could start: ${way}`,
+      `${joinWithAnd(kept)} would outlast helm uninstall, and no member could start: ${way}`,
     )
   }
-  const message = `the claims can be adopted; members start when these are gone: ${listed(left)}`
-  return wait('OldEnsembleExists', message)
+  const message = `the claims can be adopted; members start when these are gone: ${joinWithAnd(left)}`
+  return waitStep('OldEnsembleExists', message)
 }

@@ -5,15 +5,20 @@
 import { AUTH_STAGES, type AuthStage } from '../api/auth-fields.ts'
 import { contentHash } from '../api/manifest.ts'
 import { names } from '../desired/names.ts'
-import type { Observed, PodSetup } from '../ports/observed.ts'
+import type { ObservedState, PodSetup } from '../ports/observed.ts'
 import { reportOutdatedLogins } from './logins.ts'
-import { type Rank, rankAfter, setupsInUse, waitForOldObservers } from './member-tls.ts'
-import { hasMembers, type Rule, refused, wait } from './world.ts'
+import {
+  nextSwitchStage,
+  type SwitchStage,
+  setupsInUse,
+  waitForOldObservers,
+} from './member-tls.ts'
+import { hasMembers, type PlanRule, refusedStep, waitStep } from './world.ts'
 
-const OFF: Rank = 0
-const REQUIRED: Rank = AUTH_STAGES.length - 1
+const OFF: SwitchStage = 0
+const REQUIRED: SwitchStage = AUTH_STAGES.length - 1
 
-function rankOf({ auth = 'clients' }: PodSetup): Rank {
+function rankOf({ auth = 'clients' }: PodSetup): SwitchStage {
   return AUTH_STAGES.indexOf(auth)
 }
 
@@ -23,7 +28,7 @@ function rankOf({ auth = 'clients' }: PodSetup): Rank {
  * the Secret with the logins exists, because a pod in the next stage couldn't start without that
  * Secret.
  */
-export function authOf(observed: Observed): AuthStage | undefined {
+export function authStageForNewPods(observed: ObservedState): AuthStage | undefined {
   const { auth, kerberos } = observed.cluster.spec
   const setups = setupsInUse(observed)
   if (auth !== undefined && observed.logins?.isForeign !== false) return setups[0]?.auth
@@ -31,7 +36,7 @@ export function authOf(observed: Observed): AuthStage | undefined {
   // members stay off while the spec or any pod uses Kerberos.
   const hasKerberos = kerberos !== undefined || setups.some(each => each.kerberos !== undefined)
   const goal = auth?.members === undefined || hasKerberos ? OFF : REQUIRED
-  const rank = rankAfter(observed, rankOf, goal)
+  const rank = nextSwitchStage(observed, rankOf, goal)
   return auth === undefined && rank === OFF ? undefined : AUTH_STAGES[rank]
 }
 
@@ -58,22 +63,22 @@ export function authRoundText(before: AuthStage = 'clients', next: AuthStage = '
   return before === next ? '' : `, with which ${STAGE_TEXTS[next]}`
 }
 
-const secretLacking: Rule = ({ observed: { cluster, logins } }) => {
+const secretLacking: PlanRule = ({ observed: { cluster, logins } }) => {
   if (cluster.spec.auth === undefined) return undefined
   const secret = `Secret/${names.logins(cluster.meta.name)}`
-  if (logins === undefined) return wait('AuthPending', `${secret} is not written yet`)
+  if (logins === undefined) return waitStep('AuthPending', `${secret} is not written yet`)
   const message = `${secret} exists and does not belong to this cluster: spec.auth is not applied`
-  return logins.isForeign ? refused('NameTaken', message) : undefined
+  return logins.isForeign ? refusedStep('NameTaken', message) : undefined
 }
 
 /**
  * Waits for the Secret with the logins, so that a new ensemble never runs without the passwords
  * that its spec asks for.
  */
-export const awaitLogins: Rule = world =>
+export const awaitLogins: PlanRule = world =>
   hasMembers(world.observed) ? undefined : secretLacking(world)
 
-export const reportAuth: Rule = world => {
+export const reportAuth: PlanRule = world => {
   const { observed, desired } = world
   const { facts } = desired.input
   const { auth } = observed.cluster.spec
@@ -86,7 +91,10 @@ export const reportAuth: Rule = world => {
     )
   if (step !== undefined || auth === undefined) return step
   const { applied, problem } = observed.logins ?? {}
-  if (problem !== undefined) return refused('AuthFailed', problem)
+  if (problem !== undefined) return refusedStep('AuthFailed', problem)
   if (applied === contentHash(auth)) return undefined
-  return wait('AuthPending', 'the passwords and ACLs of spec.auth are on their way to the members')
+  return waitStep(
+    'AuthPending',
+    'the passwords and ACLs of spec.auth are on their way to the members',
+  )
 }

@@ -1,6 +1,6 @@
 import { test } from 'node:test'
 import type { CertificateSecret } from '../ports/observed.ts'
-import { certificates } from './certificates.ts'
+import { manageCertificates } from './certificates.ts'
 import { ago, assertCases, NOTHING, object, seen, spec, stepOf } from './testing/cases.ts'
 import { observedWhenSettled } from './testing/observed.ts'
 
@@ -16,7 +16,7 @@ const ROTATED = spec({ tls: { members: { rotatedAt: ago(0) } } })
 const REPLACED = 'writeCertificates'
 
 test('the CA is replaced on request and in a copy, but never a foreign one', () => {
-  assertCases(stepOf(certificates), [seen(managed)], {
+  assertCases(stepOf(manageCertificates), [seen(managed)], {
     'nothing has changed': [NOTHING],
     'a new rotatedAt': [REPLACED, ROTATED],
     'the same rotatedAt': [NOTHING, ROTATED, authority({ rotatedAt: ago(0) })],

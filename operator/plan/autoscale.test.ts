@@ -4,8 +4,8 @@ import type { Zxid } from '../../lib/wire/ids.ts'
 import { formatTime, parseTime } from '../api/time.ts'
 import { testCluster, testPool } from '../desired/testing/input.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { autoscalingStatus, dueStep } from './autoscale.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { autoscalingStatus, dueScalingStep } from './autoscale.ts'
 
 const NOW_MS = 1_795_000_000_000
 
@@ -81,7 +81,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
       answer,
     }
   })
-  const observed: Observed = {
+  const observed: ObservedState = {
     nowMs: NOW_MS,
     cluster: testCluster(),
     pools: [pool],
@@ -102,7 +102,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
     committed: undefined,
   }
   const status = autoscalingStatus(observed, pool)
-  const step = dueStep(observed, pool) ?? status?.lastStep
+  const step = dueScalingStep(observed, pool) ?? status?.lastStep
   return { replicas: step?.to ?? replicas, lowSinceMs: parseTime(status?.lowSince) }
 }
 

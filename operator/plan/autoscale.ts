@@ -6,28 +6,28 @@
  * even if the operator restarts in between.
  */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { SCALE_UP_AFTER_SECONDS } from '../api/autoscaling-fields.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import type { Autoscaling, AutoscalingStatus, ScalingStep } from '../api/types.ts'
 import { names } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
 import {
+  busiestMeanLoad,
   type ClientGroup,
-  connectionsOf,
-  demandOf,
-  groupOf,
+  clientGroupOf,
   isOnDemand,
-  podsOf,
+  podsOfPool,
   readLatencyOf,
-  readsOf,
+  totalConnections,
+  totalReadRate,
 } from './demand.ts'
 import { leavingPods } from './drain-observers.ts'
 import { waitingForRoom } from './no-room.ts'
-import { OBSTACLES, obstacleToGrowth, otherTrouble } from './scaling-obstacles.ts'
-import { type Need, needsOf } from './scaling-targets.ts'
+import { explainUnscalableLoad, obstacleToGrowth, SCALING_OBSTACLES } from './scaling-obstacles.ts'
+import { type ReplicaNeed, replicaNeedsOf } from './scaling-targets.ts'
 
 const MESSAGES = {
   Steady: 'The number of observers fits the load.',
@@ -35,7 +35,7 @@ const MESSAGES = {
   LowLoad: 'Fewer observers would be enough. One is removed after scaleDownAfterSeconds.',
   Settling: 'Waiting for members to start or stop, and for their clients to move.',
   Inactive: 'Observers are not scaled while the cluster is paused, stopped or migrating.',
-  ...OBSTACLES,
+  ...SCALING_OBSTACLES,
 } as const
 
 /**
@@ -54,7 +54,7 @@ const LATENCY_WINDOW_SECONDS = 60
 const LOOK_MS = { stepDue: 100, high: 5000, onDemand: 10_000 } as const
 
 interface Situation {
-  readonly observed: Observed
+  readonly observed: ObservedState
   readonly pool: ZkObservers
   readonly limits: Autoscaling
   readonly group: ClientGroup
@@ -71,8 +71,8 @@ interface Decision extends Pick<AutoscalingStatus, 'highSince' | 'lowSince' | 'l
 }
 
 /** The change of `replicas` that has to be made now, if any. */
-export function dueStep(
-  observed: Observed,
+export function dueScalingStep(
+  observed: ObservedState,
   { meta, spec, status }: ZkObservers,
 ): Pick<ScalingStep, 'to' | 'message'> | undefined {
   const { autoscaling: limits, replicas: now } = spec
@@ -90,20 +90,20 @@ export function dueStep(
 
 /** The status of a pool's autoscaler, or undefined if it has none. */
 export function autoscalingStatus(
-  observed: Observed,
+  observed: ObservedState,
   pool: ZkObservers,
 ): AutoscalingStatus | undefined {
   const limits = pool.spec.autoscaling
   if (limits === undefined) return undefined
-  const group = groupOf(observed, pool)
-  const needs = needsOf(group, pool)
+  const group = clientGroupOf(observed, pool)
+  const needs = replicaNeedsOf(group, pool)
   const decision = decide({ observed, pool, limits, group }, needs)
   const { lastStep, baseline } = pool.status.autoscaling ?? {}
-  const own = podsOf(group, pool)
-  const [latencyMs, demand] = [readLatencyOf(own), demandOf(group.pods)]
+  const own = podsOfPool(group, pool)
+  const [latencyMs, demand] = [readLatencyOf(own), busiestMeanLoad(group.pods)]
   const isCapped = decision.reason === 'HighLoad' && pool.spec.replicas >= limits.maxReplicas
   return {
-    ...defined({
+    ...omitUndefined({
       lastStep,
       baseline,
       ...decision,
@@ -112,12 +112,12 @@ export function autoscalingStatus(
     }),
     message: isCapped ? HIGH_LOAD_AT_MAXIMUM : MESSAGES[decision.reason],
     wantedReplicas: clamp(needs[0]?.replicas ?? 0, limits),
-    connections: connectionsOf(own),
+    connections: totalConnections(own),
   }
 }
 
 /** Returns the time after which this pool's autoscaler needs the next reconciliation. */
-export function nextLookMs(observed: Observed, pool: ZkObservers): number {
+export function nextAutoscaleCheckMs(observed: ObservedState, pool: ZkObservers): number {
   const status = autoscalingStatus(observed, pool)
   if (status === undefined || status.reason === 'Inactive') return Number.POSITIVE_INFINITY
   if (status.lastStep !== pool.status.autoscaling?.lastStep) return LOOK_MS.stepDue
@@ -125,12 +125,15 @@ export function nextLookMs(observed: Observed, pool: ZkObservers): number {
   return isOnDemand(pool) ? LOOK_MS.onDemand : Number.POSITIVE_INFINITY
 }
 
-function decide(situation: Situation, needs: readonly Need[]): Decision {
+function decide(situation: Situation, needs: readonly ReplicaNeed[]): Decision {
   const { observed, pool, limits, group } = situation
   const { paused, stopped } = observed.cluster.spec
   if (paused || stopped || observed.migration !== undefined) return { reason: 'Inactive' }
   const [largest] = needs
-  if (largest === undefined || group.pools.some(each => dueStep(observed, each) !== undefined)) {
+  if (
+    largest === undefined ||
+    group.pools.some(each => dueScalingStep(observed, each) !== undefined)
+  ) {
     return { reason: 'Settling' }
   }
   const now = pool.spec.replicas
@@ -157,7 +160,7 @@ function decide(situation: Situation, needs: readonly Need[]): Decision {
   const calm: Decision = isTooLarge ? shrink(situation, largest) : { reason: 'Steady' }
   return {
     ...calm,
-    reason: otherTrouble(observed, group, pool) ?? calm.reason,
+    reason: explainUnscalableLoad(observed, group, pool) ?? calm.reason,
     baseline: undefined,
   }
 }
@@ -172,7 +175,7 @@ function areClientsMoving({ observed, group }: Situation): boolean {
   )
 }
 
-function grow(situation: Situation, need: Need): Decision {
+function grow(situation: Situation, need: ReplicaNeed): Decision {
   const { observed, pool, limits, group } = situation
   const { replicas: now } = pool.spec
   // Wait while observers are starting in any pool that shares the load. Don't wait for an observer
@@ -181,7 +184,7 @@ function grow(situation: Situation, need: Need): Decision {
   const isStarting = group.pods.some(
     pod => !pod.isVoter && !pod.isReady && pod.problem === undefined,
   )
-  if (isStarting || podsOf(group, pool).filter(pod => pod.isReady).length < now)
+  if (isStarting || podsOfPool(group, pool).filter(pod => pod.isReady).length < now)
     return { reason: 'Settling' }
   const { highSince = formatTime(observed.nowMs), baseline } = pool.status.autoscaling ?? {}
   const seconds = Math.max(
@@ -192,19 +195,23 @@ function grow(situation: Situation, need: Need): Decision {
   const obstacle = obstacleToGrowth(observed, group, pool, need.demand)
   if (obstacle !== undefined || now >= limits.maxReplicas)
     return { reason: obstacle ?? 'AtMaximum', highSince }
-  const utilizationPercent = Math.round(demandOf(group.pods)?.percent ?? 0)
+  const utilizationPercent = Math.round(busiestMeanLoad(group.pods)?.percent ?? 0)
   return {
     ...step(situation, clamp(need.replicas, limits), need),
-    baseline: { members: group.size, utilizationPercent, readsPerSecond: readsOf(group.pods) },
+    baseline: {
+      members: group.size,
+      utilizationPercent,
+      readsPerSecond: totalReadRate(group.pods),
+    },
   }
 }
 
-function shrink(situation: Situation, need: Need): Decision {
+function shrink(situation: Situation, need: ReplicaNeed): Decision {
   const { observed, pool, limits, group } = situation
   // Don't shrink the pool unless all running members answer, because a member that doesn't answer
   // may be the busiest. Ignore observers that are waiting for a Kubernetes node, because they have
   // no clients.
-  const running = (isOnDemand(pool) ? group.pods : podsOf(group, pool)).filter(
+  const running = (isOnDemand(pool) ? group.pods : podsOfPool(group, pool)).filter(
     pod => pod.isVoter || pod.address !== undefined,
   )
   const isKnown =
@@ -216,7 +223,7 @@ function shrink(situation: Situation, need: Need): Decision {
     : step(situation, pool.spec.replicas - 1, need)
 }
 
-function step({ observed, pool, group }: Situation, to: number, { why }: Need): Decision {
+function step({ observed, pool, group }: Situation, to: number, { why }: ReplicaNeed): Decision {
   // Several pools may scale on the same load, and they shouldn't all react to it at once. So this
   // pool waits if a pool whose name sorts earlier is about to scale.
   const earlier = group.pools.slice(0, Math.max(0, group.pools.indexOf(pool))).filter(isOnDemand)

@@ -1,31 +1,31 @@
 /** Rules and status for spec.restore and spec.backup. */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { BackupStatus, Condition } from '../api/types.ts'
-import { archiverObjects, isFixed } from '../desired/backup.ts'
+import { archiverObjects, hasFixedRestoreTarget } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
-import { claimForBackup, FROM_BACKUP } from '../desired/restored-claims.ts'
-import type { Observed, ObservedObject } from '../ports/observed.ts'
+import { claimForBackup, FROM_BACKUP_PREFIX } from '../desired/restored-claims.ts'
+import type { ObservedObject, ObservedState } from '../ports/observed.ts'
 import type { Step } from './steps.ts'
 import {
   applyOutdated,
   hasMembers,
   hasOldTemplate,
   isInitialized,
-  isStale,
+  isPodOutdated,
   isStopping,
   outdatedManifests,
-  type Rule,
-  refused,
+  type PlanContext,
+  type PlanRule,
+  refusedStep,
   voterPods,
   voterSetOf,
-  type World,
-  wait,
+  waitStep,
 } from './world.ts'
 
 function own(
-  { objects, cluster }: Observed,
+  { objects, cluster }: ObservedState,
   { kind }: Kind,
   name: string,
 ): ObservedObject | undefined {
@@ -38,7 +38,7 @@ function own(
  * of the first voter. The ensemble then starts with that voter alone, as it does after the restore
  * of a VolumeSnapshot.
  */
-export const restoreBackup: Rule = ({ observed, desired }) => {
+export const restoreBackup: PlanRule = ({ observed, desired }) => {
   const { cluster, claims, backups } = observed
   if (hasBegun(observed) || hasMembers(observed)) return undefined
   const [wanted, objects, { restore }] = [
@@ -47,7 +47,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     cluster.spec,
   ]
   const claim = claims.find(
-    each => each.restored === cluster.meta.uid && each.restoredFrom?.startsWith(FROM_BACKUP),
+    each => each.restored === cluster.meta.uid && each.restoredFrom?.startsWith(FROM_BACKUP_PREFIX),
   )
   const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
@@ -56,12 +56,12 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     // restore a backup over them.
     const isMeant =
       restore === undefined ||
-      !isFixed(restore) ||
+      !hasFixedRestoreTarget(restore) ||
       claims.some(each => each.restoredFrom === wanted?.from)
     if (restore === undefined || (isMeant && isInitialized(observed))) return undefined
     const way =
       'remove restore to keep its data, or delete the ZkCluster and its claims and start again'
-    return refused(
+    return refusedStep(
       'ClaimInTheWay',
       `claim ${old.name} holds the data of an earlier cluster: ${way}`,
     )
@@ -81,10 +81,10 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
     }
   }
   if (job === undefined && backups.restore?.hasPod === true) {
-    return wait('Restoring', 'waiting for the pod of an earlier restore to stop')
+    return waitStep('Restoring', 'waiting for the pod of an earlier restore to stop')
   }
   if (claim?.isDeleting === true)
-    return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
+    return waitStep('ClaimDeleting', `claim ${claim.name} is being deleted`)
   if (claim !== undefined && isOtherState) {
     return { step: 'deleteClaim', claim, message: `claim ${claim.name} was for another restore` }
   }
@@ -107,7 +107,7 @@ export const restoreBackup: Rule = ({ observed, desired }) => {
  * another node. The Job is removed only after the ensemble's ConfigMap and `status.restore` exist,
  * because until then the Job is the only record of the restore.
  */
-export const endLingeringRestore: Rule = ({ observed }) => {
+export const endLingeringRestore: PlanRule = ({ observed }) => {
   const { cluster, backups } = observed
   if (backups.restore?.isLingering !== true || cluster.status.restore === undefined)
     return undefined
@@ -116,16 +116,16 @@ export const endLingeringRestore: Rule = ({ observed }) => {
   return { step: 'remove', object: job, message: 'the restore is complete: stopping its sidecars' }
 }
 
-function hasBegun(observed: Observed): boolean {
+function hasBegun(observed: ObservedState): boolean {
   return own(observed, KINDS.configMap, names.ensemble(observed.cluster.meta.name)) !== undefined
 }
 
-function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined {
+function awaitJob({ backups: { restore }, cluster }: ObservedState): Step | undefined {
   if (restore?.result !== undefined) return undefined
   const problem = restore?.problem === undefined ? '' : `: ${restore.problem}`
   return restore?.hasFailed === true
-    ? refused('RestoreFailed', `the restore fails${problem}`)
-    : wait('Restoring', `Job ${names.restore(cluster.meta.name)} restores the backup${problem}`)
+    ? refusedStep('RestoreFailed', `the restore fails${problem}`)
+    : waitStep('Restoring', `Job ${names.restore(cluster.meta.name)} restores the backup${problem}`)
 }
 
 /**
@@ -134,7 +134,7 @@ function awaitJob({ backups: { restore }, cluster }: Observed): Step | undefined
  * continue if the new image doesn't start. Its other settings are updated at once, because the
  * archiver must keep up with the members during a change of TLS or SASL.
  */
-function provenImage({ observed, desired }: World): string | undefined {
+function provenImage({ observed, desired }: PlanContext): string | undefined {
   const set = voterSetOf(observed)
   const ready = voterPods(observed).filter(pod => pod.isReady)
   // To tell whether a pod is up to date, compare its revision and not its image, because an
@@ -142,7 +142,7 @@ function provenImage({ observed, desired }: World): string | undefined {
   const isRolledOut =
     set?.revision !== undefined &&
     !hasOldTemplate(observed, desired) &&
-    ready.filter(pod => !isStale(observed, pod)).length >= set.replicas
+    ready.filter(pod => !isPodOutdated(observed, pod)).length >= set.replicas
   return isRolledOut ? undefined : (observed.backups.archiver?.image ?? ready[0]?.image)
 }
 
@@ -150,7 +150,7 @@ function provenImage({ observed, desired }: World): string | undefined {
  * Starts the archiver once the ensemble exists. Before that, the operator may still discard a first
  * attempt to form the ensemble, and the data of such an attempt must not be archived.
  */
-export const archiver: Rule = world => {
+export const startArchiver: PlanRule = world => {
   const { observed, desired } = world
   const { name } = observed.cluster.meta
   const job = own(observed, KINDS.job, names.restore(name))
@@ -175,7 +175,7 @@ export const archiver: Rule = world => {
  * healthy.
  */
 export function backupHealth(
-  observed: Observed,
+  observed: ObservedState,
 ): Pick<Condition, 'status' | 'reason' | 'message'> | undefined {
   const { cluster, backups } = observed
   if (cluster.spec.backup === undefined) return undefined
@@ -201,11 +201,11 @@ export function backupHealth(
  * Builds the status of the backups. While the archiver doesn't answer, the status keeps the
  * archiver's last report, so that users can see how old that report is.
  */
-export function backupStatus({ cluster, backups }: Observed): BackupStatus | undefined {
+export function backupStatus({ cluster, backups }: ObservedState): BackupStatus | undefined {
   if (cluster.spec.backup === undefined) return undefined
   const answer = backups.archiver?.answer
   if (answer?.restorableFrom === undefined) return cluster.status.backup
-  return defined({
+  return omitUndefined({
     timeline: answer.timeline,
     restorableFrom: answer.restorableFrom,
     restorableUntil: answer.restorableUntil,

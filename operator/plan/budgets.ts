@@ -2,18 +2,18 @@
  * Computes the condition BudgetConflict. It warns that a second PodDisruptionBudget selects a
  * member's pod, which makes every drain of the pod's node fail.
  */
-import type { Observed } from '../ports/observed.ts'
-import { type Finding, no, yes } from './finding.ts'
-import { listed } from './world.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { type ConditionFinding, conditionFalse, conditionTrue } from './finding.ts'
+import { joinWithAnd } from './world.ts'
 
-export function budgetFinding({ budgetConflict }: Observed): Finding {
+export function budgetFinding({ budgetConflict }: ObservedState): ConditionFinding {
   if (budgetConflict === undefined) {
-    return no('NoConflict', 'no pod has more than one PodDisruptionBudget')
+    return conditionFalse('NoConflict', 'no pod has more than one PodDisruptionBudget')
   }
   const { pods, foreignBudgets } = budgetConflict
-  const others = foreignBudgets.length === 0 ? 'the extra budget' : listed(foreignBudgets)
-  return yes(
+  const others = foreignBudgets.length === 0 ? 'the extra budget' : joinWithAnd(foreignBudgets)
+  return conditionTrue(
     'SecondBudget',
-    `node drains will fail, because Kubernetes can't evict a pod that has more than one PodDisruptionBudget. This affects ${listed(pods)}. Delete ${others}, or change the selector`,
+    `node drains will fail, because Kubernetes can't evict a pod that has more than one PodDisruptionBudget. This affects ${joinWithAnd(pods)}. Delete ${others}, or change the selector`,
   )
 }

@@ -2,8 +2,13 @@ import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import type { CertificateSecret, Observed, ObservedPod } from '../ports/observed.ts'
-import { awaitCertificates, certificates, DELIVERY_MS, reportCertificates } from './certificates.ts'
+import type { CertificateSecret, ObservedPod, ObservedState } from '../ports/observed.ts'
+import {
+  awaitCertificates,
+  manageCertificates,
+  reportCertificates,
+  SECRET_DELIVERY_MS,
+} from './certificates.ts'
 import { spec } from './testing/cases.ts'
 import { observedWhenSettled, worldOf } from './testing/observed.ts'
 
@@ -18,7 +23,7 @@ const LAGGING = { answer: { ...healthy.pods[0]!.answer!, certificates: ['earlier
 function withSecret(
   change: Partial<CertificateSecret>,
   first: Partial<ObservedPod> = {},
-): Observed {
+): ObservedState {
   const members = { ...healthy.certificates!.members!, changedMs: healthy.nowMs, ...change }
   const loaded = [members.certificate ?? [], members.trusted].flat().map(each => each.fingerprint)
   const pods = healthy.pods.map((pod, i) => ({
@@ -30,8 +35,8 @@ function withSecret(
 }
 
 /** What the operator writes to the Secrets after `laterMs`. */
-function written(observed: Observed, laterMs: number = 0): object | undefined {
-  const step = certificates(worldOf({ ...observed, nowMs: observed.nowMs + laterMs }))
+function written(observed: ObservedState, laterMs: number = 0): object | undefined {
+  const step = manageCertificates(worldOf({ ...observed, nowMs: observed.nowMs + laterMs }))
   if (step?.step !== 'writeCertificates') return step
   const { create, trusted } = step
   const days = create && (create.untilMs - observed.nowMs - laterMs) / DAY_MS
@@ -71,8 +76,8 @@ for (const [name, issuer, next] of [
     equal(written(withFirst(LAGGING), DAY_MS), undefined)
     equal(written(withFirst({ ...LAGGING, isVoter: false })), undefined)
     deepEqual(written(withFirst({ ...LAGGING, isTerminating: true })), next)
-    equal(written(withFirst({ answer: undefined }), DELIVERY_MS - 1), undefined)
-    deepEqual(written(withFirst({ answer: undefined }), DELIVERY_MS), next)
+    equal(written(withFirst({ answer: undefined }), SECRET_DELIVERY_MS - 1), undefined)
+    deepEqual(written(withFirst({ answer: undefined }), SECRET_DELIVERY_MS), next)
   })
 }
 
@@ -87,7 +92,7 @@ test('members that do not load their certificates are reported', () => {
   const stepWith = (change: Partial<CertificateSecret>, first: Partial<ObservedPod>) =>
     reportCertificates(worldOf(withSecret(change, first)))?.step
   equal(stepWith({}, { ...LAGGING, isVoter: false }), 'wait')
-  equal(stepWith({ changedMs: healthy.nowMs - DELIVERY_MS }, LAGGING), 'refused')
+  equal(stepWith({ changedMs: healthy.nowMs - SECRET_DELIVERY_MS }, LAGGING), 'refused')
   equal(stepWith({}, { ...LAGGING, memberTls: undefined }), undefined)
   equal(stepWith({}, { answer: undefined }), undefined)
   equal(stepWith({ trusted: [OLD_CA, CA] }, { answer: undefined }), 'wait')
@@ -103,10 +108,10 @@ test('new certificates are backdated, and record why and when they were made', (
   const fromMs = healthy.nowMs - DAY_MS
   const time = formatTime(healthy.nowMs)
   partialDeepStrictEqual(
-    certificates(worldOf(spec({ tls: { members: { rotatedAt: time } } })(healthy))),
+    manageCertificates(worldOf(spec({ tls: { members: { rotatedAt: time } } })(healthy))),
     { create: { fromMs }, annotations: { [Annotation.rotatedAt]: time } },
   )
-  partialDeepStrictEqual(certificates(worldOf(withSecret({ certificate: undefined }))), {
+  partialDeepStrictEqual(manageCertificates(worldOf(withSecret({ certificate: undefined }))), {
     create: { fromMs, member: { host: '*.zk-headless.apps.svc.cluster.local' } },
     annotations: { [Annotation.changedAt]: time },
   })

@@ -9,15 +9,22 @@
  * Each step waits until the members have loaded the result of the previous one. The two Secrets are
  * the only state, so a deleted CA is replaced in the same way as an expiring one.
  */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { formatTime } from '../api/time.ts'
-import { CERTIFICATE_SECONDS } from '../api/tls-fields.ts'
+import { CERTIFICATE_LIFETIME_SECONDS } from '../api/tls-fields.ts'
 import { Annotation } from '../desired/labels.ts'
 import { memberDomain, names } from '../desired/names.ts'
-import type { CertificateSecret, Observed, ObservedPod } from '../ports/observed.ts'
+import type { CertificateSecret, ObservedPod, ObservedState } from '../ports/observed.ts'
 import type { Certificate } from '../ports/pki.ts'
 import type { CertificateChange, Step } from './steps.ts'
-import { holderOf, listed, type Rule, refused, type World, wait } from './world.ts'
+import {
+  joinWithAnd,
+  ownerOfName,
+  type PlanContext,
+  type PlanRule,
+  refusedStep,
+  waitStep,
+} from './world.ts'
 
 /**
  * A certificate's validity begins this long before it is issued, so that a member whose clock is
@@ -33,9 +40,9 @@ const AUTHORITY_LIFETIMES = 10
  * How long members get to load a new Secret. Kubelets normally update a mounted one within two
  * minutes.
  */
-export const DELIVERY_MS = 300_000
+export const SECRET_DELIVERY_MS = 300_000
 
-export const certificates: Rule = world => {
+export const manageCertificates: PlanRule = world => {
   const { observed } = world
   if (observed.certificates === undefined || hasForeignSecret(observed)) return undefined
   const { authority, members } = observed.certificates
@@ -51,21 +58,21 @@ export const certificates: Rule = world => {
  * Whether one of the Secrets belongs to something else. The operator neither overwrites such a
  * Secret nor lets members trust it.
  */
-export function hasForeignSecret(observed: Observed): boolean {
+export function hasForeignSecret(observed: ObservedState): boolean {
   const { authority, members } = observed.certificates ?? {}
-  return [authority, members].some(each => each && holderOf(observed, each) !== 'own')
+  return [authority, members].some(each => each && ownerOfName(observed, each) !== 'own')
 }
 
-function lifetimeMs({ cluster }: Observed): number {
-  return (cluster.spec.tls?.members?.lifetimeSeconds ?? CERTIFICATE_SECONDS) * 1000
+function lifetimeMs({ cluster }: ObservedState): number {
+  return (cluster.spec.tls?.members?.lifetimeSeconds ?? CERTIFICATE_LIFETIME_SECONDS) * 1000
 }
 
-function isValid({ nowMs }: Observed, { fromMs, untilMs }: Certificate): boolean {
+function isValid({ nowMs }: ObservedState, { fromMs, untilMs }: Certificate): boolean {
   return fromMs <= nowMs && nowMs < untilMs
 }
 
 function reasonToReplace(
-  { observed, desired }: World,
+  { observed, desired }: PlanContext,
   secret: CertificateSecret,
   certificate: Certificate,
 ): string | undefined {
@@ -79,13 +86,13 @@ function reasonToReplace(
   return isFresh ? undefined : 'the old one is due for renewal'
 }
 
-function newAuthority({ observed, desired }: World, why: string): Step {
+function newAuthority({ observed, desired }: PlanContext, why: string): Step {
   const { cluster, nowMs } = observed
   const { authority } = observed.certificates ?? {}
   return {
     step: 'writeCertificates',
     secret: authority ?? { name: names.managedCa(cluster.meta.name) },
-    annotations: defined({
+    annotations: omitUndefined({
       [Annotation.domain]: memberDomain(desired.input),
       [Annotation.rotatedAt]: cluster.spec.tls?.members?.rotatedAt,
     }),
@@ -103,7 +110,7 @@ function adopt(secret: CertificateSecret | undefined): Step | undefined {
   return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
 }
 
-function followAuthority({ observed, desired }: World, ca: Certificate): Step | undefined {
+function followAuthority({ observed, desired }: PlanContext, ca: Certificate): Step | undefined {
   const { cluster, nowMs } = observed
   const { members } = observed.certificates ?? {}
   const domain = memberDomain(desired.input)
@@ -143,7 +150,7 @@ function followAuthority({ observed, desired }: World, ca: Certificate): Step | 
  * Whether a certificate is due for renewal. Renewal is due after a third of the lifetime, so that
  * the certificate stays valid during a long outage of the operator.
  */
-function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
+function isDue(observed: ObservedState, { fromMs, untilMs }: Certificate): boolean {
   const issuedMs = fromMs + BACKDATED_MS
   return observed.nowMs - issuedMs >= Math.min(untilMs - issuedMs, lifetimeMs(observed)) / 3
 }
@@ -151,9 +158,14 @@ function isDue(observed: Observed, { fromMs, untilMs }: Certificate): boolean {
 /**
  * Returns the members that may not have loaded the current Secret. If a member doesn't answer, or
  * its version is too old to report certificates, the operator stops waiting for it after
- * DELIVERY_MS. Without that limit, one failed node could keep a leaked CA from ever being replaced.
+ * SECRET_DELIVERY_MS. Without that limit, one failed node could keep a leaked CA from ever being
+ * replaced.
  */
-export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonly ObservedPod[] {
+export function awaitedMembers({
+  certificates,
+  pods,
+  nowMs,
+}: ObservedState): readonly ObservedPod[] {
   const secret = certificates?.members
   if (secret === undefined) return []
   const wanted = [secret.certificate, ...secret.trusted].map(each => each?.fingerprint).join()
@@ -161,7 +173,7 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
     if (memberTls?.secretName !== secret.name || isTerminating || !address) return false
     const loaded = answer?.certificates?.join()
     return loaded === undefined
-      ? Math.abs(nowMs - secret.changedMs) < DELIVERY_MS
+      ? Math.abs(nowMs - secret.changedMs) < SECRET_DELIVERY_MS
       : loaded !== wanted
   })
 }
@@ -171,14 +183,14 @@ export function awaitedMembers({ certificates, pods, nowMs }: Observed): readonl
  * CA and with the members' certificate were both lost and recreated. A voter that restarted with
  * the new certificate couldn't connect to voters that still use the old one.
  */
-export const awaitCertificates: Rule = ({ observed }) =>
+export const awaitCertificates: PlanRule = ({ observed }) =>
   waitFor(
     observed,
     awaitedMembers(observed).filter(pod => pod.isVoter && pod.answer?.certificates),
   )
 
 /** The cluster isn't Ready until all members have stopped trusting the old CA. */
-export const reportCertificates: Rule = ({ observed }) => {
+export const reportCertificates: PlanRule = ({ observed }) => {
   const isReplacing = (observed.certificates?.members?.trusted.length ?? 0) > 1
   return waitFor(
     observed,
@@ -186,11 +198,11 @@ export const reportCertificates: Rule = ({ observed }) => {
   )
 }
 
-function waitFor(observed: Observed, pods: readonly ObservedPod[]): Step | undefined {
+function waitFor(observed: ObservedState, pods: readonly ObservedPod[]): Step | undefined {
   const secret = observed.certificates?.members
   if (secret === undefined || pods.length === 0) return undefined
-  const text = `waiting for ${listed(pods.map(pod => pod.name))} to load the certificates in Secret ${secret.name}`
-  return observed.nowMs - secret.changedMs < DELIVERY_MS
-    ? wait('CertificatesPending', text)
-    : refused('CertificatesNotLoaded', `${text}. Check their logs, or delete one pod at a time`)
+  const text = `waiting for ${joinWithAnd(pods.map(pod => pod.name))} to load the certificates in Secret ${secret.name}`
+  return observed.nowMs - secret.changedMs < SECRET_DELIVERY_MS
+    ? waitStep('CertificatesPending', text)
+    : refusedStep('CertificatesNotLoaded', `${text}. Check their logs, or delete one pod at a time`)
 }

@@ -3,17 +3,17 @@
  * claim templates.
  */
 import type { ClaimSettings } from '../api/claim-settings.ts'
-import { canonical } from '../api/manifest.ts'
+import { canonicalJson } from '../api/manifest.ts'
 import { Annotation } from '../desired/labels.ts'
 import { claimedVolumes } from '../desired/pod.ts'
-import type { Observed, ObservedClaim } from '../ports/observed.ts'
+import type { ObservedClaim, ObservedState } from '../ports/observed.ts'
 import { labelObjects } from './given-labels.ts'
 import type { Step } from './steps.ts'
 import {
-  claimsOf,
+  claimsOfVoter,
   hasOldTemplate,
   isMoving,
-  type Rule,
+  type PlanRule,
   voterSetOf,
   wantedClasses,
 } from './world.ts'
@@ -21,7 +21,7 @@ import {
 /**
  * Applies the spec's annotations to the PVCs. Annotations that other tools have written are kept.
  */
-export const annotateClaims: Rule = ({ observed }) => {
+export const annotateClaims: PlanRule = ({ observed }) => {
   const wanted = claimedVolumes(observed.cluster.spec)[0]?.annotations
   for (const claim of observed.claims) {
     const before = claim.annotations?.[Annotation.givenKeys]?.split(',') ?? []
@@ -40,10 +40,10 @@ export const annotateClaims: Rule = ({ observed }) => {
  * StatefulSet's claim templates. That difference disappears when the templates are updated, so this
  * rule first records it on the PVCs.
  */
-export const markMoves: Rule = ({ observed }) => {
+export const markMoves: PlanRule = ({ observed }) => {
   if (!isTemplateOld(observed, 'storageClassName')) return undefined
   for (const claim of observed.claims) {
-    const isDue = claimsOf(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
+    const isDue = claimsOfVoter(observed, claim.ordinal).some(each => hasOtherClass(observed, each))
     if (!isDue || isMoving(observed, claim)) continue
     // Keep the classes that are already in the annotation, and append the new ones. Suppose the
     // user changes the class from A to B, then to C while the PVCs are being replaced, and then
@@ -57,7 +57,7 @@ export const markMoves: Rule = ({ observed }) => {
   return undefined
 }
 
-function hasOtherClass({ cluster }: Observed, claim: ObservedClaim): boolean {
+function hasOtherClass({ cluster }: ObservedState, claim: ObservedClaim): boolean {
   const wanted = cluster.spec.storage[claim.volume]?.storageClassName
   return wanted !== undefined && claim.storageClassName !== wanted
 }
@@ -85,7 +85,7 @@ function annotating(
  * the reason why that voter can't start. It does wait until the existing PVCs have their new
  * annotations. That way, an annotation that the API server refuses never gets into the templates.
  */
-export const renewClaimTemplates: Rule = world => {
+export const renewClaimTemplates: PlanRule = world => {
   const { observed, desired, gate } = world
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled || observed.missingClass !== undefined) return undefined
@@ -105,12 +105,14 @@ export const renewClaimTemplates: Rule = world => {
  * Checks whether the StatefulSet's claim templates differ from the spec in `field`. If `field` is
  * omitted, all fields except the size are compared.
  */
-export function isTemplateOld(observed: Observed, field?: keyof ClaimSettings): boolean {
+export function isTemplateOld(observed: ObservedState, field?: keyof ClaimSettings): boolean {
   const all = ['storageClassName', 'annotations', 'givenLabels'] as const
   const fields = field === undefined ? all : [field]
   const templates = voterSetOf(observed)?.claimSettings
   return claimedVolumes(observed.cluster.spec).some(volume => {
     const template = templates?.get(volume.name)
-    return template && fields.some(key => canonical(template[key]) !== canonical(volume[key]))
+    return (
+      template && fields.some(key => canonicalJson(template[key]) !== canonicalJson(volume[key]))
+    )
   })
 }

@@ -5,19 +5,24 @@
 
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { hex } from '../../lib/wire/ids.ts'
-import { culpritText, mergedFindings } from '../../lib/wire/slow-members.ts'
+import { delayFindingSummary, mergedFindings } from '../../lib/wire/slow-members.ts'
 import { formatTime } from '../api/time.ts'
 import type { Condition } from '../api/types.ts'
 import { unreadKeys } from '../desired/config-keys.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 import { backupHealth } from './backups.ts'
 import { budgetFinding } from './budgets.ts'
 import { ageMs, lastCondition } from './clocks.ts'
 import { spaceShortage } from './disk-space.ts'
-import { type Finding, no, unknown, yes } from './finding.ts'
+import {
+  type ConditionFinding,
+  conditionFalse,
+  conditionTrue,
+  conditionUnknown,
+} from './finding.ts'
 import {
   problemSuffix,
-  quorumOf,
+  quorumSize,
   servingLeader,
   syncedFollowers,
   unknownLeaderReason,
@@ -28,24 +33,24 @@ import { unreplacedVoters } from './missing-voters.ts'
 import { unsupportedFields } from './old-members.ts'
 import type { Plan } from './plan.ts'
 import { neededDecision, splitDecision } from './recover.ts'
-import { deletedClaims, isLate, lostDisks, lostText } from './repair.ts'
+import { deletedClaims, isUnreadyTooLong, lostDisks, lostDisksText } from './repair.ts'
 import { postponedSeparationText } from './separation.ts'
 import { setAsideData } from './set-aside.ts'
-import { sharedPlace } from './spread.ts'
-import { reasonOf, SETTLED } from './steps.ts'
-import { STOPPED_TEXT, stopFinding, whileStopped } from './stop.ts'
+import { sharedNodeOrZone } from './spread.ts'
+import { reasonOfStep, SETTLED_STEP } from './steps.ts'
+import { STOPPED_TEXT, stopFinding, stoppedClusterFindings } from './stop.ts'
 import { secretProblem } from './tls-secrets.ts'
-import { expansionProblem, isGrowing, smallClaims } from './volumes.ts'
+import { expansionProblem, isGrowing, undersizedClaims } from './volumes.ts'
 import {
   hasOldTemplate,
   isInitialized,
   isMoving,
-  isStale,
+  isPodOutdated,
   isStopped,
+  joinWithAnd,
   knownVoters,
-  listed,
   refusedPod,
-  unseenTemplate,
+  unprocessedTemplateText,
   voterPods,
   voterSetOf,
 } from './world.ts'
@@ -57,7 +62,7 @@ const SLOW_REASONS = {
   quorumPort: 'QuorumPortClosed',
 } as const
 
-type Question = (observed: Observed, plan: Plan) => Finding
+type Question = (observed: ObservedState, plan: Plan) => ConditionFinding
 
 /** The error of a step that has failed. */
 export interface StepFailure {
@@ -79,11 +84,11 @@ const OLD_TEMPLATE = 'the StatefulSet of the voters does not match the spec yet'
  * `update.strategy: OnDelete`, some members may still run an outdated pod template, and the message
  * then names them.
  */
-export function settledText(observed: Observed): string {
+export function settledText(observed: ObservedState): string {
   if (isStopped(observed)) return STOPPED_TEXT
-  const stale = observed.pods.filter(pod => isStale(observed, pod))
+  const stale = observed.pods.filter(pod => isPodOutdated(observed, pod))
   return stale.length === 0
-    ? SETTLED.message
+    ? SETTLED_STEP.message
     : `members restart with the new configuration when you delete their pods: ${names(stale)}`
 }
 
@@ -94,24 +99,29 @@ export function settledText(observed: Observed): string {
 const QUESTIONS: Readonly<Record<string, Question>> = {
   Ready: (observed, { step, gate }) => {
     const isPaused = step.step === 'refused' && step.reason === 'Paused'
-    if (step.step !== 'settled' && !isPaused) return no(reasonOf(step), step.message)
-    if (!gate.isSettled) return no('NotSettled', gate.message)
+    if (step.step !== 'settled' && !isPaused)
+      return conditionFalse(reasonOfStep(step), step.message)
+    if (!gate.isSettled) return conditionFalse('NotSettled', gate.message)
     // Stay Ready while paused, so that pausing doesn't trigger an alert.
     return isPaused
-      ? yes(
+      ? conditionTrue(
           'Paused',
           'the ensemble serves clients; spec.paused is true, so the spec is not applied',
         )
-      : yes('Settled', observed.migration === undefined ? settledText(observed) : step.message)
+      : conditionTrue(
+          'Settled',
+          observed.migration === undefined ? settledText(observed) : step.message,
+        )
   },
   QuorumAvailable: observed => {
     const leader = servingLeader(observed)
-    if (leader !== undefined) return yes('LeaderServes', `${leader.name} leads`)
+    if (leader !== undefined) return conditionTrue('LeaderServes', `${leader.name} leads`)
     const split = splitDecision(observed)
-    if (split !== undefined) return no('TwoEnsembles', split)
+    if (split !== undefined) return conditionFalse('TwoEnsembles', split)
     const unreachable = unknownLeaderReason(observed)
-    if (unreachable !== undefined) return unknown('MembersUnheard', unreachable)
-    if (!isInitialized(observed)) return unknown('Creating', 'the ensemble does not exist yet')
+    if (unreachable !== undefined) return conditionUnknown('MembersUnheard', unreachable)
+    if (!isInitialized(observed))
+      return conditionUnknown('Creating', 'the ensemble does not exist yet')
     return noLeader(observed)
   },
   FaultTolerant: observed => {
@@ -119,117 +129,140 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const leader = servingLeader(observed)
     const synced = leader && syncedFollowers(observed, leader)
     if (committed === undefined || synced === undefined) {
-      return unknown('NoLeader', 'without a leader it is unknown which members are synchronised')
+      return conditionUnknown(
+        'NoLeader',
+        'without a leader it is unknown which members are synchronised',
+      )
     }
     const voters = votersOf(committed).length
-    const margin = synced + 1 - quorumOf(voters)
+    const margin = synced + 1 - quorumSize(voters)
     const even = voters % 2 === 0 ? `, no more than with ${voters - 1} voters` : ''
     const text = `${synced + 1} of ${voters} voters are synced`
     if (margin <= 0)
-      return no('NoMargin', `${text}: the ensemble will lose its quorum if one more fails`)
-    const shared = sharedPlace(observed, margin)
-    if (shared?.isUnwanted === true) return no(shared.reason, `${text}, but ${shared.text}`)
+      return conditionFalse(
+        'NoMargin',
+        `${text}: the ensemble will lose its quorum if one more fails`,
+      )
+    const shared = sharedNodeOrZone(observed, margin)
+    if (shared?.isUnwanted === true)
+      return conditionFalse(shared.reason, `${text}, but ${shared.text}`)
     const but = shared === undefined ? '' : `; ${shared.text}`
-    return yes('MarginLeft', `${text}: the ensemble survives the loss of ${margin}${even}${but}`)
+    return conditionTrue(
+      'MarginLeft',
+      `${text}: the ensemble survives the loss of ${margin}${even}${but}`,
+    )
   },
   MembersAligned: observed => {
     const { committed, cluster } = observed
-    if (committed === undefined) return unknown('NoLeader', 'the configuration is unknown')
+    if (committed === undefined) return conditionUnknown('NoLeader', 'the configuration is unknown')
     if (observed.migration !== undefined)
-      return no('Migrating', 'members of the old ensemble are still in the configuration')
+      return conditionFalse(
+        'Migrating',
+        'members of the old ensemble are still in the configuration',
+      )
     const voters = votersOf(committed).length
     const wanted = cluster.spec.voters
     return voters === wanted
-      ? yes('Aligned', `${voters} voters`)
-      : no(
+      ? conditionTrue('Aligned', `${voters} voters`)
+      : conditionFalse(
           voters < wanted ? 'Growing' : 'Shrinking',
           `${voters} voters, the spec asks for ${wanted}`,
         )
   },
   ConfigurationApplied: (observed, { desired }) => {
-    if (hasOldTemplate(observed, desired)) return no('TemplateOld', OLD_TEMPLATE)
-    if (observed.pods.length === 0) return unknown('NoMembers', 'no member has a pod')
-    const unseen = unseenTemplate(observed)
-    if (unseen !== undefined) return unknown('TemplateNotSeen', unseen)
-    const stale = observed.pods.filter(pod => isStale(observed, pod))
+    if (hasOldTemplate(observed, desired)) return conditionFalse('TemplateOld', OLD_TEMPLATE)
+    if (observed.pods.length === 0) return conditionUnknown('NoMembers', 'no member has a pod')
+    const unseen = unprocessedTemplateText(observed)
+    if (unseen !== undefined) return conditionUnknown('TemplateNotSeen', unseen)
+    const stale = observed.pods.filter(pod => isPodOutdated(observed, pod))
     if (stale.length > 0) {
-      return no('RestartNeeded', `members with an older configuration: ${names(stale)}`)
+      return conditionFalse('RestartNeeded', `members with an older configuration: ${names(stale)}`)
     }
     const shared = postponedSeparationText(observed, desired.input.facts.postponedSeparations)
-    if (shared !== undefined) return no('NodeShared', shared)
+    if (shared !== undefined) return conditionFalse('NodeShared', shared)
     const unsupported = unsupportedFields(observed)
-    if (unsupported !== undefined) return no('MemberTooOld', unsupported)
+    if (unsupported !== undefined) return conditionFalse('MemberTooOld', unsupported)
     const reading = observed.pods.filter(
       pod => pod.answer !== undefined && pod.answer.settings !== desired.settingsHash,
     )
     if (reading.length > 0) {
-      return no(
+      return conditionFalse(
         'SettingsOnTheirWay',
         `members that have not read the new settings yet: ${names(reading)}`,
       )
     }
     const unread = unreadKeys(observed.cluster.spec.config)
     return unread.length > 0
-      ? yes('KeyNotRead', `all members run the configuration of the spec; ${unread.join('; ')}`)
-      : yes('Applied', 'all members run the configuration of the spec')
+      ? conditionTrue(
+          'KeyNotRead',
+          `all members run the configuration of the spec; ${unread.join('; ')}`,
+        )
+      : conditionTrue('Applied', 'all members run the configuration of the spec')
   },
   ScaleAllowed: (_observed, { gate }) =>
     gate.isSettled
-      ? yes('Settled', 'members may be added and removed')
-      : no('NotSettled', gate.message),
+      ? conditionTrue('Settled', 'members may be added and removed')
+      : conditionFalse('NotSettled', gate.message),
   UpgradeInProgress: (observed, { desired }) => {
-    if (hasOldTemplate(observed, desired)) return unknown('TemplateOld', OLD_TEMPLATE)
-    const unseen = unseenTemplate(observed)
-    if (unseen !== undefined) return unknown('TemplateNotSeen', unseen)
-    const stale = observed.pods.filter(pod => isStale(observed, pod))
+    if (hasOldTemplate(observed, desired)) return conditionUnknown('TemplateOld', OLD_TEMPLATE)
+    const unseen = unprocessedTemplateText(observed)
+    if (unseen !== undefined) return conditionUnknown('TemplateNotSeen', unseen)
+    const stale = observed.pods.filter(pod => isPodOutdated(observed, pod))
     return stale.length === 0
-      ? no('UpToDate', 'all pods use the latest template')
-      : yes('Restarting', `${stale.length} of ${observed.pods.length} pods still have to restart`)
+      ? conditionFalse('UpToDate', 'all pods use the latest template')
+      : conditionTrue(
+          'Restarting',
+          `${stale.length} of ${observed.pods.length} pods still have to restart`,
+        )
   },
   StorageHealthy: observed => {
     if (observed.cluster.spec.storage.ephemeral) {
-      return no('Ephemeral', 'data is lost with the pods: storage.ephemeral is true')
+      return conditionFalse('Ephemeral', 'data is lost with the pods: storage.ephemeral is true')
     }
     const stuck = expansionProblem(observed)
-    if (stuck !== undefined) return no('VolumeNotGrown', stuck)
+    if (stuck !== undefined) return conditionFalse('VolumeNotGrown', stuck)
     const voters = voterSetOf(observed)?.replicas ?? 0
     const moving = observed.claims.filter(each => each.ordinal < voters && isMoving(observed, each))
     if (moving.length > 0) {
-      return no('Moving', `PVCs that still have to move to the new StorageClass: ${names(moving)}`)
+      return conditionFalse(
+        'Moving',
+        `PVCs that still have to move to the new StorageClass: ${names(moving)}`,
+      )
     }
     const growing = observed.claims.filter(claim => isGrowing(observed, claim))
     if (growing.length > 0) {
-      return no('Growing', `PVCs are being expanded: ${names(growing)}`)
+      return conditionFalse('Growing', `PVCs are being expanded: ${names(growing)}`)
     }
-    const small = smallClaims(observed)
+    const small = undersizedClaims(observed)
     if (small.length > 0) {
-      return no('TooSmall', `PVCs are smaller than the spec requests: ${names(small)}`)
+      return conditionFalse('TooSmall', `PVCs are smaller than the spec requests: ${names(small)}`)
     }
     const shortages = voterPods(observed).flatMap(pod => spaceShortage(observed, pod) ?? [])
     return shortages.length > 0
-      ? no('LittleRoom', listed(shortages))
-      : yes('Healthy', 'all PVCs have the requested size and enough space for snapshots')
+      ? conditionFalse('LittleRoom', joinWithAnd(shortages))
+      : conditionTrue('Healthy', 'all PVCs have the requested size and enough space for snapshots')
   },
   DataAtRisk: observed => {
     const lost = lostDisks(observed)
-    if (lost.length > 0 && isInitialized(observed)) return yes('DiskLost', lostText(lost))
+    if (lost.length > 0 && isInitialized(observed))
+      return conditionTrue('DiskLost', lostDisksText(lost))
     const refused = observed.pods.flatMap(({ name, answer }) =>
       answer?.refusal === undefined ? [] : [`${name} stays out: ${answer.refusal}`],
     )
-    if (refused.length > 0) return yes('WrongDisk', refused.join('; '))
+    if (refused.length > 0) return conditionTrue('WrongDisk', refused.join('; '))
     const going = deletedClaims(observed)
     return going === undefined
-      ? no('NoDiskLost', 'no voter has lost its disk')
-      : yes('ClaimDeleting', going)
+      ? conditionFalse('NoDiskLost', 'no voter has lost its disk')
+      : conditionTrue('ClaimDeleting', going)
   },
   DataSetAside: observed => {
     const all = setAsideData(observed).map(
       ({ pod, folders }) =>
-        `${pod} keeps data that the ensemble does not serve in ${listed(folders)}`,
+        `${pod} keeps data that the ensemble does not serve in ${joinWithAnd(folders)}`,
     )
     return all.length === 0
-      ? no('NoFolders', 'no member reports data that it has set aside')
-      : yes(
+      ? conditionFalse('NoFolders', 'no member reports data that it has set aside')
+      : conditionTrue(
           'FoldersExist',
           `${all.join('; ')}; see docs/troubleshooting/quorum-lost.md#set-aside-data`,
         )
@@ -240,8 +273,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const short = pods.filter(({ answer }) => answer?.memoryProblem !== undefined)
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
-      ? no('EnoughMemory', 'no member refuses data or watches for lack of memory')
-      : yes(
+      ? conditionFalse('EnoughMemory', 'no member refuses data or watches for lack of memory')
+      : conditionTrue(
           'AtLimit',
           `${pod.name}: ${pod.answer?.memoryProblem}; see docs/troubleshooting/memory.md`,
         )
@@ -249,13 +282,14 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   MemberSlow: ({ pods }) => {
     const slow = mergedFindings(pods.flatMap(({ answer }) => answer?.slow ?? []))
     const [first] = slow
-    if (first === undefined) return no('NoDelays', 'no member reports a slow member or link')
+    if (first === undefined)
+      return conditionFalse('NoDelays', 'no member reports a slow member or link')
     const podOf = (id: number): string =>
       pods.find(pod => pod.id === id)?.name ?? 'not in this ZkCluster'
     const texts = slow.map(
-      each => `${culpritText(each)} Member ${each.member} is ${podOf(each.member)}.`,
+      each => `${delayFindingSummary(each)} Member ${each.member} is ${podOf(each.member)}.`,
     )
-    return yes(
+    return conditionTrue(
       SLOW_REASONS[first.kind],
       `${texts.join(' ')} See docs/troubleshooting/slow-requests.md`,
     )
@@ -263,37 +297,44 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   BudgetConflict: budgetFinding,
   Degraded: (observed, { step, desired, gate }) => {
     const split = splitDecision(observed)
-    if (split !== undefined) return yes('TwoEnsembles', split)
+    if (split !== undefined) return conditionTrue('TwoEnsembles', split)
     // Report a missing Secret at once, even while the operator is busy with another change.
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
-    if (secret !== undefined) return yes('SecretMissing', secret)
-    if (step.step === 'refused' && step.reason !== 'Paused') return yes(step.reason, step.message)
+    if (secret !== undefined) return conditionTrue('SecretMissing', secret)
+    if (step.step === 'refused' && step.reason !== 'Paused')
+      return conditionTrue(step.reason, step.message)
     const unreplaced = unreplacedVoters(observed)
     if (unreplaced !== undefined) return unreplaced
     const stuck = expansionProblem(observed)
-    if (stuck !== undefined) return yes('VolumeNotGrown', stuck)
+    if (stuck !== undefined) return conditionTrue('VolumeNotGrown', stuck)
     const unreachable = unreachableReason(observed)
     if (unreachable !== undefined && isUnreadyForLong(observed))
-      return yes('MembersUnheard', unreachable)
+      return conditionTrue('MembersUnheard', unreachable)
     const first =
-      voterPods(observed).find(pod => !pod.isReady && isLate(observed, pod)) ??
+      voterPods(observed).find(pod => !pod.isReady && isUnreadyTooLong(observed, pod)) ??
       observed.pods.find(pod => isCrashing(observed, pod))
     if (first !== undefined) {
-      return yes('MemberNotReady', `${first.name} does not become ready${problemSuffix(first)}`)
+      return conditionTrue(
+        'MemberNotReady',
+        `${first.name} does not become ready${problemSuffix(first)}`,
+      )
     }
-    return absentMembers(observed) ?? (gate.isSettled ? ALL_WELL : no('NotSettled', gate.message))
+    return (
+      absentMembers(observed) ??
+      (gate.isSettled ? ALL_WELL : conditionFalse('NotSettled', gate.message))
+    )
   },
   Paused: observed =>
     observed.cluster.spec.paused
-      ? yes('Paused', 'spec.paused is true')
-      : no('Active', 'the operator applies the spec'),
+      ? conditionTrue('Paused', 'spec.paused is true')
+      : conditionFalse('Active', 'the operator applies the spec'),
   Stopped: stopFinding,
 }
 
-const ALL_WELL = no('AllWell', 'all members are synchronised')
+const ALL_WELL = conditionFalse('AllWell', 'all members are synchronised')
 
 /** Reports members that have only recently become unready. Returns undefined if all are ready. */
-function absentMembers(observed: Observed): Finding | undefined {
+function absentMembers(observed: ObservedState): ConditionFinding | undefined {
   const { paused, voters, update } = observed.cluster.spec
   if (observed.migration?.hasBegun === false) return undefined
   const pods = voterPods(observed).length
@@ -301,16 +342,20 @@ function absentMembers(observed: Observed): Finding | undefined {
   const needed = knownVoters(observed).length || voters
   if (paused && pods < needed && (replicas ?? 0) < needed) {
     const text = `${pods} of ${needed} voters have a pod, and spec.paused keeps the others stopped`
-    return isInitialized(observed) ? yes('MemberMissing', text) : no('MemberMissing', text)
+    return isInitialized(observed)
+      ? conditionTrue('MemberMissing', text)
+      : conditionFalse('MemberMissing', text)
   }
   const away = observed.pods.filter(pod => !pod.isReady)
   if (away.length > 0) {
     const problems = away.flatMap(({ name, problem }) => (problem ? [`; ${name}: ${problem}`] : []))
     const text = `${names(away)} may take ${update.progressDeadlineSeconds} s to become ready`
-    return no('MemberStarting', text + problems.join(''))
+    return conditionFalse('MemberStarting', text + problems.join(''))
   }
   const wanted = replicas ?? needed
-  return pods < wanted ? no('MemberMissing', `${pods} of ${wanted} voters have a pod`) : undefined
+  return pods < wanted
+    ? conditionFalse('MemberMissing', `${pods} of ${wanted} voters have a pod`)
+    : undefined
 }
 
 /**
@@ -323,7 +368,7 @@ const CRASH_MS = 600_000
  * Whether a pod is in a crash loop. A crash loop is reported at once, because the progress deadline
  * is only meant for members that start slowly.
  */
-function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): boolean {
+function isCrashing({ nowMs }: ObservedState, { isReady, crashedMs }: ObservedPod): boolean {
   return !isReady && crashedMs !== undefined && nowMs - crashedMs < CRASH_MS
 }
 
@@ -332,14 +377,14 @@ function isCrashing({ nowMs }: Observed, { isReady, crashedMs }: ObservedPod): b
  * `spec.update.progressDeadlineSeconds`. Callers wait that long so that they don't report a problem
  * when a member fails to answer just once.
  */
-function isUnreadyForLong(observed: Observed): boolean {
+function isUnreadyForLong(observed: ObservedState): boolean {
   const ready = lastCondition(observed, 'Ready')
   const { progressDeadlineSeconds } = observed.cluster.spec.update
   return ready?.status !== 'True' && ageMs(observed, ready) > progressDeadlineSeconds * 1000
 }
 
 function names(pods: readonly { readonly name: string }[]): string {
-  return listed(pods.map(pod => pod.name))
+  return joinWithAnd(pods.map(pod => pod.name))
 }
 
 /** How long an election may take before an administrator should investigate. */
@@ -351,20 +396,20 @@ const ELECTION_MS = 30_000
  * not, acknowledged writes may be lost, and an administrator must decide
  * (docs/troubleshooting/quorum-lost.md).
  */
-function noLeader(observed: Observed): Finding {
+function noLeader(observed: ObservedState): ConditionFinding {
   const text = `there is no leader: ${membersText(observed)}`
   const decision = neededDecision(observed)
-  if (decision !== undefined) return no(decision.reason, `${decision.message}; ${text}`)
+  if (decision !== undefined) return conditionFalse(decision.reason, `${decision.message}; ${text}`)
   const before = lastCondition(observed, 'QuorumAvailable')
   const isLong = before?.status === 'False' && ageMs(observed, before) >= ELECTION_MS
-  return no(isLong ? 'NoLeader' : 'Electing', text)
+  return conditionFalse(isLong ? 'NoLeader' : 'Electing', text)
 }
 
 /**
  * Describes each voter: its role and zxid, or that it doesn't answer. The text also says how many
  * PersistentVolumeClaims for data exist.
  */
-function membersText(observed: Observed): string {
+function membersText(observed: ObservedState): string {
   const pods = voterPods(observed).map(pod => {
     const { answer } = pod
     if (answer === undefined) return `${pod.name} does not answer${problemSuffix(pod)}`
@@ -385,8 +430,8 @@ function membersText(observed: Observed): string {
  * Converts findings to Kubernetes conditions. A condition whose status is the same as in `before`
  * keeps its `lastTransitionTime`.
  */
-export function conditions(
-  findings: ReadonlyMap<string, Finding>,
+export function toConditions(
+  findings: ReadonlyMap<string, ConditionFinding>,
   before: readonly Condition[],
   generation: number,
   nowMs: number,
@@ -409,21 +454,22 @@ const MESSAGE_MAX = 4096
 /**
  * Computes the findings for all conditions, and takes into account the failure of the last step.
  */
-export function findings(
-  observed: Observed,
+export function conditionFindings(
+  observed: ObservedState,
   plan: Plan,
   failure: StepFailure | undefined,
-): ReadonlyMap<string, Finding> {
+): ReadonlyMap<string, ConditionFinding> {
   const found = new Map(
     Object.entries(QUESTIONS).map(([type, question]) => [type, question(observed, plan)] as const),
   )
-  for (const [type, finding] of whileStopped(observed, plan.step)) found.set(type, finding)
+  for (const [type, finding] of stoppedClusterFindings(observed, plan.step))
+    found.set(type, finding)
   const backup = backupHealth(observed)
   if (backup !== undefined) found.set('BackupHealthy', backup)
   const logins = loginsFinding(observed)
   if (logins !== undefined) found.set(LOGINS_APPLIED, logins)
   if (failure !== undefined) {
-    found.set('Ready', no(failure.reason, failure.message))
+    found.set('Ready', conditionFalse(failure.reason, failure.message))
     if (failure.isTransient === true && !isUnreadyForLong(observed)) return found
     // Normally the step's error replaces the message of the condition Degraded. In two cases, the
     // error is appended to the existing message instead:
@@ -435,8 +481,8 @@ export function findings(
     found.set(
       'Degraded',
       other?.status === 'True'
-        ? yes(other.reason, `${other.message}; ${failure.message}`)
-        : yes(failure.reason, failure.message),
+        ? conditionTrue(other.reason, `${other.message}; ${failure.message}`)
+        : conditionTrue(failure.reason, failure.message),
     )
   }
   return found

@@ -4,27 +4,27 @@ import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { shortKey } from '../api/manifest.ts'
 import { voterId } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { authRoundText } from './auth.ts'
-import { gate, problemSuffix } from './gate.ts'
+import { checkChangeGate, problemSuffix } from './gate.ts'
 import { kerberosRoundText } from './kerberos.ts'
-import { roundText } from './member-tls.ts'
+import { tlsRoundText } from './member-tls.ts'
 import {
   applyOutdated,
-  claimsOf,
+  claimsOfVoter,
   hasClaims,
   hasMembers,
   isInitialized,
+  isPodOutdated,
   isRestoring,
-  isStale,
   knownVoters,
   outdatedManifests,
-  type Rule,
-  refused,
+  type PlanRule,
   refusedPod,
+  refusedStep,
   voterPods,
   voterSetOf,
-  wait,
+  waitStep,
 } from './world.ts'
 
 /**
@@ -32,13 +32,15 @@ import {
  * that the cluster owns. The PersistentVolumeClaims are kept or deleted according to their
  * retention policy.
  */
-export const deleting: Rule = ({ observed }) =>
-  observed.cluster.meta.isDeleting ? wait('Deleting', 'the cluster is being deleted') : undefined
+export const haltWhileDeleting: PlanRule = ({ observed }) =>
+  observed.cluster.meta.isDeleting
+    ? waitStep('Deleting', 'the cluster is being deleted')
+    : undefined
 
-export const paused: Rule = ({ observed }) =>
-  observed.cluster.spec.paused ? refused('Paused', 'spec.paused is true') : undefined
+export const haltWhilePaused: PlanRule = ({ observed }) =>
+  observed.cluster.spec.paused ? refusedStep('Paused', 'spec.paused is true') : undefined
 
-export const credentials: Rule = ({ observed }) =>
+export const ensureCredentials: PlanRule = ({ observed }) =>
   observed.credentialsUid !== undefined
     ? undefined
     : {
@@ -52,12 +54,12 @@ export const credentials: Rule = ({ observed }) =>
  * objects in `desired.extras`, such as the PodDisruptionBudget. After that, the rule `extras` keeps
  * those objects up to date.
  */
-export const foundation: Rule = ({ observed, desired }) => {
+export const applyPrerequisites: PlanRule = ({ observed, desired }) => {
   const first = hasMembers(observed) ? [] : desired.extras
   return applyOutdated(observed, [...desired.foundation, ...first])
 }
 
-export const extras: Rule = ({ observed, desired }) => {
+export const applyExtraObjects: PlanRule = ({ observed, desired }) => {
   const step = applyOutdated(observed, desired.extras)
   if (step !== undefined) return step
   const { uid } = observed.cluster.meta
@@ -73,14 +75,14 @@ export const extras: Rule = ({ observed, desired }) => {
  * Waits while the pods and disks of an earlier ZkCluster with the same name are being deleted. The
  * new cluster's members must not start on those disks.
  */
-export const awaitEarlierCluster: Rule = ({ observed }) => {
+export const awaitEarlierCluster: PlanRule = ({ observed }) => {
   if (isInitialized(observed) || voterSetOf(observed) !== undefined) return undefined
   const pod = voterPods(observed).find(each => each.isTerminating)
   if (pod !== undefined)
-    return wait('MemberStopping', `waiting for pod ${pod.name} of an earlier cluster to stop`)
+    return waitStep('MemberStopping', `waiting for pod ${pod.name} of an earlier cluster to stop`)
   const claim = observed.claims.find(each => each.isDeleting || each.ownerUid !== undefined)
   if (claim === undefined) return undefined
-  return wait('ClaimDeleting', `claim ${claim.name} is being deleted with an earlier cluster`)
+  return waitStep('ClaimDeleting', `claim ${claim.name} is being deleted with an earlier cluster`)
 }
 
 /**
@@ -88,7 +90,7 @@ export const awaitEarlierCluster: Rule = ({ observed }) => {
  * cluster. That happens if their StorageClass doesn't exist or has no space left. They hold no
  * data, and the new members would get stuck on them too.
  */
-export const deleteUnboundClaims: Rule = ({ observed }) => {
+export const deleteUnboundClaims: PlanRule = ({ observed }) => {
   if (hasMembers(observed)) return undefined
   const { uid } = observed.cluster.meta
   const claim = observed.claims.find(
@@ -96,7 +98,7 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
       capacityBytes === undefined && initialized === undefined && restored !== uid,
   )
   if (claim === undefined) return undefined
-  if (claim.isDeleting) return wait('ClaimDeleting', `claim ${claim.name} is being deleted`)
+  if (claim.isDeleting) return waitStep('ClaimDeleting', `claim ${claim.name} is being deleted`)
   const message = `recreating PVC ${claim.name} from the current spec, because it never got a volume`
   return { step: 'deleteClaim', claim, message }
 }
@@ -107,7 +109,7 @@ export const deleteUnboundClaims: Rule = ({ observed }) => {
  * acknowledged. With a new, empty log volume, a member would look as if it had lost a disk. The
  * rule also refuses if the earlier cluster's log volumes exist but its data volumes are gone.
  */
-export const refuseMovedLog: Rule = ({ observed }) => {
+export const refuseMovedLog: PlanRule = ({ observed }) => {
   if (voterSetOf(observed) !== undefined) return undefined
   const kept = observed.claims.filter(claim => claim.initialized !== undefined)
   const log = kept.find(claim => claim.volume === 'log')
@@ -117,7 +119,7 @@ export const refuseMovedLog: Rule = ({ observed }) => {
     if (log === undefined) return undefined
     const what = `claim ${log.name} holds the transaction log of an earlier cluster`
     const way = 'see docs/migrate/volumes.md, or delete all its claims and start again'
-    return refused('ClaimInTheWay', `${what}, and no claim holds its snapshots: ${way}`)
+    return refusedStep('ClaimInTheWay', `${what}, and no claim holds its snapshots: ${way}`)
   }
   if ((log !== undefined) === hasLog) return undefined
   const what =
@@ -125,7 +127,7 @@ export const refuseMovedLog: Rule = ({ observed }) => {
       ? `claim ${data.name} holds data of an earlier cluster, and no claim holds its transaction log`
       : `claim ${log.name} holds the transaction log of an earlier cluster`
   const way = `delete the ZkCluster and apply it ${hasLog ? 'without' : 'with'} storage.log`
-  return refused('ClaimInTheWay', `${what}: ${way}, or delete all its claims and start again`)
+  return refusedStep('ClaimInTheWay', `${what}: ${way}, or delete all its claims and start again`)
 }
 
 /** Deleting a StatefulSet takes seconds, or as long as its pods need to stop. */
@@ -135,16 +137,19 @@ const DELETION_MS = 120_000
  * Applies the voters' StatefulSet. That restarts no member, because other rules replace the pods
  * one by one.
  */
-export const voterSet: Rule = ({ observed, desired }) => {
+export const applyVoterStatefulSet: PlanRule = ({ observed, desired }) => {
   const set = voterSetOf(observed)
   if (set?.isDeleting === true) {
     const message = `StatefulSet ${set.name} is being deleted`
     if (observed.nowMs - (set.deletedMs ?? observed.nowMs) < DELETION_MS) {
-      return wait('SetDeleting', message)
+      return waitStep('SetDeleting', message)
     }
     const check =
       'Check its finalizers, and whether an admission policy refuses updates of its pods or ControllerRevisions'
-    return refused('SetDeleting', `${message}, and no voter is replaced until it is gone. ${check}`)
+    return refusedStep(
+      'SetDeleting',
+      `${message}, and no voter is replaced until it is gone. ${check}`,
+    )
   }
   const known = knownOrdinals(observed).map(ordinal => ordinal + 1)
   // If the cluster was stopped, the StatefulSet has zero replicas. In that case, also use
@@ -165,7 +170,7 @@ export const voterSet: Rule = ({ observed, desired }) => {
   const first = voterPods(observed).length > 0 ? 'recreating the StatefulSet around' : 'starting'
   const { memberTls, kerberos, auth } = desired.input.facts
   const round =
-    roundText(set?.memberTls, memberTls) +
+    tlsRoundText(set?.memberTls, memberTls) +
     kerberosRoundText(set?.kerberos, kerberos) +
     authRoundText(set?.auth, auth)
   const message =
@@ -181,7 +186,7 @@ export const voterSet: Rule = ({ observed, desired }) => {
  * derived from the disks and pods. But a voter may have lost both, so if any pod exists, the voters
  * in the ensemble's configuration are counted too.
  */
-function firstReplicas(observed: Observed): number {
+function firstReplicas(observed: ObservedState): number {
   const pods = voterPods(observed)
   const ordinals = [
     ...observed.claims.filter(claim => claim.initialized !== undefined).map(each => each.ordinal),
@@ -199,11 +204,11 @@ function firstReplicas(observed: Observed): number {
  * ensemble's ConfigMap. That list may name voters that never started. Such voters have no disk, and
  * are left out.
  */
-function knownOrdinals(observed: Observed): readonly number[] {
+function knownOrdinals(observed: ObservedState): readonly number[] {
   const ordinals = votingOrdinals(observed)
   if (observed.committed !== undefined || !hasClaims(observed)) return ordinals
   return ordinals.filter(ordinal =>
-    claimsOf(observed, ordinal).some(claim => claim.leftAt === undefined),
+    claimsOfVoter(observed, ordinal).some(claim => claim.leftAt === undefined),
   )
 }
 
@@ -212,7 +217,7 @@ function knownOrdinals(observed: Observed): readonly number[] {
  * outside the StatefulSet's range is left out, because it was added by an administrator and the
  * operator will remove it.
  */
-function votingOrdinals(observed: Observed): readonly number[] {
+function votingOrdinals(observed: ObservedState): readonly number[] {
   const ordinals = knownVoters(observed).map(member => member.id - voterId(observed.cluster, 0))
   return ordinals.filter(ordinal => ordinal >= 0 && ordinal < VOTERS_MAX)
 }
@@ -223,25 +228,26 @@ function votingOrdinals(observed: Observed): readonly number[] {
  * to elect a leader, but the operator waits for all voters. Otherwise a voter that missed the first
  * start would later have to join like a new member.
  */
-export const firstQuorum: Rule = ({ observed }) => {
+export const awaitFirstQuorum: PlanRule = ({ observed }) => {
   if (isInitialized(observed)) return undefined
   const set = voterSetOf(observed)
   if (set === undefined) return undefined
   const broken = voterPods(observed).find(
-    pod => !pod.isReady && !pod.isTerminating && !pod.isBeingRestored && isStale(observed, pod),
+    pod =>
+      !pod.isReady && !pod.isTerminating && !pod.isBeingRestored && isPodOutdated(observed, pod),
   )
   if (broken !== undefined) {
     const message = `restarting ${broken.name}: the pod is not ready and uses an outdated template`
     return { step: 'restartPod', pod: broken, reason: 'Unready', message }
   }
   const missing = neverStarted(observed)
-  const open = gate(observed, missing)
+  const open = checkChangeGate(observed, missing)
   if (!open.isSettled) {
     const refusal = refusedPod(observed, set)
-    if (refusal !== undefined) return refused('MemberRefused', refusal)
+    if (refusal !== undefined) return refusedStep('MemberRefused', refusal)
     const failing = voterPods(observed).find(pod => pod.problem !== undefined)
     const problem = failing === undefined ? '' : `; ${failing.name}${problemSuffix(failing)}`
-    return wait('Creating', `waiting for the first quorum: ${open.message}${problem}`)
+    return waitStep('Creating', `waiting for the first quorum: ${open.message}${problem}`)
   }
   const left = observed.claims.filter(
     claim => claim.ordinal >= set.replicas && claim.leftAt === undefined,
@@ -262,7 +268,7 @@ export const firstQuorum: Rule = ({ observed }) => {
  * Returns the voters that are assumed to have never started. These are the voters that aren't
  * serving, and whose ids lie beyond the number of voters in `spec.voters`.
  */
-function neverStarted(observed: Observed): ReadonlySet<PeerId> {
+function neverStarted(observed: ObservedState): ReadonlySet<PeerId> {
   const serving = voterPods(observed).filter(pod => pod.answer?.isServing === true)
   const present = new Set(serving.map(pod => pod.id))
   const ids = knownVoters(observed).map(member => member.id)
@@ -274,7 +280,7 @@ function neverStarted(observed: Observed): ReadonlySet<PeerId> {
  * Puts the annotation that marks the ensemble as initialized back on the StatefulSet. A StatefulSet
  * that was recreated lacks this annotation.
  */
-export const markSet: Rule = ({ observed }) => {
+export const markStatefulSetInitialized: PlanRule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined
   const message = `StatefulSet ${set.name} lacks the mark that the ensemble exists`
@@ -282,7 +288,7 @@ export const markSet: Rule = ({ observed }) => {
 }
 
 /** Creates the objects through which clients reach the ensemble, as soon as the ensemble exists. */
-export const admitClients: Rule = ({ observed, desired }) => {
+export const admitClients: PlanRule = ({ observed, desired }) => {
   const step = applyOutdated(observed, desired.later)
   if (step !== undefined) return step
   const { meta, spec } = observed.cluster

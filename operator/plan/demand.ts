@@ -3,7 +3,7 @@ import { CONNECTIONS_PER_OBSERVER } from '../api/autoscaling-fields.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { names } from '../desired/names.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 
 /**
  * The members behind one Service. That is either the voters together with all observer pools that
@@ -21,7 +21,7 @@ export interface ClientGroup {
  * Groups the members by the Service through which clients reach them. The group behind the
  * cluster's own Service comes first.
  */
-export function clientGroups(observed: Observed): readonly [ClientGroup, ...ClientGroup[]] {
+export function clientGroups(observed: ObservedState): readonly [ClientGroup, ...ClientGroup[]] {
   const { meta, spec } = observed.cluster
   const all = observed.pools.filter(pool => !pool.meta.isDeleting)
   const pools = all.filter(pool => !pool.spec.dedicated)
@@ -29,20 +29,23 @@ export function clientGroups(observed: Observed): readonly [ClientGroup, ...Clie
   const shared = {
     service: names.client(meta.name),
     pools,
-    pods: [...voters, ...pools.flatMap(pool => podsOf(observed, pool))],
+    pods: [...voters, ...pools.flatMap(pool => podsOfPool(observed, pool))],
     size: spec.voters + sum(pools, pool => pool.spec.replicas),
   }
-  return [shared, ...all.filter(pool => pool.spec.dedicated).map(pool => groupOf(observed, pool))]
+  return [
+    shared,
+    ...all.filter(pool => pool.spec.dedicated).map(pool => clientGroupOf(observed, pool)),
+  ]
 }
 
-export function groupOf(observed: Observed, pool: ZkObservers): ClientGroup {
+export function clientGroupOf(observed: ObservedState, pool: ZkObservers): ClientGroup {
   if (!pool.spec.dedicated) return clientGroups(observed)[0]
   const service = names.pool(pool.meta.name)
-  return { service, pools: [pool], pods: podsOf(observed, pool), size: pool.spec.replicas }
+  return { service, pools: [pool], pods: podsOfPool(observed, pool), size: pool.spec.replicas }
 }
 
-export function podsOf(
-  { pods }: Pick<Observed, 'pods'>,
+export function podsOfPool(
+  { pods }: Pick<ObservedState, 'pods'>,
   { meta }: ZkObservers,
 ): readonly ObservedPod[] {
   return pods.filter(pod => pod.set === names.pool(meta.name))
@@ -68,22 +71,22 @@ export function connectionsPerObserver(pool: ZkObservers): number | undefined {
   )
 }
 
-export function connectionsOf(pods: readonly ObservedPod[]): number {
+export function totalConnections(pods: readonly ObservedPod[]): number {
   return sum(pods, pod => pod.answer?.connections ?? 0)
 }
 
-export function movableConnections({ cluster }: Observed, { answer }: ObservedPod): number {
+export function movableConnections({ cluster }: ObservedState, { answer }: ObservedPod): number {
   const exempt =
     cluster.spec.rebalanceExempt === 'EphemeralOwners' ? answer?.load?.ephemeralOwners : 0
   return Math.max(0, (answer?.connections ?? 0) - (exempt ?? 0))
 }
 
-export function loadsOf(pods: readonly ObservedPod[]): readonly MemberLoad[] {
+export function memberLoadsOf(pods: readonly ObservedPod[]): readonly MemberLoad[] {
   return pods.flatMap(({ answer }) => (answer?.isServing === true && answer.load) || [])
 }
 
-export function readsOf(pods: readonly ObservedPod[]): number {
-  return sum(loadsOf(pods), load => load.readsPerSecond)
+export function totalReadRate(pods: readonly ObservedPod[]): number {
+  return sum(memberLoadsOf(pods), load => load.readsPerSecond)
 }
 
 /** The highest 99th percentile of read latency, or undefined if there were no reads. */
@@ -103,7 +106,7 @@ export function hasHotClient(load: MemberLoad): boolean {
 }
 
 /** The mean load of the members in `pods`. */
-export interface Demand {
+export interface MeanLoad {
   readonly pods: readonly ObservedPod[]
   readonly percent: number
   /**
@@ -120,13 +123,13 @@ export interface Demand {
  * If most of a member's requests come from one client, that member's utilization is capped at
  * `hotPercent`.
  */
-export function demandOf(
+export function busiestMeanLoad(
   all: readonly ObservedPod[],
   hotPercent: number = 100,
-): Demand | undefined {
+): MeanLoad | undefined {
   const demands = [...new Set(all.map(pod => pod.set))].flatMap(set => {
     const pods = all.filter(pod => pod.set === set)
-    const loads = loadsOf(pods)
+    const loads = memberLoadsOf(pods)
     if (loads.length === 0) return []
     const percent = mean(loads, load =>
       Math.min(load.utilizationPercent, hasHotClient(load) ? hotPercent : 100),
@@ -149,14 +152,16 @@ export function demandOf(
  * Whether the utilization is more than 10 % above its target. A HorizontalPodAutoscaler has the
  * same tolerance.
  */
-export function exceeds(percent: number, target: number | undefined): boolean {
+export function exceedsTarget(percent: number, target: number | undefined): boolean {
   return target !== undefined && percent > target * 1.1
 }
 
 /** Whether any member is above the target utilization of a pool in its group. */
 export function isOverloaded({ pods, pools }: ClientGroup): boolean {
-  const highest = Math.max(0, ...loadsOf(pods).map(load => load.utilizationPercent))
-  return pools.some(({ spec }) => exceeds(highest, spec.autoscaling?.targetUtilizationPercent))
+  const highest = Math.max(0, ...memberLoadsOf(pods).map(load => load.utilizationPercent))
+  return pools.some(({ spec }) =>
+    exceedsTarget(highest, spec.autoscaling?.targetUtilizationPercent),
+  )
 }
 
 /**
@@ -165,10 +170,11 @@ export function isOverloaded({ pods, pools }: ClientGroup): boolean {
  */
 export function loadText(group: ClientGroup, pool: ZkObservers | undefined): string | undefined {
   const limits = pool?.spec.autoscaling
-  const own = pool === undefined ? [] : podsOf(group, pool)
-  const percent = demandOf(group.pods)?.percent
+  const own = pool === undefined ? [] : podsOfPool(group, pool)
+  const percent = busiestMeanLoad(group.pods)?.percent
   const target = limits?.targetUtilizationPercent
-  const perPod = (pods: readonly ObservedPod[]): number => mean(pods, pod => connectionsOf([pod]))
+  const perPod = (pods: readonly ObservedPod[]): number =>
+    mean(pods, pod => totalConnections([pod]))
   const pair = (value: number, limit: number | undefined, unit: string): readonly string[] =>
     limit === undefined ? [] : [`${Math.round(value)}/${limit} ${unit}`]
   const parts = [

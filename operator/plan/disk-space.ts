@@ -3,8 +3,8 @@
  * it would stop when its disk is full and leave the ensemble short of a vote.
  */
 import { inBinaryUnits } from '../api/quantity.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { joinerOf, type Rule, refused, voterPods } from './world.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { nextJoiningPod, type PlanRule, refusedStep, voterPods } from './world.ts'
 
 /**
  * How many snapshots must fit on the disk. One isn't enough, because a member writes a new snapshot
@@ -22,7 +22,7 @@ const LOG_LEAST_BYTES = 2 * 64 * 2 ** 20
  * it.
  */
 export function spaceShortage(
-  observed: Observed,
+  observed: ObservedState,
   { name, answer }: ObservedPod,
 ): string | undefined {
   if (answer?.space === undefined) return undefined
@@ -43,9 +43,9 @@ export function spaceShortage(
  * Reports that a member is too short of disk space to become a voter. This rule runs after the
  * rules that could solve the shortage by resizing a volume or restarting a member.
  */
-export const reportLittleRoom: Rule = ({ observed }) => {
-  const joiner = joinerOf(observed)
+export const reportLowDiskSpace: PlanRule = ({ observed }) => {
+  const joiner = nextJoiningPod(observed)
   const shortage = joiner === undefined ? undefined : spaceShortage(observed, joiner)
   if (shortage === undefined) return undefined
-  return refused('LittleRoom', `${shortage}: it gets no vote before its volume grows`)
+  return refusedStep('LittleRoom', `${shortage}: it gets no vote before its volume grows`)
 }

@@ -7,12 +7,12 @@ import { ROUND_CONNECTIONS_MAX } from '../../lib/base/rebalance.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'
 import type { DrainStatus } from '../api/types.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
-import { connectionsOf, podsOf } from './demand.ts'
+import { podsOfPool, totalConnections } from './demand.ts'
 import type { PodShed } from './steps.ts'
 
-export interface Drain {
+export interface ObserverDrain {
   readonly status: DrainStatus
   /**
    * The requests to send now, which tell observers to close some of their client connections. A
@@ -44,8 +44,8 @@ const UNREADY_SECONDS = 30
 const UNREADY_WAIT_MS = 45_000
 
 /** The pods that the pool's spec no longer asks for. */
-export function leavingPods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
-  return podsOf(observed, pool).filter(pod => pod.ordinal >= pool.spec.replicas)
+export function leavingPods(observed: ObservedState, pool: ZkObservers): readonly ObservedPod[] {
+  return podsOfPool(observed, pool).filter(pod => pod.ordinal >= pool.spec.replicas)
 }
 
 /**
@@ -53,7 +53,7 @@ export function leavingPods(observed: Observed, pool: ZkObservers): readonly Obs
  * that doesn't report its load runs an old version. That version can't fail its readiness probe on
  * request, so it can't leave its Services. Such a member is stopped without a drain.
  */
-function drainablePods(observed: Observed, pool: ZkObservers): readonly ObservedPod[] {
+function drainablePods(observed: ObservedState, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(
     ({ isTerminating, answer }) =>
       !isTerminating && answer?.isServing === true && answer.load !== undefined,
@@ -68,22 +68,27 @@ function currentDrain({ spec, status }: ZkObservers): DrainStatus | undefined {
  * The number of pods that must keep running: those that the spec asks for, plus those that are
  * still being drained.
  */
-export function keptReplicas(observed: Observed, pool: ZkObservers): number {
+export function keptReplicas(observed: ObservedState, pool: ZkObservers): number {
   const drain = currentDrain(pool)
   const isOver = drain?.roundsLeft === 0 && elapsedMs(observed, drain.time) >= PAUSE_MS
-  const kept = isOver ? [] : drainablePods(observed, pool).filter(pod => connectionsOf([pod]) > 0)
+  const kept = isOver
+    ? []
+    : drainablePods(observed, pool).filter(pod => totalConnections([pod]) > 0)
   return Math.max(pool.spec.replicas, ...kept.map(pod => pod.ordinal + 1))
 }
 
 /** The next state of a pool's drain, or undefined if no observer has to be drained. */
-export function drainOf(observed: Observed, pool: ZkObservers): Drain | undefined {
+export function planObserverDrain(
+  observed: ObservedState,
+  pool: ZkObservers,
+): ObserverDrain | undefined {
   const { replicas } = pool.spec
   if (observed.cluster.spec.paused || leavingPods(observed, pool).length === 0) return undefined
   const before = currentDrain(pool)
   if (keptReplicas(observed, pool) === replicas) return before && { status: before }
   const pods = drainablePods(observed, pool)
   const time = formatTime(observed.nowMs)
-  const round = (status: Omit<DrainStatus, 'time'>, percentage: number): Drain => ({
+  const round = (status: Omit<DrainStatus, 'time'>, percentage: number): ObserverDrain => ({
     status: { ...status, time },
     sheds: pods.flatMap(({ name, address }) =>
       address === undefined
@@ -101,7 +106,7 @@ export function drainOf(observed: Observed, pool: ZkObservers): Drain | undefine
 }
 
 function roundsFor(pods: readonly ObservedPod[]): number {
-  const most = Math.max(...pods.map(pod => connectionsOf([pod])))
+  const most = Math.max(...pods.map(pod => totalConnections([pod])))
   const usual = Math.min(ROUNDS, most / ROUND_CONNECTIONS_MIN)
   return Math.ceil(Math.max(usual, most / ROUND_CONNECTIONS_MAX))
 }

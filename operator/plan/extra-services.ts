@@ -2,13 +2,13 @@
  * Manages the Services in `spec.extraServices`. Another tool may have created these Services, and
  * may still edit them.
  */
-import { canonical, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
+import { canonicalJson, type Manifest, objectKeyOf, shortKey } from '../api/manifest.ts'
 import { objectAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
-import type { Observed } from '../ports/observed.ts'
-import { applyOutdated, holderOf, type Rule, refused } from './world.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { applyOutdated, ownerOfName, type PlanRule, refusedStep } from './world.ts'
 
-export const extraServices: Rule = ({ observed, desired }) => {
+export const extraServices: PlanRule = ({ observed, desired }) => {
   const wanted = desired.extraServices
   const objects = wanted.filter(service => needsTakeover(observed, service))
   if (objects.length > 0) {
@@ -29,14 +29,18 @@ export const extraServices: Rule = ({ observed, desired }) => {
  * the Service for this cluster, or after an upgrade of the Service's Helm chart has changed its
  * selector.
  */
-function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: Manifest): boolean {
+function needsTakeover(
+  { cluster, objects, services, pods }: ObservedState,
+  wanted: Manifest,
+): boolean {
   const found = services.get(wanted.metadata.name)
   // Never take over a headless Service. During a migration, the old members find each other through
   // such a Service.
   if (found === undefined || found.isHeadless) return false
-  const owner = objects.get(shortKey(keyOf(wanted)))?.controllerUid
+  const owner = objects.get(shortKey(objectKeyOf(wanted)))?.controllerUid
   if (owner === undefined) return pods.some(pod => pod.isReady)
-  const isSame = canonical(found.selector) === canonical(objectAt(wanted, 'spec', 'selector'))
+  const isSame =
+    canonicalJson(found.selector) === canonicalJson(objectAt(wanted, 'spec', 'selector'))
   return owner === cluster.meta.uid && !isSame
 }
 
@@ -44,10 +48,12 @@ function needsTakeover({ cluster, objects, services, pods }: Observed, wanted: M
  * Reports a Service in `spec.extraServices` that already exists, and that the operator isn't
  * allowed to take over. During a migration, the status lists the takeover as a next step instead.
  */
-export const reportForeignServices: Rule = ({ observed, desired }) => {
-  const foreign = desired.extraServices.map(keyOf).find(key => holderOf(observed, key) === 'other')
+export const reportForeignServices: PlanRule = ({ observed, desired }) => {
+  const foreign = desired.extraServices
+    .map(objectKeyOf)
+    .find(key => ownerOfName(observed, key) === 'other')
   if (foreign === undefined) return undefined
   const label = `${Label.cluster}=${observed.cluster.meta.name}`
   const expected = `expected the label ${label}, a cluster IP and no ownerReferences`
-  return refused('NameTaken', `${shortKey(foreign)} exists and is not taken over; ${expected}`)
+  return refusedStep('NameTaken', `${shortKey(foreign)} exists and is not taken over; ${expected}`)
 }

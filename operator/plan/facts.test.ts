@@ -4,16 +4,16 @@ import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkObserversStatus } from '../api/types.ts'
-import type { Facts } from '../desired/settings.ts'
+import type { ObservedFacts } from '../desired/settings.ts'
 import { testPool } from '../desired/testing/input.ts'
-import type { Observed, PodSetup } from '../ports/observed.ts'
+import type { ObservedState, PodSetup } from '../ports/observed.ts'
 import { type CertificateSecret } from '../ports/observed.ts'
 import { memberStage } from './auth.ts'
 import { configRefused } from './held-values.ts'
 import { reportObserversWithoutKerberos } from './kerberos.ts'
 import { memberTlsOf, reportOldObservers } from './member-tls.ts'
-import { restartsOf } from './restarts.ts'
-import { SETTLED } from './steps.ts'
+import { rolloutRestartTimes } from './restarts.ts'
+import { SETTLED_STEP } from './steps.ts'
 import {
   ago,
   all,
@@ -41,7 +41,7 @@ import {
 } from './testing/cases.ts'
 import { awaitSecrets, clientTlsOf, whenPodsCanStart } from './tls-secrets.ts'
 
-const facts = (observed: Observed) => inputOf(observed).facts
+const facts = (observed: ObservedState) => inputOf(observed).facts
 const running = (setup: Partial<PodSetup>) => all(set(setup), pod('all', setup))
 const KEYS = ['tls.key', 'tls.crt', 'ca.crt']
 const KEYTAB = { secretName: 'keytab', krb5Conf: '' }
@@ -59,9 +59,14 @@ const PASSWORDS = spec({ auth: { members: {} } })
 const SECRETS = all(secret('peers', ...KEYS), secret('keytab', 'keytab'), seen({ logins: LOGINS }))
 
 for (const [name, wanted, at, stageOf] of [
-  ['TLS', tlsFrom('peers'), tlsAt, (each: Facts) => each.memberTls?.stage],
-  ['Kerberos', KERBEROS, kerberosAt, (each: Facts) => each.kerberos?.members?.stage],
-  ['passwords', PASSWORDS, (auth: Stage) => ({ auth }), (each: Facts) => memberStage(each.auth)],
+  ['TLS', tlsFrom('peers'), tlsAt, (each: ObservedFacts) => each.memberTls?.stage],
+  ['Kerberos', KERBEROS, kerberosAt, (each: ObservedFacts) => each.kerberos?.members?.stage],
+  [
+    'passwords',
+    PASSWORDS,
+    (auth: Stage) => ({ auth }),
+    (each: ObservedFacts) => memberStage(each.auth),
+  ],
 ] as const) {
   test(`members switch ${name} on and off one stage at a time`, () => {
     assertCases(observed => stageOf(facts(observed)), [SECRETS], {
@@ -288,7 +293,7 @@ test('a template that a user has edited does not count as what members run', () 
 
 test('no pod restarts without its keytab, or from an edited template', () => {
   assertCases(
-    stepOf(whenPodsCanStart(() => SETTLED)),
+    stepOf(whenPodsCanStart(() => SETTLED_STEP)),
     [SECRETS, KERBEROS, running(kerberosAt('required'))],
     {
       complete: ['settled'],
@@ -332,7 +337,7 @@ test('a member is told only the marks of its data claim', () => {
 
 test('the latest request for a restart counts, for each set', () => {
   assertCases(
-    observed => Object.fromEntries(restartsOf(observed)),
+    observed => Object.fromEntries(rolloutRestartTimes(observed)),
     [pool(1), pod(1, { restartedAt: ago(5) })],
     {
       'a rollback': [{ zk: ago(5) }, set({ restartedAt: ago(9) })],

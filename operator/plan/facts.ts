@@ -1,6 +1,7 @@
 /**
- * Derives `Facts` from the observed state of a cluster. These are the values that the manifests
- * need in addition to the spec, such as the list of servers and how far a switch to TLS has got.
+ * Derives `ObservedFacts` from the observed state of a cluster. These are the values that the
+ * manifests need in addition to the spec, such as the list of servers and how far a switch to TLS
+ * has got.
  */
 
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
@@ -8,19 +9,24 @@ import { printDynamicFile } from '../../lib/wire/config-string.ts'
 import { POOL_FIRST_ID, POOL_IDS, POOLS_MAX } from '../api/limits.ts'
 import { memberDomain, names, voterId, voterName } from '../desired/names.ts'
 import { wantedImage } from '../desired/pod.ts'
-import type { DesiredInput, Facts, OperatorSettings, Pool } from '../desired/settings.ts'
+import type {
+  DesiredInput,
+  ObservedFacts,
+  ObserverPool,
+  OperatorSettings,
+} from '../desired/settings.ts'
 import { firstStartList } from '../desired/zoo-cfg.ts'
-import type { Observed } from '../ports/observed.ts'
-import { authOf, memberStage } from './auth.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { authStageForNewPods, memberStage } from './auth.ts'
 import { latestMs } from './clocks.ts'
-import { kerberosOf } from './kerberos.ts'
+import { kerberosForNewPods } from './kerberos.ts'
 import { memberTlsOf } from './member-tls.ts'
 import { waitingForRoom } from './no-room.ts'
-import { restartAsked, restartsOf } from './restarts.ts'
+import { restartAsked, rolloutRestartTimes } from './restarts.ts'
 import { roomLimit } from './room.ts'
 import { postponedSeparations } from './separation.ts'
 import { clientTlsOf } from './tls-secrets.ts'
-import { isOlder } from './versions.ts'
+import { isOlderVersion } from './versions.ts'
 import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './world.ts'
 
 /**
@@ -29,7 +35,7 @@ import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './
  */
 const FIRST_START_SECONDS = 600
 
-export function desiredInput(observed: Observed, settings: OperatorSettings): DesiredInput {
+export function desiredInput(observed: ObservedState, settings: OperatorSettings): DesiredInput {
   const { cluster } = observed
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
@@ -44,8 +50,8 @@ export function desiredInput(observed: Observed, settings: OperatorSettings): De
   }
 }
 
-function factsOf(observed: Observed, settings: OperatorSettings): Facts {
-  const auth = authOf(observed)
+function factsOf(observed: ObservedState, settings: OperatorSettings): ObservedFacts {
+  const auth = authStageForNewPods(observed)
   const held = heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
@@ -63,11 +69,11 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
     memberTls: memberTlsOf(observed),
     // Don't switch to Kerberos while members still authenticate each other with passwords. Both
     // methods need a JAAS file, and a member can have only one.
-    kerberos: memberStage(auth) === undefined ? kerberosOf(observed) : undefined,
+    kerberos: memberStage(auth) === undefined ? kerberosForNewPods(observed) : undefined,
     auth,
     restartAsked: restartAsked(observed),
     zooCfg: observed.zooCfg,
-    restartedAt: restartsOf(observed),
+    restartedAt: rolloutRestartTimes(observed),
     wipes: marksOf(observed, 'leftAt'),
     restored: marksOf(observed, 'restored'),
     inherited: inheritedDisks(observed),
@@ -81,7 +87,7 @@ function factsOf(observed: Observed, settings: OperatorSettings): Facts {
  * Whether this ZkCluster has written the stored list of servers itself. A backup tool may have
  * copied the ConfigMap from another ZkCluster.
  */
-function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
+function hasOwnStartList({ cluster: { meta }, objects }: ObservedState): boolean {
   return objects.get(`ConfigMap/${names.ensemble(meta.name)}`)?.controllerUid === meta.uid
 }
 
@@ -92,7 +98,7 @@ function hasOwnStartList({ cluster: { meta }, objects }: Observed): boolean {
  * later are left out, because their members must join that new ensemble instead of forming yet
  * another one.
  */
-function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
+function inheritedDisks(observed: ObservedState): ReadonlyMap<number, string> {
   const isFirst = !hasOwnStartList(observed)
   const found = observed.claims.filter(
     ({ volume, uid }) => volume === 'data' && (isFirst || observed.inherited.has(uid)),
@@ -101,7 +107,10 @@ function inheritedDisks(observed: Observed): ReadonlyMap<number, string> {
 }
 
 /** Returns the value of the annotation `mark` for each data PVC that has it, keyed by member id. */
-function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap<number, string> {
+function marksOf(
+  { claims }: ObservedState,
+  mark: 'leftAt' | 'restored',
+): ReadonlyMap<number, string> {
   const marks = new Map<number, string>()
   for (const { volume, id, [mark]: value } of claims) {
     if (volume === 'data' && value !== undefined) marks.set(id, value)
@@ -114,7 +123,7 @@ function marksOf({ claims }: Observed, mark: 'leftAt' | 'restored'): ReadonlyMap
  * deadline with their own clocks. The deadline is extended only when less than half of
  * `FIRST_START_SECONDS` remains, so that the ConfigMap that holds it rarely changes.
  */
-function firstStartUntil(observed: Observed): number {
+function firstStartUntil(observed: ObservedState): number {
   const { firstStartUntil: before } = observed
   const now = Math.floor(latestMs(observed) / 1000)
   if (before !== undefined && before > now + FIRST_START_SECONDS / 2) return before
@@ -127,7 +136,7 @@ function firstStartUntil(observed: Observed): number {
  * user may still go back to the old version. If the voters run several newer images, the oldest of
  * them is returned, so that a cancelled upgrade doesn't continue.
  */
-function heldImage(observed: Observed, settings: OperatorSettings): string | undefined {
+function heldImage(observed: ObservedState, settings: OperatorSettings): string | undefined {
   const { cluster } = observed
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
@@ -140,14 +149,14 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
   if (cluster.spec.update.allowDowngrade || !isInitialized(observed)) return undefined
   const wanted = wantedImage({ cluster, settings })
   const isNewer = (image: string | undefined): image is string =>
-    image !== undefined && isOlder(wanted, image)
+    image !== undefined && isOlderVersion(wanted, image)
   if (!running.every(isNewer)) return undefined
   // Also consider the image in the pod template, which an earlier reconciliation may have chosen to
   // prevent a downgrade. That image is missing from `running` if the only member that uses it has
   // no pod right now.
   return [template, ...running]
     .filter(isNewer)
-    .reduce((oldest, image) => (isOlder(image, oldest) ? image : oldest))
+    .reduce((oldest, image) => (isOlderVersion(image, oldest) ? image : oldest))
 }
 
 /**
@@ -156,7 +165,7 @@ function heldImage(observed: Observed, settings: OperatorSettings): string | und
  * because a member may already have started with them. For a new ensemble, the lines list its
  * initial voters.
  */
-function startList(observed: Observed, settings: OperatorSettings): string {
+function startList(observed: ObservedState, settings: OperatorSettings): string {
   const { committed, cluster } = observed
   if (committed !== undefined) return printDynamicFile(committed)
   // During a migration, use the old ensemble's known server list. If the list had only this
@@ -182,7 +191,7 @@ function startList(observed: Observed, settings: OperatorSettings): string {
   return firstStartList(names.voters(cluster.meta.name), voters, domain, voterId(cluster, 0))
 }
 
-function isOwnLine(line: string, cluster: Observed['cluster']): boolean {
+function isOwnLine(line: string, cluster: ObservedState['cluster']): boolean {
   const id = Number(/^server\.(\d+)=/.exec(line)?.[1])
   return line.includes(`=${voterName(cluster, id)}.`) || line.includes(`${names.pool('')}-`)
 }
@@ -191,7 +200,7 @@ function isOwnLine(line: string, cluster: Observed['cluster']): boolean {
  * Assigns a block of server ids to each observer pool. A pool keeps its block even if its
  * StatefulSet was deleted. A new pool gets the lowest free block.
  */
-function poolsWithIds(observed: Observed): readonly Pool[] {
+function poolsWithIds(observed: ObservedState): readonly ObserverPool[] {
   const taken = new Set([...observed.sets.values()].flatMap(set => set.firstId ?? []))
   const known = new Map<string, number>()
   for (const resource of observed.pools) {
@@ -202,7 +211,7 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
     known.set(meta.name, before)
     taken.add(before)
   }
-  const pools: Pool[] = []
+  const pools: ObserverPool[] = []
   for (const resource of observed.pools) {
     if (resource.meta.isDeleting) continue
     const firstId = known.get(resource.meta.name) ?? freeBlock(observed, taken)
@@ -218,7 +227,7 @@ function poolsWithIds(observed: Observed): readonly Pool[] {
  * Returns the first id of the lowest block of server ids that a pool can use. The block must not be
  * `taken`, and must not overlap the voters' ids.
  */
-function freeBlock({ cluster }: Observed, taken: ReadonlySet<number>): number | undefined {
+function freeBlock({ cluster }: ObservedState, taken: ReadonlySet<number>): number | undefined {
   for (let i = 0; i < POOLS_MAX; i++) {
     const firstId = POOL_FIRST_ID + i * POOL_IDS
     const overlaps =

@@ -1,16 +1,16 @@
 /** The status, reason and message of a condition. */
 import type { Condition } from '../api/types.ts'
 
-export type Finding = Pick<Condition, 'status' | 'reason' | 'message'>
+export type ConditionFinding = Pick<Condition, 'status' | 'reason' | 'message'>
 
-export function yes(reason: string, message: string): Finding {
+export function conditionTrue(reason: string, message: string): ConditionFinding {
   return { status: 'True', reason, message }
 }
 
-export function no(reason: string, message: string): Finding {
+export function conditionFalse(reason: string, message: string): ConditionFinding {
   return { status: 'False', reason, message }
 }
 
-export function unknown(reason: string, message: string): Finding {
+export function conditionUnknown(reason: string, message: string): ConditionFinding {
   return { status: 'Unknown', reason, message }
 }

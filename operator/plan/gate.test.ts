@@ -2,8 +2,8 @@ import { deepEqual, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { gate, quorumOf } from './gate.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { checkChangeGate, quorumSize } from './gate.ts'
 import { observedWhenSettled } from './testing/observed.ts'
 
 const healthy = await observedWhenSettled()
@@ -13,27 +13,27 @@ const follower = followers[0]!
 const LATER = ((1n << 48n) + 1n) as Zxid
 const OPEN = /^open$/
 
-function withPod(pod: ObservedPod, change: Partial<ObservedPod>): Observed {
+function withPod(pod: ObservedPod, change: Partial<ObservedPod>): ObservedState {
   return {
     ...healthy,
     pods: healthy.pods.map(each => (each === pod ? { ...pod, ...change } : each)),
   }
 }
 
-function withAnswer(pod: ObservedPod, change: Partial<MemberAnswer>): Observed {
+function withAnswer(pod: ObservedPod, change: Partial<MemberAnswer>): ObservedState {
   return withPod(pod, { answer: { ...pod.answer!, ...change } })
 }
 
-function withLeader(change: Partial<MemberAnswer['leader']>): Observed {
+function withLeader(change: Partial<MemberAnswer['leader']>): ObservedState {
   return withAnswer(leader, { leader: { ...leader.answer!.leader!, ...change } })
 }
 
-function verdict(observed: Observed, lost: readonly ObservedPod[] = []): string {
-  const result = gate(observed, new Set(lost.map(({ id }) => id)))
+function verdict(observed: ObservedState, lost: readonly ObservedPod[] = []): string {
+  const result = checkChangeGate(observed, new Set(lost.map(({ id }) => id)))
   return result.isSettled ? 'open' : result.message
 }
 
-const CASES: readonly [string, Observed, RegExp][] = [
+const CASES: readonly [string, ObservedState, RegExp][] = [
   ['a healthy ensemble', healthy, OPEN],
   ['a leader that does not serve', withAnswer(leader, { isServing: false }), /no leader/],
   ['a silent leader', withPod(leader, { answer: undefined }), /leader is unknown/],
@@ -72,5 +72,5 @@ test('the gate ignores lost members only while the others are a quorum', () => {
 })
 
 test('a quorum is more than half of the voters', () => {
-  deepEqual([1, 2, 3, 4, 5, 6].map(quorumOf), [1, 2, 2, 3, 3, 4])
+  deepEqual([1, 2, 3, 4, 5, 6].map(quorumSize), [1, 2, 2, 3, 3, 4])
 })

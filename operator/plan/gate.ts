@@ -16,9 +16,9 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember } from '../ports/observed.ts'
-import { allMembers, type Observed, type ObservedPod } from '../ports/observed.ts'
+import { allMembers, type ObservedPod, type ObservedState } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
-import { splitText } from './split.ts'
+import { splitBrainText } from './split.ts'
 
 export interface OpenGate {
   readonly isSettled: true
@@ -27,7 +27,7 @@ export interface OpenGate {
   readonly voters: readonly PeerId[]
 }
 
-export type Gate = OpenGate | { readonly isSettled: false; readonly message: string }
+export type ChangeGate = OpenGate | { readonly isSettled: false; readonly message: string }
 
 /** A member that says that it is the leader. */
 export type Leader = ObservedMember & {
@@ -46,9 +46,12 @@ const NONE: ReadonlySet<PeerId> = new Set()
  * Checks whether the ensemble is settled, meaning that it has a stable leader and its voters are in
  * sync. The members in `without` are known to be lost, and are left out of the check.
  */
-export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): Gate {
+export function checkChangeGate(
+  observed: ObservedState,
+  without: ReadonlySet<PeerId> = NONE,
+): ChangeGate {
   const { committed } = observed
-  const split = splitText(observed)
+  const split = splitBrainText(observed)
   if (split !== undefined) return closed(split)
   const leader = servingLeader(observed)
   if (leader === undefined) return closed(noLeaderReason(observed))
@@ -73,7 +76,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
   if ((leader.answer.leader?.leadingForMs ?? settledMs) < settledMs) {
     return closed(`${leader.name} has been the leader for less than ${settledMs / 1000} s`)
   }
-  if (1 + others < quorumOf(voters.length)) {
+  if (1 + others < quorumSize(voters.length)) {
     return closed(`${1 + others} of ${voters.length} voters are present, which is not a quorum`)
   }
   return { isSettled: true, leader, committed, voters }
@@ -83,7 +86,7 @@ export function gate(observed: Observed, without: ReadonlySet<PeerId> = NONE): G
  * Returns the serving leader, or undefined if there is none or more than one. A leader that the
  * voters of the committed configuration didn't elect (a "stray" leader) is ignored.
  */
-export function servingLeader(observed: Observed): Leader | undefined {
+export function servingLeader(observed: ObservedState): Leader | undefined {
   const found = allMembers(observed).flatMap(pod => {
     const { answer, address } = pod
     if (observed.split?.some(({ name, isStray }) => isStray && name === pod.name)) return []
@@ -100,14 +103,17 @@ export function servingLeader(observed: Observed): Leader | undefined {
  * report the role `follower`. That estimate is good enough, because the old leader checks its
  * followers itself before it accepts a reconfiguration.
  */
-export function syncedFollowers(observed: Observed, { old, answer }: Leader): number | undefined {
+export function syncedFollowers(
+  observed: ObservedState,
+  { old, answer }: Leader,
+): number | undefined {
   if (old === undefined) return answer.leader?.syncedFollowers
   const following = allMembers(observed).filter(each => each.answer?.role === 'follower')
   const voters = observed.committed && votersOf(observed.committed)
   return voters?.filter(({ id }) => following.some(each => each.id === id)).length
 }
 
-export function quorumOf(voters: number): number {
+export function quorumSize(voters: number): number {
   return Math.floor(voters / 2) + 1
 }
 
@@ -115,7 +121,7 @@ export function quorumOf(voters: number): number {
  * Returns an explanation if the operator can't reach any voter, although some voter pods are ready
  * and therefore serve clients.
  */
-export function unreachableReason({ pods }: Observed): string | undefined {
+export function unreachableReason({ pods }: ObservedState): string | undefined {
   const voters = pods.filter(pod => pod.isVoter)
   const isClosed = voters.some(pod => pod.isReady) && voters.every(pod => pod.answer === undefined)
   if (!isClosed) return undefined
@@ -128,19 +134,19 @@ export function unreachableReason({ pods }: Observed): string | undefined {
  * Returns an explanation if the operator can't tell whether there is a leader. That happens when no
  * member says that it is the leader, but a member that didn't answer might be.
  */
-export function unknownLeaderReason(observed: Observed): string | undefined {
+export function unknownLeaderReason(observed: ObservedState): string | undefined {
   const voters = allMembers(observed).filter(each => each.old !== undefined || each.isVoter)
   if (voters.some(({ answer }) => answer?.role === 'leader')) return undefined
   const silent = voters.filter(({ answer }) => answer === undefined)
   const isFollowed = voters.some(({ answer }) => answer?.role === 'follower' && answer.isServing)
-  const areQuorum = silent.filter(each => each.isReady).length >= quorumOf(voters.length)
+  const areQuorum = silent.filter(each => each.isReady).length >= quorumSize(voters.length)
   const names = silent.map(each => each.name).join(', ')
   const mayLead = silent.length > 0 && (isFollowed || areQuorum)
   const unknown = mayLead ? `the leader is unknown: ${names} did not answer in time` : undefined
   return unreachableReason(observed) ?? unknown
 }
 
-function noLeaderReason(observed: Observed): string {
+function noLeaderReason(observed: ObservedState): string {
   const unreachable = unknownLeaderReason(observed)
   if (unreachable !== undefined) return unreachable
   const leaders = allMembers(observed).filter(pod => pod.answer?.role === 'leader')
@@ -150,7 +156,7 @@ function noLeaderReason(observed: Observed): string {
 }
 
 function unsettledReason(
-  observed: Observed,
+  observed: ObservedState,
   id: PeerId,
   leader: Leader,
   committed: Membership,
@@ -185,12 +191,12 @@ export function problemSuffix(pod: ObservedMember): string {
   return pod.problem === undefined ? '' : `: ${pod.problem}`
 }
 
-function tickMs(observed: Observed): number {
+function tickMs(observed: ObservedState): number {
   const { tickTime } = DEFAULT_TIMES
   const configured = Number(observed.cluster.spec.config['tickTime'] ?? tickTime)
   return Number.isFinite(configured) && configured > 0 ? configured : tickTime
 }
 
-function closed(message: string): Gate {
+function closed(message: string): ChangeGate {
   return { isSettled: false, message }
 }

@@ -8,20 +8,20 @@
  * the labels would refuse that update, and the StatefulSet would never finish deleting.
  */
 import { KINDS } from '../api/kinds.ts'
-import { canonical } from '../api/manifest.ts'
+import { canonicalJson } from '../api/manifest.ts'
 import { Annotation, givenLabels, givenLabelsRecord } from '../desired/labels.ts'
 import type { UnlabelledObject } from '../ports/observed.ts'
 import type { Step } from './steps.ts'
-import type { Rule } from './world.ts'
+import type { PlanRule } from './world.ts'
 
-export const labelObjects: Rule = ({ observed: { cluster, claims, objects, unlabelled } }) => {
+export const labelObjects: PlanRule = ({ observed: { cluster, claims, objects, unlabelled } }) => {
   const wanted = givenLabels(cluster.spec)
   const secrets = [...objects.values()].filter(
     each => each.kind === KINDS.secret.kind && each.controllerUid === cluster.meta.uid,
   )
   const kept = claims.filter(each => !each.isDeleting).map(each => ({ ...KINDS.claim, ...each }))
   const found = [...secrets, ...kept].find(
-    each => canonical(each.givenLabels ?? {}) !== canonical(wanted),
+    each => canonicalJson(each.givenLabels ?? {}) !== canonicalJson(wanted),
   )
   if (found === undefined) return unlabelled?.map(addMissing)[0]
   const { apiVersion, kind, name, uid } = found

@@ -4,32 +4,39 @@ import { claimedVolumes } from '../desired/pod.ts'
 import { serverLine } from '../desired/zoo-cfg.ts'
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
 import { spaceShortage } from './disk-space.ts'
 import type { Leader } from './gate.ts'
-import { isUnmarked } from './repair.ts'
-import { claimsOf, joinerOf, type Rule, reconfig, voterSetOf, wait } from './world.ts'
+import { isClaimUnmarked } from './repair.ts'
+import {
+  claimsOfVoter,
+  nextJoiningPod,
+  type PlanRule,
+  reconfigStep,
+  voterSetOf,
+  waitStep,
+} from './world.ts'
 
 /**
  * Makes a new pod a voter once it has all transactions. The pod starts as an observer, so that it
  * can't form a quorum of its own. Before the reconfiguration, the operator marks the pod's PVCs as
  * initialized. It would otherwise take the new voter for one that has lost its disk.
  */
-export const join: Rule = ({ observed, desired, gate }) => {
-  const joiner = joinerOf(observed)
+export const promoteToVoter: PlanRule = ({ observed, desired, gate }) => {
+  const joiner = nextJoiningPod(observed)
   if (joiner === undefined || !gate.isSettled) return undefined
   const { leader, voters } = gate
   const message = unsyncedReason(observed, joiner, leader)
-  if (message !== undefined) return wait('MemberSyncing', message)
+  if (message !== undefined) return waitStep('MemberSyncing', message)
   // If the new member lacks disk space, it must not become a voter yet. Later planning rules may
   // provide the space. If none does, `reportLittleRoom` reports the shortage.
   if (spaceShortage(observed, joiner) !== undefined) return undefined
-  const claims = claimsOf(observed, joiner.ordinal)
+  const claims = claimsOfVoter(observed, joiner.ordinal)
   if (claims.length < claimedVolumes(observed.cluster.spec).length) {
-    return wait('ClaimMissing', `some claims of ${joiner.name} do not exist yet`)
+    return waitStep('ClaimMissing', `some claims of ${joiner.name} do not exist yet`)
   }
-  const unmarked = claims.filter(isUnmarked)
+  const unmarked = claims.filter(isClaimUnmarked)
   if (unmarked.length > 0) {
     return {
       step: 'markInitialized',
@@ -41,7 +48,7 @@ export const join: Rule = ({ observed, desired, gate }) => {
   const host = `${joiner.name}.${memberDomain(desired.input)}`
   const joining = [serverLine(joiner.id, host, 'participant')]
   const change = `scaling from ${voters.length} to ${voters.length + 1} voters`
-  return reconfig(gate, { joining }, `${joiner.name} has synced: ${change}`)
+  return reconfigStep(gate, { joining }, `${joiner.name} has synced: ${change}`)
 }
 
 /**
@@ -49,7 +56,11 @@ export const join: Rule = ({ observed, desired, gate }) => {
  * confirm that the member is in sync. If the leader belongs to the old ensemble of a migration,
  * only the member is asked.
  */
-function unsyncedReason(observed: Observed, pod: ObservedPod, leader: Leader): string | undefined {
+function unsyncedReason(
+  observed: ObservedState,
+  pod: ObservedPod,
+  leader: Leader,
+): string | undefined {
   const { name, answer } = pod
   if (answer?.isServing !== true) return `${name} is not synced yet`
   if (isBehind(answer, leader.answer)) return `${name} is still catching up with ${leader.name}`
@@ -68,15 +79,15 @@ function countedBeside({ role }: MemberAnswer, { answer: { leader } }: Leader): 
   return role === 'observer' ? leader.syncedObservers : leader.syncedNonVotingFollowers
 }
 
-export const grow: Rule = ({ observed, desired, gate }) => {
+export const growVoters: PlanRule = ({ observed, desired, gate }) => {
   const set = voterSetOf(observed)
   const { spec } = observed.cluster
   if (set === undefined || !gate.isSettled || set.replicas >= spec.voters) return undefined
-  if (joinerOf(observed) !== undefined) return undefined
+  if (nextJoiningPod(observed) !== undefined) return undefined
   const next = set.replicas
   const name = `${set.name}-${next}`
-  if (claimsOf(observed, next).some(claim => claim.isDeleting)) {
-    return wait('ClaimDeleting', `the old claim of ${name} is still being deleted`)
+  if (claimsOfVoter(observed, next).some(claim => claim.isDeleting)) {
+    return waitStep('ClaimDeleting', `the old claim of ${name} is still being deleted`)
   }
   const objects = [desired.voterSet(next + 1, set.claimSizes)]
   return {

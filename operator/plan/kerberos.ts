@@ -3,21 +3,21 @@
  * between members takes three.
  */
 import { KERBEROS_STAGES, type KerberosSetup } from '../api/kerberos-setup.ts'
-import type { Observed, PodSetup } from '../ports/observed.ts'
+import type { ObservedState, PodSetup } from '../ports/observed.ts'
 import {
   isNewEnsemble,
-  type Rank,
-  rankAfter,
+  nextSwitchStage,
+  type SwitchStage,
   setupsInUse,
   waitForOldObservers,
 } from './member-tls.ts'
 import { keytabSecrets, missingSecret } from './tls-secrets.ts'
-import type { Rule } from './world.ts'
+import type { PlanRule } from './world.ts'
 
-const OFF: Rank = 0
-const REQUIRED: Rank = KERBEROS_STAGES.length
+const OFF: SwitchStage = 0
+const REQUIRED: SwitchStage = KERBEROS_STAGES.length
 
-function rankOf({ kerberos }: PodSetup): Rank {
+function rankOf({ kerberos }: PodSetup): SwitchStage {
   return kerberos?.members === undefined ? OFF : KERBEROS_STAGES.indexOf(kerberos.members.stage) + 1
 }
 
@@ -25,7 +25,7 @@ function rankOf({ kerberos }: PodSetup): Rank {
  * Returns the Kerberos settings for new pods. If the Secret that the spec names is missing, members
  * keep their current settings.
  */
-export function kerberosOf(observed: Observed): KerberosSetup | undefined {
+export function kerberosForNewPods(observed: ObservedState): KerberosSetup | undefined {
   const spec = observed.cluster.spec.kerberos
   const setups = setupsInUse(observed)
   const seen = setups.flatMap(each => each.kerberos ?? [])
@@ -37,7 +37,7 @@ export function kerberosOf(observed: Observed): KerberosSetup | undefined {
   // A change of the members' principal starts by turning off Kerberos between the members. They
   // keep the old keytab until Kerberos is off.
   const isKept = wanted?.members?.principal === principal
-  const rank = rankAfter(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
+  const rank = nextSwitchStage(observed, rankOf, principal !== undefined && isKept ? REQUIRED : OFF)
   const stage = KERBEROS_STAGES[rank - 1]
   const members = stage === undefined || principal === undefined ? undefined : { stage, principal }
   const files = members !== undefined && !isKept ? used : wanted
@@ -68,7 +68,7 @@ export function kerberosRoundText(
  * Reports observer pods that block the switch to or from Kerberos. These pods were left behind when
  * their ZkObservers resource was deleted. `reportOldObservers` does the same for TLS.
  */
-export const reportObserversWithoutKerberos: Rule = ({ observed, desired }) => {
+export const reportObserversWithoutKerberos: PlanRule = ({ observed, desired }) => {
   const { facts } = desired.input
   const text = STAGE_TEXTS[facts.kerberos?.members?.stage ?? 'off']
   const isWanted = observed.cluster.spec.kerberos?.members !== undefined

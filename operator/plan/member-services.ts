@@ -4,17 +4,17 @@
  */
 import type { Manifest } from '../api/manifest.ts'
 import type { MemberServices } from '../api/types.ts'
-import type { Desired } from '../desired/desired.ts'
+import type { DesiredState } from '../desired/desired.ts'
 import { names, ordinalOf, podName } from '../desired/names.ts'
-import { ofMember } from '../desired/services.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { applyOutdated, type Rule } from './world.ts'
+import { expandMemberPlaceholders } from '../desired/services.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { applyOutdated, type PlanRule } from './world.ts'
 
 /**
  * Gives each existing member a Service, if the spec asks for it, and removes the Services of other
  * members.
  */
-export const memberServices: Rule = ({ observed, desired }) => {
+export const memberServices: PlanRule = ({ observed, desired }) => {
   const wanted = wantedServices(observed, desired)
   const step = applyOutdated(observed, wanted)
   if (step !== undefined) return step
@@ -35,7 +35,10 @@ export const memberServices: Rule = ({ observed, desired }) => {
  * even if it was stopped or its StatefulSet was deleted, because recreated Services would get
  * different addresses.
  */
-export function wantedServices(observed: Observed, desired: Desired): readonly Manifest[] {
+export function wantedServices(
+  observed: ObservedState,
+  desired: DesiredState,
+): readonly Manifest[] {
   const voters = names.voters(observed.cluster.meta.name)
   const stopped = observed.sets.get(voters)?.replicas === 0 ? observed.cluster.spec.voters : 0
   return [
@@ -56,7 +59,7 @@ export function wantedServices(observed: Observed, desired: Desired): readonly M
  * Checks whether this is the Service of a single member. The name of such a Service is the pod's
  * name plus `-external`.
  */
-function isMemberService(observed: Observed, service: string): boolean {
+function isMemberService(observed: ObservedState, service: string): boolean {
   const suffix = names.member('')
   if (!service.endsWith(suffix)) return false
   const pod = service.slice(0, -suffix.length)
@@ -68,26 +71,26 @@ function isMemberService(observed: Observed, service: string): boolean {
 }
 
 /** The member's `host:port` for clients outside Kubernetes, or undefined while it has none. */
-export function externalAddress(observed: Observed, pod: ObservedPod): string | undefined {
+export function externalAddress(observed: ObservedState, pod: ObservedPod): string | undefined {
   const services = servicesOf(observed, pod)
   const found = observed.services.get(names.member(podName(pod.set, pod.ordinal)))
   if (services === undefined || found === undefined) return undefined
   const isNodePort = services.type === 'NodePort'
   const port = isNodePort ? found.nodePort : found.port
   const assigned = isNodePort ? pod.nodeAddress : found.address
-  const host = services.host === undefined ? assigned : ofMember(services.host, pod)
+  const host = services.host === undefined ? assigned : expandMemberPlaceholders(services.host, pod)
   if (host === undefined || port === undefined) return undefined
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-function servicesOf(observed: Observed, pod: ObservedPod): MemberServices | undefined {
+function servicesOf(observed: ObservedState, pod: ObservedPod): MemberServices | undefined {
   if (pod.isVoter) return observed.cluster.spec.memberServices
   return observed.pools.find(each => names.pool(each.meta.name) === pod.set)?.spec.memberServices
 }
 
 /** The connect string of these members, or undefined if none of them has an address. */
 export function externalEndpoint(
-  observed: Observed,
+  observed: ObservedState,
   pods: readonly ObservedPod[],
 ): string | undefined {
   const addresses = pods.flatMap(pod => externalAddress(observed, pod) ?? [])

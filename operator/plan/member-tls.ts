@@ -6,24 +6,24 @@
 
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
 import { names } from '../desired/names.ts'
-import type { Facts } from '../desired/settings.ts'
+import type { ObservedFacts } from '../desired/settings.ts'
 import { tlsSecrets } from '../desired/tls.ts'
-import type { Observed, ObservedStatefulSet, PodSetup } from '../ports/observed.ts'
+import type { ObservedState, ObservedStatefulSet, PodSetup } from '../ports/observed.ts'
 import { hasForeignSecret } from './certificates.ts'
-import { gate } from './gate.ts'
+import { checkChangeGate } from './gate.ts'
 import { missingSecret } from './tls-secrets.ts'
-import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
+import { isInitialized, type PlanRule, refusedStep, voterSetOf } from './world.ts'
 
 /**
  * How far a member has got on the way from plaintext (0) to TLS. Members at adjacent stages can
  * connect to each other.
  */
-export type Rank = number
+export type SwitchStage = number
 
-const PLAINTEXT: Rank = 0
-const REQUIRED: Rank = MEMBER_TLS_STAGES.length
+const PLAINTEXT: SwitchStage = 0
+const REQUIRED: SwitchStage = MEMBER_TLS_STAGES.length
 
-function rankOf(tls: MemberTls | undefined): Rank {
+function rankOf(tls: MemberTls | undefined): SwitchStage {
   return tls === undefined ? PLAINTEXT : MEMBER_TLS_STAGES.indexOf(tls.stage) + 1
 }
 
@@ -32,14 +32,17 @@ function rankOf(tls: MemberTls | undefined): Rank {
  * Certificates that the operator manages aren't used during a migration, because the old ensemble's
  * members can't trust the operator's CA.
  */
-function wantedTls({ cluster, migration }: Observed): Pick<MemberTls, 'secretName'> | undefined {
+function wantedTls({
+  cluster,
+  migration,
+}: ObservedState): Pick<MemberTls, 'secretName'> | undefined {
   const members = cluster.spec.tls?.members
   if (members?.secretName !== undefined) return { secretName: members.secretName }
   return members && !migration ? { secretName: names.managedTls(cluster.meta.name) } : undefined
 }
 
 /** Returns the TLS settings that new pods use between members, or undefined for plaintext. */
-export function memberTlsOf(observed: Observed): MemberTls | undefined {
+export function memberTlsOf(observed: ObservedState): MemberTls | undefined {
   const members = wantedTls(observed)
   const seen = setupsInUse(observed).map(each => each.memberTls)
   const isNew = isNewEnsemble(observed)
@@ -51,7 +54,8 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
   const secretName = isNew ? (members?.secretName ?? used) : (used ?? members?.secretName)
   if (secretName === undefined) return undefined
   const goal = goalOf(observed, seen.includes(undefined), secretName)
-  const stage = MEMBER_TLS_STAGES[rankAfter(observed, each => rankOf(each.memberTls), goal) - 1]
+  const stage =
+    MEMBER_TLS_STAGES[nextSwitchStage(observed, each => rankOf(each.memberTls), goal) - 1]
   return stage === undefined ? undefined : { stage, secretName }
 }
 
@@ -60,7 +64,7 @@ export function memberTlsOf(observed: Observed): MemberTls | undefined {
  * Terminating pods are left out, because a recreated cluster may still have many that belonged to
  * the deleted cluster.
  */
-export function setupsInUse(observed: Observed): readonly PodSetup[] {
+export function setupsInUse(observed: ObservedState): readonly PodSetup[] {
   return [...setsInUse(observed), ...observed.pods.filter(pod => !pod.isTerminating)]
 }
 
@@ -68,7 +72,7 @@ export function setupsInUse(observed: Observed): readonly PodSetup[] {
  * Checks whether the ensemble has yet to be created and no pod is ready. In that case, pods get
  * their final settings at once, instead of being switched in stages.
  */
-export function isNewEnsemble(observed: Observed): boolean {
+export function isNewEnsemble(observed: ObservedState): boolean {
   return !isInitialized(observed) && !observed.pods.some(pod => pod.isReady)
 }
 
@@ -76,10 +80,14 @@ export function isNewEnsemble(observed: Observed): boolean {
  * Returns the stage for new pods during a gradual switch to or from TLS or Kerberos between
  * members. `goal` is the stage at which the switch ends.
  */
-export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, goal: Rank): Rank {
+export function nextSwitchStage(
+  observed: ObservedState,
+  rank: (setup: PodSetup) => SwitchStage,
+  goal: SwitchStage,
+): SwitchStage {
   if (isNewEnsemble(observed) || isAlone(observed)) return goal
   const voters = observed.pods.filter(pod => pod.isVoter && !pod.isTerminating)
-  const isSettled = (): boolean => gate(observed).isSettled
+  const isSettled = (): boolean => checkChangeGate(observed).isSettled
   return nextRank(setupsInUse(observed).map(rank), voters.map(rank), goal, isSettled)
 }
 
@@ -87,7 +95,7 @@ export function rankAfter(observed: Observed, rank: (setup: PodSetup) => Rank, g
  * Returns the StatefulSets that have pods. An empty pool doesn't count, because its template is
  * updated before it gets any pods.
  */
-function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
+function setsInUse(observed: ObservedState): readonly ObservedStatefulSet[] {
   const voters = voterSetOf(observed)
   return [...observed.sets.values()].filter(set => set === voters || set.replicas > 0)
 }
@@ -97,7 +105,7 @@ function setsInUse(observed: Observed): readonly ObservedStatefulSet[] {
  * to the final stage, because it has no other member to stay compatible with, and each of its
  * restarts is an outage.
  */
-function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
+function isAlone({ cluster, pools, sets, pods }: ObservedState): boolean {
   const present = [...sets.values()].reduce((sum, set) => sum + set.replicas, 0)
   const isWanted = cluster.spec.voters === 1 && pools.every(each => each.spec.replicas === 0)
   return isWanted && present === 1 && pods.length <= 1
@@ -109,7 +117,7 @@ function isAlone({ cluster, pools, sets, pods }: Observed): boolean {
  * members use now. If the spec names a different Secret, members must return to plaintext before
  * they can use the new one.
  */
-function goalOf(observed: Observed, usesPlaintext: boolean, secretName: string): Rank {
+function goalOf(observed: ObservedState, usesPlaintext: boolean, secretName: string): SwitchStage {
   const members = wantedTls(observed)
   if (members === undefined) return PLAINTEXT
   const isMissing = missingSecret(observed, tlsSecrets({ members })) !== undefined
@@ -128,7 +136,7 @@ const STAGE_TEXTS: Readonly<Record<MemberTls['stage'] | 'plaintext', string>> = 
  * Returns a clause to append to the message about a pod's restart. The clause says how members use
  * TLS after the restart. It starts with a comma, and is empty if the TLS stage doesn't change.
  */
-export function roundText(before: MemberTls | undefined, next: MemberTls | undefined): string {
+export function tlsRoundText(before: MemberTls | undefined, next: MemberTls | undefined): string {
   const stage = next?.stage ?? 'plaintext'
   return stage === (before?.stage ?? 'plaintext') ? '' : `, with which ${STAGE_TEXTS[stage]}`
 }
@@ -139,7 +147,7 @@ export function roundText(before: MemberTls | undefined, next: MemberTls | undef
  * restart such observers, so the next stage of the switch never begins. Without this report, the
  * switch would look finished.
  */
-export const reportOldObservers: Rule = ({ observed, desired }) => {
+export const reportOldObservers: PlanRule = ({ observed, desired }) => {
   const { facts } = desired.input
   const text = STAGE_TEXTS[facts.memberTls?.stage ?? 'plaintext']
   const isWanted = wantedTls(observed) !== undefined
@@ -153,12 +161,12 @@ export const reportOldObservers: Rule = ({ observed, desired }) => {
  * pods. Otherwise the result is undefined.
  */
 export function waitForOldObservers(
-  observed: Observed,
+  observed: ObservedState,
   stageText: string,
   isWanted: boolean,
-  facts: Facts,
-  stageOf: (setup: Facts | PodSetup) => string | undefined,
-): ReturnType<Rule> {
+  facts: ObservedFacts,
+  stageOf: (setup: ObservedFacts | PodSetup) => string | undefined,
+): ReturnType<PlanRule> {
   if (stageOf(facts) === (isWanted ? 'required' : undefined)) return undefined
   const voters = voterSetOf(observed)
   const left = setsInUse(observed).find(
@@ -166,7 +174,7 @@ export function waitForOldObservers(
   )
   if (left === undefined) return undefined
   const message = `StatefulSet ${left.name}, which has no ZkObservers: delete it, or create them again`
-  return refused('ObserversLeft', `${stageText}; the change waits for ${message}`)
+  return refusedStep('ObserversLeft', `${stageText}; the change waits for ${message}`)
 }
 
 /**
@@ -174,11 +182,11 @@ export function waitForOldObservers(
  * the same stage and the ensemble is stable (`isSettled`).
  */
 function nextRank(
-  seen: readonly Rank[],
-  voters: readonly Rank[],
-  goal: Rank,
+  seen: readonly SwitchStage[],
+  voters: readonly SwitchStage[],
+  goal: SwitchStage,
   isSettled: () => boolean,
-): Rank {
+): SwitchStage {
   if (seen.length === 0) return goal
   const [least, most] = [Math.min(...seen), Math.max(...seen)]
   // Members can be more than one stage apart only if a user has changed a pod template, for example

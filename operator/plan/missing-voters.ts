@@ -4,15 +4,15 @@
  */
 import { formatTime } from '../api/time.ts'
 import { podName } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
-import { type Finding, yes } from './finding.ts'
-import { listed, refusedPod, voterSetOf } from './world.ts'
+import { type ConditionFinding, conditionTrue } from './finding.ts'
+import { joinWithAnd, refusedPod, voterSetOf } from './world.ts'
 
 /** Kubernetes normally creates a StatefulSet's missing pod within a second. */
 const CREATION_MS = 60_000
 
-function missingPods(observed: Observed): readonly string[] {
+function missingPods(observed: ObservedState): readonly string[] {
   const set = voterSetOf(observed)
   if (set === undefined) return []
   const all = Array.from({ length: set.replicas }, (_, ordinal) => podName(set.name, ordinal))
@@ -20,18 +20,18 @@ function missingPods(observed: Observed): readonly string[] {
 }
 
 /** Computes `status.voterMissingSince`. A pod that doesn't exist has no timestamps of its own. */
-export function voterMissingSince(observed: Observed): string | undefined {
+export function voterMissingSince(observed: ObservedState): string | undefined {
   if (missingPods(observed).length === 0) return undefined
   return observed.cluster.status.voterMissingSince ?? formatTime(observed.nowMs)
 }
 
 /** Returns the finding for the condition Degraded if a voter has had no pod for too long. */
-export function unreplacedVoters(observed: Observed): Finding | undefined {
+export function unreplacedVoters(observed: ObservedState): ConditionFinding | undefined {
   const [set, since] = [voterSetOf(observed), voterMissingSince(observed)]
   if (set === undefined || since === undefined) return undefined
   if (elapsedMs(observed, since) < CREATION_MS) return undefined
   const refusal = refusedPod(observed, set)
-  if (refusal !== undefined) return yes('MemberRefused', refusal)
-  const problem = `Kubernetes has not created ${listed(missingPods(observed))} since ${since}`
-  return yes('MemberMissing', `${problem}: see the events of StatefulSet ${set.name}`)
+  if (refusal !== undefined) return conditionTrue('MemberRefused', refusal)
+  const problem = `Kubernetes has not created ${joinWithAnd(missingPods(observed))} since ${since}`
+  return conditionTrue('MemberMissing', `${problem}: see the events of StatefulSet ${set.name}`)
 }

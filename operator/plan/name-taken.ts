@@ -4,24 +4,24 @@
  * Deleting the cluster would then delete that object too.
  */
 import { KINDS } from '../api/kinds.ts'
-import { keyOf, type Manifest, type ObjectKey, shortKey } from '../api/manifest.ts'
-import type { Desired } from '../desired/desired.ts'
+import { type Manifest, type ObjectKey, objectKeyOf, shortKey } from '../api/manifest.ts'
+import type { DesiredState } from '../desired/desired.ts'
 import { names, podName, volumeName } from '../desired/names.ts'
 import { claimedVolumes } from '../desired/pod.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { adoptionKeys, awaitOldEnsemble } from './adopt.ts'
 import { wantedServices } from './member-services.ts'
 import {
   hasMembers,
-  holderOf,
   isInitialized,
-  type Rule,
-  refused,
+  ownerOfName,
+  type PlanRule,
+  refusedStep,
   voterSetOf,
-  wait,
+  waitStep,
 } from './world.ts'
 
-export const nameTaken: Rule = ({ observed, desired }) => {
+export const nameTaken: PlanRule = ({ observed, desired }) => {
   const isRunning = isInitialized(observed) && hasMembers(observed)
   const keys = isRunning ? requiredKeys(observed, desired) : neededKeys(observed, desired)
   return awaitOldEnsemble(observed, keys) ?? reportTaken(observed, keys, 'nothing is changed')
@@ -32,30 +32,30 @@ export const nameTaken: Rule = ({ observed, desired }) => {
  * start without. This rule is one of the last to run, so that a conflict over a new Service or
  * observer pool doesn't delay the repair of a voter.
  */
-export const otherNameTaken: Rule = ({ observed, desired }) =>
+export const otherNameTaken: PlanRule = ({ observed, desired }) =>
   reportTaken(observed, neededKeys(observed, desired), 'it is not changed')
 
 function reportTaken(
-  observed: Observed,
+  observed: ObservedState,
   keys: readonly ObjectKey[],
   effect: string,
-): ReturnType<Rule> {
-  const other = keys.find(key => holderOf(observed, key) === 'other')
+): ReturnType<PlanRule> {
+  const other = keys.find(key => ownerOfName(observed, key) === 'other')
   if (other !== undefined) {
     const what = `${shortKey(other)} exists and does not belong to this cluster`
-    return refused('NameTaken', `${what}: ${effect}`)
+    return refusedStep('NameTaken', `${what}: ${effect}`)
   }
-  const left = keys.find(key => holderOf(observed, key) === 'earlier')
+  const left = keys.find(key => ownerOfName(observed, key) === 'earlier')
   if (left === undefined) return undefined
   const message = `${shortKey(left)} is being deleted with an earlier cluster or pool of this name`
-  return wait('ObjectDeleting', message)
+  return waitStep('ObjectDeleting', message)
 }
 
 /**
  * Returns all objects that the operator applies. Each StatefulSet has its current number of
  * replicas.
  */
-export function allObjects(observed: Observed, desired: Desired): readonly Manifest[] {
+export function allObjects(observed: ObservedState, desired: DesiredState): readonly Manifest[] {
   const voters = voterSetOf(observed)
   const replicas = voters?.replicas ?? observed.cluster.spec.voters
   return [
@@ -76,12 +76,12 @@ export function allObjects(observed: Observed, desired: Desired): readonly Manif
  * Returns the keys of all objects that the cluster needs, including the operator's Secret and the
  * PVCs of the voters.
  */
-export function neededKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
+export function neededKeys(observed: ObservedState, desired: DesiredState): readonly ObjectKey[] {
   const { restore } = desired
   const restoring =
     restore === undefined || hasMembers(observed) ? [] : [restore.account, restore.job]
   const keys = [
-    ...[...allObjects(observed, desired), ...restoring].map(keyOf),
+    ...[...allObjects(observed, desired), ...restoring].map(objectKeyOf),
     ...requiredKeys(observed, desired),
     ...adoptionKeys(observed),
     ...certificateKeys(observed),
@@ -89,13 +89,13 @@ export function neededKeys(observed: Observed, desired: Desired): readonly Objec
   return [...new Map(keys.map(key => [shortKey(key), key])).values()]
 }
 
-function certificateKeys({ certificates, cluster: { meta } }: Observed): readonly ObjectKey[] {
+function certificateKeys({ certificates, cluster: { meta } }: ObservedState): readonly ObjectKey[] {
   const secrets = certificates ? [names.managedCa(meta.name), names.managedTls(meta.name)] : []
   return secrets.map(name => ({ ...KINDS.secret, namespace: meta.namespace, name }))
 }
 
 /** The keys of objects without which no voter starts. */
-function requiredKeys(observed: Observed, desired: Desired): readonly ObjectKey[] {
+function requiredKeys(observed: ObservedState, desired: DesiredState): readonly ObjectKey[] {
   const { meta, spec } = observed.cluster
   const { namespace } = meta
   const set = names.voters(meta.name)
@@ -106,7 +106,7 @@ function requiredKeys(observed: Observed, desired: Desired): readonly ObjectKey[
   )
   const known = new Set(observed.claims.map(claim => claim.name))
   return [
-    ...desired.foundation.map(keyOf),
+    ...desired.foundation.map(objectKeyOf),
     { ...KINDS.statefulSet, namespace, name: set },
     { ...KINDS.secret, namespace, name: names.secret(meta.name) },
     ...claims.filter(name => !known.has(name)).map(name => ({ ...KINDS.claim, namespace, name })),

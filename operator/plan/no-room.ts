@@ -1,22 +1,25 @@
 /** Recognizes pods for which the nodes or a ResourceQuota have no room. */
 import type { ZkObservers } from '../api/objects.ts'
 import { names, podName } from '../desired/names.ts'
-import type { Footprint, Observed } from '../ports/observed.ts'
+import type { ObservedState, PodFootprint } from '../ports/observed.ts'
 
-export type Shortage = 'nodes' | 'quota'
+export type CapacityShortage = 'nodes' | 'quota'
 
 /**
  * Checks whether a pod's error message says that the nodes or a ResourceQuota have no room for the
  * pod. Kubernetes reports this only as text. Other causes, such as a taint or a storage quota,
  * don't count, because stopping another pod wouldn't fix them.
  */
-export function shortageIn(problem: string | undefined = ''): Shortage | undefined {
+export function capacityShortageIn(problem: string | undefined = ''): CapacityShortage | undefined {
   if (/Unschedulable: .*\d+ (Insufficient |Too many pods)/.test(problem)) return 'nodes'
   return /pods "[^"]+" is forbidden: exceeded quota/.test(problem) ? 'quota' : undefined
 }
 
 /** Why the member's pod doesn't run, or why it can't be created. */
-export function problemOf({ pods, refusedPods }: Observed, name: string): string | undefined {
+export function podStartProblem(
+  { pods, refusedPods }: ObservedState,
+  name: string,
+): string | undefined {
   const pod = pods.find(each => each.name === name)
   return pod === undefined ? refusedPods.get(name) : pod.problem
 }
@@ -25,10 +28,11 @@ export function problemOf({ pods, refusedPods }: Observed, name: string): string
  * Returns the names of the observer pods in this StatefulSet that are waiting for free capacity on
  * the nodes or in a ResourceQuota.
  */
-export function waitingForRoom(observed: Observed, set: string): readonly string[] {
+export function waitingForRoom(observed: ObservedState, set: string): readonly string[] {
   const length = observed.sets.get(set)?.replicas ?? 0
   const all = Array.from({ length }, (_, ordinal) => podName(set, ordinal))
-  const isWaiting = (name: string): boolean => shortageIn(problemOf(observed, name)) !== undefined
+  const isWaiting = (name: string): boolean =>
+    capacityShortageIn(podStartProblem(observed, name)) !== undefined
   // The StatefulSet controller stops creating pods as soon as Kubernetes refuses one. So no error
   // is reported for the missing pods with higher ordinals, but they are waiting too.
   const missing = all.filter(name => !observed.pods.some(pod => pod.name === name))
@@ -45,13 +49,16 @@ export function fixedReplicas({ spec }: ZkObservers): number {
  * Returns how many observers must be ready. An observer that the autoscaler has added doesn't count
  * while its pod is waiting for free capacity.
  */
-export function expectedReplicas(observed: Observed, pool: ZkObservers): number {
+export function expectedReplicas(observed: ObservedState, pool: ZkObservers): number {
   const waiting = waitingForRoom(observed, names.pool(pool.meta.name))
   return Math.max(fixedReplicas(pool), pool.spec.replicas - waiting.length)
 }
 
 /** Whether a new pod is sure to fit into the resources that become free when the old pod stops. */
-export function fitsInPlaceOf(next: Footprint | undefined, old: Footprint | undefined): boolean {
+export function fitsInPlaceOf(
+  next: PodFootprint | undefined,
+  old: PodFootprint | undefined,
+): boolean {
   if (next === undefined || next.nodeChoice !== old?.nodeChoice) return false
   return [...next.amounts].every(([key, amount]) => amount <= (old.amounts.get(key) ?? 0))
 }

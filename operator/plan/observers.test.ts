@@ -8,14 +8,14 @@ import type { DrainStatus } from '../api/types.ts'
 import { type AutoscalingStatus } from '../api/types.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
-import type { Observed, Unscheduled } from '../ports/observed.ts'
-import { autoscalingStatus, nextLookMs } from './autoscale.ts'
+import type { ObservedState, UnscheduledVoter } from '../ports/observed.ts'
+import { autoscalingStatus, nextAutoscaleCheckMs } from './autoscale.ts'
 import { clientGroups } from './demand.ts'
-import { drainOf, keptReplicas } from './drain-observers.ts'
+import { keptReplicas, planObserverDrain } from './drain-observers.ts'
 import { waitingForRoom } from './no-room.ts'
-import { autoscale, dynamicObservers, pools } from './observers.ts'
-import { rebalancings } from './rebalance.ts'
-import { reportHeldObservers, roll } from './roll.ts'
+import { applyObserverPools, autoscale, dynamicObservers } from './observers.ts'
+import { planRebalancing } from './rebalance.ts'
+import { reportHeldObservers, rollingRestart } from './roll.ts'
 import { awaitRoom, roomStatus } from './room.ts'
 import {
   APPLIED,
@@ -49,7 +49,7 @@ import {
 const DYNAMIC = { membership: 'Dynamic' }
 const IDLE = all(load('all', {}), answer('all', { connections: 0 }))
 const MI = 2 ** 20
-const unscheduled = (place: number, more: Partial<Unscheduled> = {}) => {
+const unscheduled = (place: number, more: Partial<UnscheduledVoter> = {}) => {
   const usual = { isNominated: false, isStranded: false, isConfined: false }
   return pod(place, { unscheduled: { ...usual, ...more } })
 }
@@ -67,7 +67,7 @@ const run = (replicas: number) => `run ${replicas} of p-observers`
 const ROOM = { voter: 'zk-2', situation: '', since: ago(0), time: ago(0) }
 
 test('a busy leader gets only a few new observers at a time', () => {
-  assertCases(stepOf(pools), [pool(1, { replicas: 9 }), IDLE], {
+  assertCases(stepOf(applyObserverPools), [pool(1, { replicas: 9 }), IDLE], {
     'an idle leader': [run(9), leaderAt(49, 32 * MI)],
     'a busy leader': [run(3), leaderAt(50, 32 * MI)],
     'a large tree': [run(2), leaderAt(50, 900 * MI)],
@@ -78,7 +78,7 @@ test('a busy leader gets only a few new observers at a time', () => {
 })
 
 test('observers stop after they have lost their clients and their entries', () => {
-  assertCases(stepOf(pools), [pool(3, { replicas: 1 }), IDLE], {
+  assertCases(stepOf(applyObserverPools), [pool(3, { replicas: 1 }), IDLE], {
     unused: [run(1)],
     'with a client': [run(2), answer(4, { connections: 1 })],
     listed: [run(3), config([1, 2, 3], [22])],
@@ -110,7 +110,7 @@ const footprint = (cpu: number) => ({
 })
 const CROWDED = all(renewed(6), noRoom(6), pod('all', footprint(1)))
 test('observers restart first, within maxUnavailable', () => {
-  assertCases(stepOf(roll), [rolling('1')], {
+  assertCases(stepOf(rollingRestart), [rolling('1')], {
     'the first': ['restart p-observers-0'],
     'a broken one first': ['restart p-observers-2', down(5)],
     'one is starting': ['wait ObserverStarting', renewed(3)],
@@ -139,8 +139,8 @@ const leaving = (connections: number, drain?: Partial<DrainStatus>) =>
     answer('all', { connections }),
   )
 const UNREADY = pod(4, { isReady: false })
-function drainRound(observed: Observed): string | undefined {
-  const found = drainOf(observed, observed.pools[0]!)
+function drainRound(observed: ObservedState): string | undefined {
+  const found = planObserverDrain(observed, observed.pools[0]!)
   return found?.sheds
     ?.map(each => `${each.percentage}% of ${each.pod}, ${found.status.roundsLeft} left`)
     .join()
@@ -182,7 +182,7 @@ const AUTOSCALED = pool(
 )
 const busy = (more: Partial<MemberLoad> = {}) => load('all', { utilizationPercent: 95, ...more })
 const EXEMPT = spec({ rebalanceClients: true, rebalanceExempt: 'EphemeralOwners' })
-function scaling(observed: Observed): unknown {
+function scaling(observed: ObservedState): unknown {
   const found = autoscalingStatus(observed, observed.pools[0]!)
   return found?.lastStep?.to ?? found?.reason
 }
@@ -235,7 +235,7 @@ test('a recorded step is carried out once', () => {
   })
 })
 
-const rebalancing = (observed: Observed) => rebalancings(observed, planOf(observed))?.[0]
+const rebalancing = (observed: ObservedState) => planRebalancing(observed, planOf(observed))?.[0]
 const begun =
   (seconds: number, state: string = 'Waiting'): Edit =>
   observed =>
@@ -310,7 +310,7 @@ test('autoscaled observers, and then the archiver, make room for a voter in a qu
 })
 
 test('only pods that are really starting hold back new observers', () => {
-  assertCases(stepOf(pools), [pool(1, { replicas: 9 }), IDLE, leaderAt(50, 32 * MI)], {
+  assertCases(stepOf(applyObserverPools), [pool(1, { replicas: 9 }), IDLE, leaderAt(50, 32 * MI)], {
     'not created yet': [run(2), noPod(3)],
     'without room': [run(3), noRoom(3)],
     late: [run(3), down(3, 9000)],
@@ -336,7 +336,7 @@ test('a draining observer leaves its Services, but stays in the configuration', 
     config([1, 2, 3], [20, 21]),
   )(HEALTHY)
   equal(stepOf(dynamicObservers)(observed), NOTHING)
-  partialDeepStrictEqual(drainOf(observed, observed.pools[0]!), {
+  partialDeepStrictEqual(planObserverDrain(observed, observed.pools[0]!), {
     isActive: true,
     sheds: [{ unreadySeconds: 30 }],
   })
@@ -345,7 +345,7 @@ test('a draining observer leaves its Services, but stays in the configuration', 
 test('observers hold up a restart only for a reason, which is reported', () => {
   const elsewhere = { footprint: { ...footprint(1).footprint, nodeChoice: 'other' } }
   assertCases(
-    stepOf(world => roll(world) ?? reportHeldObservers(world)),
+    stepOf(world => rollingRestart(world) ?? reportHeldObservers(world)),
     [pool(4, { maxUnavailable: '1' }), pod(3, { revision: 'old' })],
     {
       'one never stops': [
@@ -458,7 +458,7 @@ test('the baseline lasts from a step until its observers serve a calm load', () 
 })
 
 test('the autoscaler keeps its timers from pass to pass', () => {
-  const timers = (observed: Observed) => {
+  const timers = (observed: ObservedState) => {
     const found = autoscalingStatus(observed, observed.pools[0]!)
     return [found?.highSince, found?.lowSince]
   }
@@ -469,12 +469,16 @@ test('the autoscaler keeps its timers from pass to pass', () => {
 })
 
 test('the autoscaler looks again the sooner, the nearer its next step is', () => {
-  assertCases(observed => String(nextLookMs(observed, observed.pools[0]!)), [scaled(CPU)], {
-    'a step': ['100', JUDGING, busy()],
-    'high load': ['5000', busy()],
-    idle: ['10000'],
-    paused: ['Infinity', PAUSED],
-  })
+  assertCases(
+    observed => String(nextAutoscaleCheckMs(observed, observed.pools[0]!)),
+    [scaled(CPU)],
+    {
+      'a step': ['100', JUDGING, busy()],
+      'high load': ['5000', busy()],
+      idle: ['10000'],
+      paused: ['Infinity', PAUSED],
+    },
+  )
 })
 
 test('a new pool begins with minReplicas', () => {

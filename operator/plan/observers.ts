@@ -5,33 +5,33 @@ import type { Manifest } from '../api/manifest.ts'
 import type { DesiredPool } from '../desired/desired.ts'
 import { isPoolId, memberDomain, names, podName, voterId } from '../desired/names.ts'
 import { serverLine } from '../desired/zoo-cfg.ts'
-import type { Observed } from '../ports/observed.ts'
-import { dueStep } from './autoscale.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { dueScalingStep } from './autoscale.ts'
 import { keptReplicas, leavingPods } from './drain-observers.ts'
 import { problemSuffix, servingLeader } from './gate.ts'
 import { expectedReplicas } from './no-room.ts'
-import { isLate } from './repair.ts'
+import { isUnreadyTooLong } from './repair.ts'
 import { roomLimit } from './room.ts'
 import {
-  applicable,
   committedMember,
-  isStale,
-  listed,
+  isPodOutdated,
+  joinWithAnd,
   outdatedManifests,
-  type Rule,
-  reconfig,
-  refused,
+  type PlanRule,
+  reconfigStep,
   refusedPod,
-  wait,
+  refusedStep,
+  waitStep,
+  withoutTakenNames,
 } from './world.ts'
 
 /**
  * Sets a pool's replicas to the number that the autoscaler has chosen. It writes the same field as
  * `kubectl scale`.
  */
-export const autoscale: Rule = ({ observed }) => {
+export const autoscale: PlanRule = ({ observed }) => {
   for (const resource of observed.pools) {
-    const due = dueStep(observed, resource)
+    const due = dueScalingStep(observed, resource)
     if (due === undefined) continue
     return {
       step: 'scalePool',
@@ -50,7 +50,7 @@ export const autoscale: Rule = ({ observed }) => {
  * stop without waiting for other members. A single step applies all pools. With one step per pool,
  * a change that Kubernetes refuses would block the other pools.
  */
-export const pools: Rule = ({ observed, desired }) => {
+export const applyObserverPools: PlanRule = ({ observed, desired }) => {
   const all: Manifest[] = []
   const whys: string[] = []
   for (const pool of desired.pools) {
@@ -66,7 +66,7 @@ export const pools: Rule = ({ observed, desired }) => {
     // last applied manifest is unchanged and wouldn't reveal that.
     const isScaled = set !== undefined && set.replicas !== replicas
     const objects = isScaled
-      ? [...outdatedManifests(observed, pool.objects), ...applicable(observed, [wanted])]
+      ? [...outdatedManifests(observed, pool.objects), ...withoutTakenNames(observed, [wanted])]
       : outdatedManifests(observed, [...pool.objects, wanted])
     if (objects.length === 0) continue
     all.push(...objects)
@@ -76,7 +76,7 @@ export const pools: Rule = ({ observed, desired }) => {
         : `scaling observers ${name} from ${set?.replicas ?? 0} to ${replicas}`,
     )
   }
-  return all.length === 0 ? undefined : { step: 'apply', objects: all, message: listed(whys) }
+  return all.length === 0 ? undefined : { step: 'apply', objects: all, message: joinWithAnd(whys) }
 }
 
 /**
@@ -90,7 +90,7 @@ const TRANSFER_BYTES: number = 64 * 2 ** 20
  * Returns how many more observers may start now. The number is limited because each new observer
  * fetches the whole tree from the leader.
  */
-function allowedStarts(observed: Observed, set: string, now: number): number {
+function allowedStarts(observed: ObservedState, set: string, now: number): number {
   const load = servingLeader(observed)?.answer.load
   // If the leader doesn't answer, assume that it is busy. Take the size of the tree from any member
   // that answers, because followers report it too.
@@ -98,7 +98,8 @@ function allowedStarts(observed: Observed, set: string, now: number): number {
   const treeBytes = Math.max(1, ...observed.pods.map(pod => pod.answer?.load?.treeBytes ?? 0))
   if (!isBusy) return Number.POSITIVE_INFINITY
   const starting = observed.pods.filter(
-    pod => !pod.isVoter && !pod.isReady && pod.problem === undefined && !isLate(observed, pod),
+    pod =>
+      !pod.isVoter && !pod.isReady && pod.problem === undefined && !isUnreadyTooLong(observed, pod),
   )
   const missing = Math.max(0, now - observed.pods.filter(pod => pod.set === set).length)
   const atOnce = Math.max(1, Math.floor(TRANSFER_BYTES / treeBytes))
@@ -109,7 +110,7 @@ function allowedStarts(observed: Observed, set: string, now: number): number {
  * Returns how many replicas a pool's StatefulSet should have now. In a scale-down, an observer's
  * pod is kept until its clients have been drained and it has left the ensemble's configuration.
  */
-function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): number {
+function poolReplicas(observed: ObservedState, { pool }: DesiredPool, now: number): number {
   const { meta, spec } = pool.resource
   if (spec.replicas >= now) {
     return Math.min(spec.replicas, now + allowedStarts(observed, names.pool(meta.name), now))
@@ -128,7 +129,7 @@ function poolReplicas(observed: Observed, { pool }: DesiredPool, now: number): n
  * Updates the observers in the ensemble's configuration. It first removes all leaving observers
  * with one reconfig, and then adds all joining observers with a second reconfig.
  */
-export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
+export const dynamicObservers: PlanRule = ({ observed, desired, gate }) => {
   if (!gate.isSettled) return undefined
   const wanted = new Set<number>()
   const joining: string[] = []
@@ -161,19 +162,23 @@ export const dynamicObservers: Rule = ({ observed, desired, gate }) => {
       // have started when its pool still had `membership: Dynamic`. With that setting, a member
       // becomes a follower if the configuration no longer lists it.
       const pod = observed.pods.find(each => each.id === member.id)
-      return pod === undefined || !isStale(observed, pod)
+      return pod === undefined || !isPodOutdated(observed, pod)
     })
     .map(member => member.id)
   if (leaving.length > 0) {
-    const message = `removing observers ${listed(leaving.map(String))} from the configuration`
-    return reconfig(gate, { leaving }, message)
+    const message = `removing observers ${joinWithAnd(leaving.map(String))} from the configuration`
+    return reconfigStep(gate, { leaving }, message)
   }
   if (joining.length === 0) return undefined
   const who = joining.map(line => line.slice('server.'.length, line.indexOf('=')))
-  return reconfig(gate, { joining }, `adding observers ${listed(who)} to the configuration`)
+  return reconfigStep(
+    gate,
+    { joining },
+    `adding observers ${joinWithAnd(who)} to the configuration`,
+  )
 }
 
-function isOfVoterSet({ cluster }: Observed, id: number): boolean {
+function isOfVoterSet({ cluster }: ObservedState, id: number): boolean {
   return id >= voterId(cluster, 0) && id < voterId(cluster, VOTERS_MAX)
 }
 
@@ -181,7 +186,7 @@ function isOfVoterSet({ cluster }: Observed, id: number): boolean {
  * Waits until the observers are ready. The other rules don't wait for observers, but the cluster
  * doesn't match its spec without them.
  */
-export const observersReady: Rule = ({ observed, desired }) => {
+export const observersReady: PlanRule = ({ observed, desired }) => {
   for (const { pool } of desired.pools) {
     const { meta, spec } = pool.resource
     const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
@@ -190,16 +195,16 @@ export const observersReady: Rule = ({ observed, desired }) => {
     if (ready.length >= expected && pods.length <= spec.replicas) continue
     const leaving = leavingPods(observed, pool.resource).map(pod => pod.name)
     if (keptReplicas(observed, pool.resource) > spec.replicas) {
-      return wait('ObserversDraining', `moving clients away from ${listed(leaving)}`)
+      return waitStep('ObserversDraining', `moving clients away from ${joinWithAnd(leaving)}`)
     }
     const count = `${ready.length} of ${spec.replicas} observers of ${meta.name} are ready`
     const set = observed.sets.get(names.pool(meta.name))
     const refusal = set && pods.length < expected ? refusedPod(observed, set) : undefined
-    if (refusal !== undefined) return refused('ObserverRefused', `${count}: ${refusal}`)
-    const late = pods.find(pod => !pod.isReady && isLate(observed, pod))
+    if (refusal !== undefined) return refusedStep('ObserverRefused', `${count}: ${refusal}`)
+    const late = pods.find(pod => !pod.isReady && isUnreadyTooLong(observed, pod))
     return late === undefined
-      ? wait('ObserversStarting', count)
-      : refused(
+      ? waitStep('ObserversStarting', count)
+      : refusedStep(
           'ObserverNotReady',
           `${count}: ${late.name} does not become ready${problemSuffix(late)}`,
         )

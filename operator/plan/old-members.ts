@@ -4,9 +4,9 @@
  * know, so the operator has to report those settings.
  */
 import type { MemberAnswer } from '../ports/ensemble-api.ts'
-import type { Observed } from '../ports/observed.ts'
-import { isOlder } from './versions.ts'
-import { listed, type Rule, refused } from './world.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { isOlderVersion } from './versions.ts'
+import { joinWithAnd, type PlanRule, refusedStep } from './world.ts'
 
 /**
  * The version that we assign to one early development build. That build reports itself as 0.2.0,
@@ -14,7 +14,7 @@ import { listed, type Rule, refused } from './world.ts'
  */
 const EARLY_0_2 = '0.1.99'
 
-type Fields = (observed: Observed) => Readonly<Record<string, unknown>>
+type Fields = (observed: ObservedState) => Readonly<Record<string, unknown>>
 
 /**
  * Lists the spec fields that each version of the members' image has introduced. Each entry is a
@@ -47,22 +47,24 @@ function isBefore(answer: MemberAnswer | undefined, since: string): boolean {
   const version = /-zkcluster-(\d+\.\d+\.\d+)/.exec(answer?.version ?? '')?.[1]
   if (version === undefined) return false
   const isEarly = version === '0.2.0' && answer?.hasClientBudget !== true
-  return isOlder(`zkcluster:${isEarly ? EARLY_0_2 : version}`, `zkcluster:${since}`)
+  return isOlderVersion(`zkcluster:${isEarly ? EARLY_0_2 : version}`, `zkcluster:${since}`)
 }
 
 /** Describes the fields that are set but that some members don't support, if there are any. */
-export function unsupportedFields(observed: Observed): string | undefined {
+export function unsupportedFields(observed: ObservedState): string | undefined {
   const problems = Object.entries(NEEDS).flatMap(([since, fields]) => {
     const used = Object.entries(fields(observed)).flatMap(([name, value]) => (value ? [name] : []))
     const old = observed.pods.filter(({ answer }) => isBefore(answer, since))
     if (used.length === 0 || old.length === 0) return []
-    return [`the image of ${listed(old.map(pod => pod.name))} is too old for ${listed(used)}`]
+    return [
+      `the image of ${joinWithAnd(old.map(pod => pod.name))} is too old for ${joinWithAnd(used)}`,
+    ]
   })
   if (problems.length === 0) return undefined
   return `${problems.join('; ')}. Upgrade the members to the operator's version, or remove the setting`
 }
 
-export const reportOldMembers: Rule = ({ observed }) => {
+export const reportOldMembers: PlanRule = ({ observed }) => {
   const message = unsupportedFields(observed)
-  return message === undefined ? undefined : refused('MemberTooOld', message)
+  return message === undefined ? undefined : refusedStep('MemberTooOld', message)
 }

@@ -3,18 +3,18 @@
  * read the password from a Secret when they start. If that Secret is deleted and created again, the
  * leader doesn't know the new password until it restarts.
  */
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { servingLeader } from './gate.ts'
-import { isLate, lostDisks } from './repair.ts'
-import { victim } from './shrink.ts'
-import { type Rule, refused } from './world.ts'
+import { isUnreadyTooLong, lostDisks } from './repair.ts'
+import { nextVoterToRemove } from './shrink.ts'
+import { type PlanRule, refusedStep } from './world.ts'
 
 /**
  * Wraps a rule that sends requests to the leader, so that the rule runs only if the leader knows
  * the operator's current password. If the leader doesn't know it, a separate rule (`roll`) restarts
  * the leader.
  */
-export function whenPasswordKnown(rule: Rule): Rule {
+export function whenPasswordKnown(rule: PlanRule): PlanRule {
   return world => (unknownPasswordReason(world.observed) === undefined ? rule(world) : undefined)
 }
 
@@ -25,19 +25,22 @@ export function whenPasswordKnown(rule: Rule): Rule {
  * healthy. Restarting the leader while the broken voter is down may cost the quorum, so an
  * administrator must decide when to do it.
  */
-export const passwordNeeded: Rule = ({ observed }) => {
+export const passwordNeeded: PlanRule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
   if (message === undefined) return undefined
   const [lost] = lostDisks(observed)
   if (lost !== undefined)
-    return refused('PasswordUnknown', `${lost.name} lost its disk; ${message}`)
-  const dead = victim(observed)
+    return refusedStep('PasswordUnknown', `${lost.name} lost its disk; ${message}`)
+  const dead = nextVoterToRemove(observed)
   if (dead === undefined || ('isReady' in dead && !isStuck(observed, dead))) return undefined
-  return refused('PasswordUnknown', `${dead.name} is to be removed, and is not ready; ${message}`)
+  return refusedStep(
+    'PasswordUnknown',
+    `${dead.name} is to be removed, and is not ready; ${message}`,
+  )
 }
 
-function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean {
-  return !pod.isReady && isLate(observed, pod)
+function isStuck(observed: ObservedState, pod: Parameters<typeof isUnreadyTooLong>[1]): boolean {
+  return !pod.isReady && isUnreadyTooLong(observed, pod)
 }
 
 /**
@@ -45,12 +48,12 @@ function isStuck(observed: Observed, pod: Parameters<typeof isLate>[1]): boolean
  * fixes that by restarting the leader. This rule is for clusters in which only administrators
  * restart members.
  */
-export const passwordUnknown: Rule = ({ observed }) => {
+export const passwordUnknown: PlanRule = ({ observed }) => {
   const message = unknownPasswordReason(observed)
-  return message === undefined ? undefined : refused('PasswordUnknown', message)
+  return message === undefined ? undefined : refusedStep('PasswordUnknown', message)
 }
 
-function unknownPasswordReason(observed: Observed): string | undefined {
+function unknownPasswordReason(observed: ObservedState): string | undefined {
   const leader = servingLeader(observed)
   // During a migration, the leader may be a member of the old ensemble. It doesn't need the
   // operator's password, because the operator logs in to it with separate credentials.

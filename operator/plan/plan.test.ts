@@ -4,18 +4,18 @@ import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Zxid } from '../../lib/wire/ids.ts'
 import { Annotation } from '../desired/labels.ts'
-import type { Observed, ObservedService } from '../ports/observed.ts'
+import type { ObservedService, ObservedState } from '../ports/observed.ts'
 import { type ObservedLogins } from '../ports/observed.ts'
-import { findings } from './conditions.ts'
-import { firstQuorum, voterSet } from './create.ts'
+import { conditionFindings } from './conditions.ts'
+import { applyVoterStatefulSet, awaitFirstQuorum } from './create.ts'
 import { extraServices } from './extra-services.ts'
 import { externalEndpoint, memberServices } from './member-services.ts'
 import { unsupportedFields } from './old-members.ts'
-import { prune } from './prune.ts'
-import { recover, recoveryStatus } from './recover.ts'
+import { pruneConfigMaps } from './prune.ts'
+import { applyRequestedRecovery, recoveryStatus } from './recover.ts'
 import { restartUnreadyFirst } from './repair.ts'
-import { roll } from './roll.ts'
-import { stop } from './stop.ts'
+import { rollingRestart } from './roll.ts'
+import { stopCluster } from './stop.ts'
 import {
   APPLIED,
   all,
@@ -176,7 +176,7 @@ test('objects of others are never taken over', () => {
 
 const OLD_MAP = 'zk-config-old'
 test('only unused configurations are removed', () => {
-  assertCases(stepOf(prune), [object(`ConfigMap/${OLD_MAP}`)], {
+  assertCases(stepOf(pruneConfigMaps), [object(`ConfigMap/${OLD_MAP}`)], {
     unused: [`remove ${OLD_MAP}`],
     'a pod mounts it': [NOTHING, pod(2, { configMaps: [OLD_MAP] })],
     'a template mounts it': [NOTHING, set({ configMaps: [OLD_MAP] })],
@@ -234,8 +234,8 @@ test('the external address fits the type of Service', () => {
   )
 })
 
-const condition = (type: string) => (observed: Observed) => {
-  const found = findings(observed, planOf(observed), undefined).get(type)
+const condition = (type: string) => (observed: ObservedState) => {
+  const found = conditionFindings(observed, planOf(observed), undefined).get(type)
   return `${found?.status} ${found?.reason}`
 }
 test('FaultTolerant counts synced voters', () => {
@@ -321,7 +321,7 @@ const logins = (change: Partial<ObservedLogins>) =>
       },
     }),
   )
-const decision = (observed: Observed) => brief(planOf(APPLIED(observed)).step)
+const decision = (observed: ObservedState) => brief(planOf(APPLIED(observed)).step)
 
 test('a change waits for the password and the Secrets that it needs', () => {
   assertCases(decision, [DEADLINE], {
@@ -438,7 +438,7 @@ test('a change that cannot proceed says why', () => {
 
 test('a refusal may be skipped only for steps that repairs do not need', () => {
   const changed = (key: string) => object(key, { applied: 'other' })
-  const skippable = (observed: Observed) => {
+  const skippable = (observed: ObservedState) => {
     const { rule, isSkippable } = planOf(observed)
     return isSkippable ? rule : NOTHING
   }
@@ -473,7 +473,7 @@ test('a step carries the versions that it was decided on', () => {
 
 test('the ensemble exists once all wanted voters serve', () => {
   assertCases(
-    stepOf(firstQuorum),
+    stepOf(awaitFirstQuorum),
     [
       status({ initialized: false }),
       set({ isMarkedInitialized: false }),
@@ -505,7 +505,7 @@ test('the ensemble exists once all wanted voters serve', () => {
 })
 
 test('the set has a pod for each voter that can start', () => {
-  assertCases(stepOf(voterSet), [set({ replicas: 1 })], {
+  assertCases(stepOf(applyVoterStatefulSet), [set({ replicas: 1 })], {
     'a voter without a disk': ['run 3 of zk', seen({ claims: [] })],
     'no leader, and one has left': ['run 2 of zk', LEADERLESS, claim(2, { leftAt: '0x1' })],
     'a voter from elsewhere': ['run 3 of zk', config([1, 2, 3, 19])],
@@ -532,7 +532,7 @@ test('an outdated voter that answers gets time to find a leader', () => {
 
 test('a canary on a node with a fast clock is timed by the start of the upgrade', () => {
   assertCases(
-    stepOf(roll),
+    stepOf(rollingRestart),
     [
       spec({ update: { canarySeconds: 90 } }),
       stale(0),
@@ -587,7 +587,7 @@ test('a changed selector is restored only on a Service that the cluster owns', (
 
 test('a stop follows whenDeleted, and covers pods without a set', () => {
   assertCases(
-    observed => stepOf(stop)(APPLIED(observed)),
+    observed => stepOf(stopCluster)(APPLIED(observed)),
     [STOPPED, claim(1, { ownerUid: 'set' })],
     {
       Retain: ['keepClaim data-zk-1'],
@@ -616,6 +616,6 @@ test("a recovery carries the member's own token, and keeps only voters that its 
   )
   const lost = all(LEADERLESS, ...disks)(HEALTHY)
   const decided = spec({ recover: { member: 'zk-1', token: recoveryStatus(lost)!.token } })(lost)
-  const step = recover(worldOf(decided))
+  const step = applyRequestedRecovery(worldOf(decided))
   deepEqual(step?.step === 'recover' && [step.token, step.voters], ['of 2', [1, 2]])
 })

@@ -1,65 +1,65 @@
 /** Decides the next step. Read this file first. */
 
-import type { Desired } from '../desired/desired.ts'
+import type { DesiredState } from '../desired/desired.ts'
 import { beginMigration, migrate, reportLateMigration, reportMigration } from '../migration/plan.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
 import { awaitLogins, reportAuth } from './auth.ts'
-import { archiver, endLingeringRestore, restoreBackup } from './backups.ts'
-import { awaitCertificates, certificates, reportCertificates } from './certificates.ts'
+import { endLingeringRestore, restoreBackup, startArchiver } from './backups.ts'
+import { awaitCertificates, manageCertificates, reportCertificates } from './certificates.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
 import {
   admitClients,
+  applyExtraObjects,
+  applyPrerequisites,
+  applyVoterStatefulSet,
   awaitEarlierCluster,
-  credentials,
+  awaitFirstQuorum,
   deleteUnboundClaims,
-  deleting,
-  extras,
-  firstQuorum,
-  foundation,
-  markSet,
-  paused,
+  ensureCredentials,
+  haltWhileDeleting,
+  haltWhilePaused,
+  markStatefulSetInitialized,
   refuseMovedLog,
-  voterSet,
 } from './create.ts'
-import { reportLittleRoom } from './disk-space.ts'
+import { reportLowDiskSpace } from './disk-space.ts'
 import { extraServices, reportForeignServices } from './extra-services.ts'
-import { type Gate, gate } from './gate.ts'
+import { type ChangeGate, checkChangeGate } from './gate.ts'
 import { labelObjects } from './given-labels.ts'
-import { grow, join } from './grow.ts'
-import { configRefused, downgrade } from './held-values.ts'
+import { growVoters, promoteToVoter } from './grow.ts'
+import { configRefused, reportDowngrade } from './held-values.ts'
 import { reportObserversWithoutKerberos } from './kerberos.ts'
 import { memberServices } from './member-services.ts'
 import { reportOldObservers } from './member-tls.ts'
-import { beginMove, finishMove, reportHeldMove } from './move.ts'
+import { beginVolumeMove, finishVolumeMove, reportHeldVolumeMove } from './move.ts'
 import { nameTaken, otherNameTaken } from './name-taken.ts'
-import { autoscale, dynamicObservers, observersReady, pools } from './observers.ts'
+import { applyObserverPools, autoscale, dynamicObservers, observersReady } from './observers.ts'
 import { reportOldMembers } from './old-members.ts'
 import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './password.ts'
-import { prune } from './prune.ts'
-import { awaitDecision, holdSplit, recover } from './recover.ts'
+import { pruneConfigMaps } from './prune.ts'
+import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recover.ts'
 import {
+  awaitChangingMember,
   lostDisk,
   markServing,
-  oneAtATime,
   reportDeletedClaims,
   restartUnreadyFirst,
   waitUntilSettled,
 } from './repair.ts'
-import { restore } from './restore.ts'
+import { restoreFromVolumeSnapshot } from './restore.ts'
 import { awaitRestoredPods, awaitRestoredVoters } from './restored-pods.ts'
-import { awaitTemplate, drain, reportHeldObservers, roll } from './roll.ts'
-import { afterWithdrawal, awaitRoom } from './room.ts'
-import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
-import { SETTLED, type Step } from './steps.ts'
-import { reportHeldStop, stop } from './stop.ts'
+import { awaitTemplate, handOverOnNodeDrain, reportHeldObservers, rollingRestart } from './roll.ts'
+import { afterPendingPodsWithdrawn, awaitRoom } from './room.ts'
+import { cleanUpRemovedVoter, removeDeadVoter, removeDemotedVoter, shrinkVoters } from './shrink.ts'
+import { SETTLED_STEP, type Step } from './steps.ts'
+import { reportHeldStop, stopCluster } from './stop.ts'
 import { awaitSecrets, secretMissing, whenPodsCanStart } from './tls-secrets.ts'
-import { growClaims, recreateSet, restartToGrow, volumesGrown } from './volumes.ts'
+import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './volumes.ts'
 import {
   editedObjects,
   hasMembers,
-  listed,
-  type Rule,
+  joinWithAnd,
+  type PlanRule,
   setGenerations,
   voterSetOf,
 } from './world.ts'
@@ -71,17 +71,17 @@ interface Options {
    * happen until the user changes the spec, for example if a storage class can't expand volumes or
    * a port is taken.
    */
-  readonly skippable?: (observed: Observed) => boolean
+  readonly skippable?: (observed: ObservedState) => boolean
 }
 
 interface Entry extends Options {
-  readonly rule: Rule
+  readonly rule: PlanRule
   readonly runsInMigration: boolean
 }
 
 type Rules = Readonly<Record<string, Entry>>
 
-function always(rule: Rule, options: Options = {}): Entry {
+function always(rule: PlanRule, options: Options = {}): Entry {
   return { rule, runsInMigration: true, ...options }
 }
 
@@ -89,18 +89,18 @@ function always(rule: Rule, options: Options = {}): Entry {
  * Turns a rule off during a migration. Use it for rules which assume that every member belongs to
  * this cluster.
  */
-function outsideMigration(rule: Rule, options: Options = {}): Entry {
+function outsideMigration(rule: PlanRule, options: Options = {}): Entry {
   return { rule, runsInMigration: false, ...options }
 }
 
-function hasVoterSet(observed: Observed): boolean {
+function hasVoterSet(observed: ObservedState): boolean {
   return voterSetOf(observed) !== undefined
 }
 
 /** The rules that may stop the operator from changing anything at all. */
 const HANDS_OFF: Rules = {
-  deleting: always(deleting),
-  paused: always(paused),
+  deleting: always(haltWhileDeleting),
+  paused: always(haltWhilePaused),
   checkAdoptedClaims: always(checkAdoptedClaims),
   nameTaken: always(nameTaken),
   beginMigration: always(beginMigration),
@@ -108,17 +108,17 @@ const HANDS_OFF: Rules = {
 
 /** The rules that prepare the disks and objects which members need before they start. */
 const PREPARE: Rules = {
-  credentials: always(credentials),
-  certificates: outsideMigration(certificates, { skippable: hasMembers }),
+  credentials: always(ensureCredentials),
+  certificates: outsideMigration(manageCertificates, { skippable: hasMembers }),
   awaitEarlierCluster: always(awaitEarlierCluster),
   labelObjects: always(labelObjects, { skippable: hasMembers }),
   deleteUnboundClaims: always(deleteUnboundClaims),
   refuseMovedLog: always(refuseMovedLog),
-  restore: always(restore),
+  restore: always(restoreFromVolumeSnapshot),
   restoreBackup: always(restoreBackup),
-  foundation: always(foundation),
+  foundation: always(applyPrerequisites),
   endLingeringRestore: always(endLingeringRestore),
-  extras: always(extras, { skippable: hasMembers }),
+  extras: always(applyExtraObjects, { skippable: hasMembers }),
   awaitSecrets: always(awaitSecrets),
   awaitLogins: always(awaitLogins),
 }
@@ -128,10 +128,10 @@ const PREPARE: Rules = {
  * isn't stopped.
  */
 const CREATE: Rules = {
-  stop: always(stop),
-  voterSet: always(voterSet, { skippable: hasVoterSet }),
-  firstQuorum: always(firstQuorum),
-  markSet: always(markSet),
+  stop: always(stopCluster),
+  voterSet: always(applyVoterStatefulSet, { skippable: hasVoterSet }),
+  firstQuorum: always(awaitFirstQuorum),
+  markSet: always(markStatefulSetInitialized),
 }
 
 /**
@@ -143,8 +143,8 @@ const SERVE: Rules = {
   memberServices: always(memberServices, { skippable: hasVoterSet }),
   extraServices: always(extraServices, { skippable: hasVoterSet }),
   autoscale: outsideMigration(autoscale, { skippable: hasVoterSet }),
-  pools: outsideMigration(pools, { skippable: hasVoterSet }),
-  archiver: outsideMigration(archiver, { skippable: hasVoterSet }),
+  pools: outsideMigration(applyObserverPools, { skippable: hasVoterSet }),
+  archiver: outsideMigration(startArchiver, { skippable: hasVoterSet }),
 }
 
 /**
@@ -153,16 +153,16 @@ const SERVE: Rules = {
  */
 const REPAIR: Rules = {
   awaitRestoredVoters: always(awaitRestoredVoters),
-  recover: always(recover),
-  holdSplit: always(holdSplit),
+  recover: always(applyRequestedRecovery),
+  holdSplit: always(haltDuringSplitBrain),
   cleanUpRemovedVoter: always(cleanUpRemovedVoter),
-  shrinkDead: always(whenPasswordKnown(shrinkDead)),
-  removeDemoted: outsideMigration(whenPasswordKnown(removeDemoted)),
+  shrinkDead: always(whenPasswordKnown(removeDeadVoter)),
+  removeDemoted: outsideMigration(whenPasswordKnown(removeDemotedVoter)),
   markServing: always(markServing),
   annotateClaims: always(annotateClaims, { skippable: hasVoterSet }),
   markMoves: always(markMoves, { skippable: hasVoterSet }),
   renewClaimTemplates: always(renewClaimTemplates, { skippable: hasVoterSet }),
-  finishMove: outsideMigration(whenPodsCanStart(finishMove)),
+  finishMove: outsideMigration(whenPodsCanStart(finishVolumeMove)),
   growClaims: always(growClaims, { skippable: hasVoterSet }),
   restartToGrow: always(whenPodsCanStart(restartToGrow)),
   restartUnreadyFirst: always(whenPodsCanStart(restartUnreadyFirst)),
@@ -178,24 +178,24 @@ const SETTLE: Rules = {
   passwordNeeded: always(passwordNeeded),
   awaitDecision: always(awaitDecision),
   awaitRoom: always(awaitRoom),
-  oneAtATime: always(oneAtATime),
+  oneAtATime: always(awaitChangingMember),
   waitUntilSettled: always(waitUntilSettled),
   awaitCertificates: always(awaitCertificates),
 }
 
 /** The rules that change a settled ensemble, one member at a time. */
 const CHANGE: Rules = {
-  drain: always(whenPasswordKnown(drain)),
-  shrink: always(whenPasswordKnown(shrink)),
-  join: outsideMigration(whenPasswordKnown(join)),
-  grow: outsideMigration(whenPodsCanStart(grow)),
+  drain: always(whenPasswordKnown(handOverOnNodeDrain)),
+  shrink: always(whenPasswordKnown(shrinkVoters)),
+  join: outsideMigration(whenPasswordKnown(promoteToVoter)),
+  grow: outsideMigration(whenPodsCanStart(growVoters)),
   dynamicObservers: outsideMigration(whenPasswordKnown(dynamicObservers)),
-  recreateSet: always(recreateSet, { skippable: hasVoterSet }),
+  recreateSet: always(recreateStatefulSet, { skippable: hasVoterSet }),
   awaitRestoredPods: always(awaitRestoredPods),
-  roll: always(afterWithdrawal(whenPodsCanStart(roll))),
+  roll: always(afterPendingPodsWithdrawn(whenPodsCanStart(rollingRestart))),
   awaitTemplate: always(awaitTemplate),
-  beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginMove))),
-  prune: always(prune),
+  beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginVolumeMove))),
+  prune: always(pruneConfigMaps),
 }
 
 /**
@@ -212,12 +212,12 @@ const REPORT: Rules = {
   reportForeignServices: outsideMigration(reportForeignServices),
   reportOldObservers: always(reportOldObservers),
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
-  downgrade: always(downgrade),
+  downgrade: always(reportDowngrade),
   configRefused: always(configRefused),
   reportOldMembers: always(reportOldMembers),
   reportAuth: always(reportAuth),
-  reportLittleRoom: always(reportLittleRoom),
-  reportHeldMove: outsideMigration(reportHeldMove),
+  reportLittleRoom: always(reportLowDiskSpace),
+  reportHeldMove: outsideMigration(reportHeldVolumeMove),
   reportHeldObservers: outsideMigration(reportHeldObservers),
   observersReady: outsideMigration(observersReady),
   reportHeldStop: always(reportHeldStop),
@@ -239,13 +239,17 @@ export interface Plan {
   readonly rule: string
   /** True if the planner may move on to later rules in case the API server refuses this step. */
   readonly isSkippable: boolean
-  readonly desired: Desired
-  readonly gate: Gate
+  readonly desired: DesiredState
+  readonly gate: ChangeGate
 }
 
 /** Chooses the next step. `without` has the names of rules to skip. */
-export function plan(observed: Observed, desired: Desired, without: ReadonlySet<string>): Plan {
-  const world = { observed, desired, gate: gate(observed) }
+export function planNextStep(
+  observed: ObservedState,
+  desired: DesiredState,
+  without: ReadonlySet<string>,
+): Plan {
+  const world = { observed, desired, gate: checkChangeGate(observed) }
   for (const [name, { rule, runsInMigration, skippable }] of RULES) {
     if (without.has(name)) continue
     if (observed.migration !== undefined && !runsInMigration) continue
@@ -254,19 +258,19 @@ export function plan(observed: Observed, desired: Desired, without: ReadonlySet<
     const isSkippable = skippable?.(observed) === true
     return { step: withEdits(observed, step), rule: name, isSkippable, desired, gate: world.gate }
   }
-  return { step: SETTLED, rule: 'settled', isSkippable: false, desired, gate: world.gate }
+  return { step: SETTLED_STEP, rule: 'settled', isSkippable: false, desired, gate: world.gate }
 }
 
 /**
  * Adds to an `apply` step the list of objects whose manual edits it will overwrite. A Kubernetes
  * Event then tells the user that the edits are being undone.
  */
-function withEdits(observed: Observed, step: Step): Step {
+function withEdits(observed: ObservedState, step: Step): Step {
   if (step.step !== 'apply') return step
   const checked = { ...step, generations: setGenerations(observed) }
   const edited = editedObjects(observed, step.objects)
   if (edited.length === 0) return checked
   const what = edited.map(({ kind, name }) => `${kind} ${name}`)
-  const message = `changes to ${listed(what)} are being reverted: edit the ZkCluster instead`
+  const message = `changes to ${joinWithAnd(what)} are being reverted: edit the ZkCluster instead`
   return { ...checked, edited, message }
 }

@@ -3,9 +3,9 @@
  * mount after `kubectl rollout undo` are kept. The operator reverts such a rollback, but a voter
  * may start from the rolled-back template before that happens.
  */
-import type { Rule } from './world.ts'
+import type { PlanRule } from './world.ts'
 
-export const prune: Rule = ({ observed, desired }) => {
+export const pruneConfigMaps: PlanRule = ({ observed, desired }) => {
   if (observed.keptConfigMaps === undefined) return undefined
   const used = new Set<string>([desired.configName, ...observed.keptConfigMaps])
   for (const pod of observed.pods) for (const name of pod.configMaps) used.add(name)

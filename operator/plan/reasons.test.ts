@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url'
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), 'utf8')
 
 /** A reason is the first argument of these calls. */
-const REASON = /\b(?:refused|wait|yes|no|unknown|StepError)\(\s*'([A-Z]\w+)'/g
+const REASON =
+  /\b(?:refusedStep|waitStep|conditionTrue|conditionFalse|conditionUnknown|StepError)\(\s*'([A-Z]\w+)'/g
 
 test('conditions.md explains every reason', () => {
   const files = globSync(

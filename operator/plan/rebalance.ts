@@ -5,19 +5,24 @@
  * in `status.rebalance`.
  */
 
-import { defined } from '../../lib/base/defined.ts'
-import { EXEMPT_TEXT, OUTCOME_TEXTS, planRound, ROUND_PAUSE_MS } from '../../lib/base/rebalance.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
+import {
+  EXEMPT_SESSIONS_TEXT,
+  planRebalanceRound,
+  REBALANCE_OUTCOME_TEXTS,
+  ROUND_PAUSE_MS,
+} from '../../lib/base/rebalance.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
 import { mergedFindings, shouldHaveClients } from '../../lib/wire/slow-members.ts'
 import { formatTime } from '../api/time.ts'
 import type { RebalanceStatus } from '../api/types.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
 import { type ClientGroup, clientGroups, isOverloaded, movableConnections } from './demand.ts'
 import { leavingPods } from './drain-observers.ts'
 import type { Plan } from './plan.ts'
 import type { PodShed } from './steps.ts'
-import { isStale, voterPods } from './world.ts'
+import { isPodOutdated, voterPods } from './world.ts'
 
 export interface Rebalancing {
   readonly status: RebalanceStatus
@@ -49,7 +54,10 @@ const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on th
  * Returns the state of the rebalancing for each group of members behind one Service. Returns
  * undefined if `spec.rebalanceClients` is off.
  */
-export function rebalancings(observed: Observed, plan: Plan): readonly Rebalancing[] | undefined {
+export function planRebalancing(
+  observed: ObservedState,
+  plan: Plan,
+): readonly Rebalancing[] | undefined {
   const { cluster, migration } = observed
   if (!cluster.spec.rebalanceClients) return undefined
   // Rebalance even if the operator is still waiting for some observers, as long as it has nothing
@@ -71,18 +79,18 @@ export function rebalancings(observed: Observed, plan: Plan): readonly Rebalanci
  * leader. Rebalancing normally waits for a stable ensemble. It doesn't wait in this case, because
  * an overload is exactly when clients must move.
  */
-function isOnlyBusy(observed: Observed, { rule }: Plan): boolean {
+function isOnlyBusy(observed: ObservedState, { rule }: Plan): boolean {
   return (
     rule === 'waitUntilSettled' &&
     clientGroups(observed).some(isOverloaded) &&
     voterPods(observed).length === observed.cluster.spec.voters &&
-    !observed.pods.some(pod => isStale(observed, pod))
+    !observed.pods.some(pod => isPodOutdated(observed, pod))
   )
 }
 
 /** Whether the rebalancing has an outcome. */
-export function hasEnded({ state }: RebalanceStatus): boolean {
-  return Object.hasOwn(OUTCOME_TEXTS, state)
+export function hasRebalanceEnded({ state }: RebalanceStatus): boolean {
+  return Object.hasOwn(REBALANCE_OUTCOME_TEXTS, state)
 }
 
 function takesClients({ isReady, isTerminating, answer }: ObservedPod): boolean {
@@ -90,7 +98,7 @@ function takesClients({ isReady, isTerminating, answer }: ObservedPod): boolean 
 }
 
 function advance(
-  observed: Observed,
+  observed: ObservedState,
   group: ClientGroup,
   pods: readonly ObservedPod[],
   isSettled: boolean,
@@ -106,13 +114,17 @@ function advance(
   if (before?.podsHash !== base.podsHash) return { status: waiting, isActive: isSettled }
   const sinceMs = elapsedMs(observed, before.time)
   const isRetry = isSettled && sinceMs >= RETRY_MS && isOverloaded(group)
-  if (hasEnded(before) && !isRetry) return { status: before }
+  if (hasRebalanceEnded(before) && !isRetry) return { status: before }
   if (!isSettled) {
-    return { status: { ...waiting, time: before.time, ...defined({ progress: before.progress }) } }
+    return {
+      status: { ...waiting, time: before.time, ...omitUndefined({ progress: before.progress }) },
+    }
   }
   const findings = mergedFindings(observed.pods.flatMap(({ answer }) => answer?.slow ?? []))
   if (!pods.every(({ id }) => shouldHaveClients(id, findings))) {
-    return { status: hasEnded(before) ? before : { ...waiting, time: before.time, message: SLOW } }
+    return {
+      status: hasRebalanceEnded(before) ? before : { ...waiting, time: before.time, message: SLOW },
+    }
   }
   if (sinceMs < PAUSE_MS) return { status: before, isActive: true }
   const exemptsOwners = cluster.spec.rebalanceExempt === 'EphemeralOwners'
@@ -120,11 +132,15 @@ function advance(
     return { status: { ...waiting, time: before.time, message: TOO_OLD } }
   }
   const members = pods.map(pod => ({ id: pod.id, connections: movableConnections(observed, pod) }))
-  const decision = planRound(members, before.progress)
+  const decision = planRebalanceRound(members, before.progress)
   if ('outcome' in decision) {
     const { outcome } = decision
     const isMixed = outcome === 'NoEffect' && group.pools.some(({ spec }) => !spec.dedicated)
-    const message = [OUTCOME_TEXTS[outcome], isMixed && OWN_SERVICE, exemptsOwners && EXEMPT_TEXT]
+    const message = [
+      REBALANCE_OUTCOME_TEXTS[outcome],
+      isMixed && OWN_SERVICE,
+      exemptsOwners && EXEMPT_SESSIONS_TEXT,
+    ]
       .filter(Boolean)
       .join(' ')
     return { status: { ...base, state: outcome, message } }

@@ -8,7 +8,7 @@
  * The operator therefore needs no record of past recoveries, and can safely crash at any time.
  */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'
@@ -16,18 +16,18 @@ import { voterName } from '../desired/names.ts'
 import { goneMembers, reachedStage } from '../migration/progress.ts'
 import { oldMembersRemedy } from '../migration/split-remedy.ts'
 import type { DiskAnswer } from '../ports/ensemble-api.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { quorumOf, servingLeader } from './gate.ts'
-import { isUnmarked, lostText } from './repair.ts'
-import { splitText, TWO_ENSEMBLES } from './split.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { quorumSize, servingLeader } from './gate.ts'
+import { isClaimUnmarked, lostDisksText } from './repair.ts'
+import { splitBrainText, TWO_ENSEMBLES_REASON } from './split.ts'
 import {
   hasClaims,
   hasOldVoters,
   isInitialized,
+  joinWithAnd,
   knownVoters,
-  listed,
-  type Rule,
-  refused,
+  type PlanRule,
+  refusedStep,
   voterPods,
 } from './world.ts'
 
@@ -37,7 +37,7 @@ interface Candidate extends ObservedPod {
   readonly disk: DiskAnswer
 }
 
-export const recover: Rule = ({ observed }) => {
+export const applyRequestedRecovery: PlanRule = ({ observed }) => {
   const asked = observed.cluster.spec.recover
   const all = candidates(observed)
   if (asked === undefined || all.length === 0 || asked.token !== tokenOf(observed)) return undefined
@@ -72,17 +72,17 @@ function votersAfter(member: Candidate, all: readonly Candidate[]): readonly Pee
  * Blocks all changes while the members are split into two ensembles. No member is restarted or
  * removed, because it may hold the data that the administrator will choose.
  */
-export const holdSplit: Rule = ({ observed }) => {
+export const haltDuringSplitBrain: PlanRule = ({ observed }) => {
   const message = splitDecision(observed)
-  return message === undefined ? undefined : refused(TWO_ENSEMBLES, message)
+  return message === undefined ? undefined : refusedStep(TWO_ENSEMBLES_REASON, message)
 }
 
 /**
  * Describes how the members have split into two ensembles, and what to do about it. Returns
  * undefined if there is no split.
  */
-export function splitDecision(observed: Observed): string | undefined {
-  const what = splitText(observed)
+export function splitDecision(observed: ObservedState): string | undefined {
+  const what = splitBrainText(observed)
   if (what === undefined) return undefined
   const remedy = oldMembersRemedy(observed)
   return remedy === undefined ? `${what}; ${choiceText(observed)}` : `${what}. ${remedy}`
@@ -92,9 +92,9 @@ export function splitDecision(observed: Observed): string | undefined {
  * Waits for an administrator's decision. This rule comes after the rules for repairs that the
  * operator can make by itself.
  */
-export const awaitDecision: Rule = ({ observed }) => {
+export const awaitDecision: PlanRule = ({ observed }) => {
   const decision = neededDecision(observed)
-  return decision && refused(decision.reason, decision.message)
+  return decision && refusedStep(decision.reason, decision.message)
 }
 
 interface Decision {
@@ -106,12 +106,12 @@ interface Decision {
  * Returns the decision that an administrator has to make about whose data to keep. Returns
  * undefined if the ensemble serves clients, or will do so as soon as its members run.
  */
-export function neededDecision(observed: Observed): Decision | undefined {
+export function neededDecision(observed: ObservedState): Decision | undefined {
   if (!canRecover(observed)) return undefined
   if (servingLeader(observed) !== undefined) {
     const out = candidates(observed).filter(pod => pod.disk.isConflict)
     if (out.length === 0) return undefined
-    const what = `the ensemble lacks data of ${listed(out.map(pod => pod.name))}`
+    const what = `the ensemble lacks data of ${joinWithAnd(out.map(pod => pod.name))}`
     return { reason: 'WrongDisk', message: `${what}; ${choiceText(observed)}` }
   }
   const lost = lostQuorum(observed)
@@ -130,7 +130,7 @@ export function neededDecision(observed: Observed): Decision | undefined {
  * Returns a message that names the voters that have lost their disks. Returns undefined if the
  * remaining voters are still a quorum.
  */
-function lostQuorum(observed: Observed): string | undefined {
+function lostQuorum(observed: ObservedState): string | undefined {
   if (!hasClaims(observed)) return undefined
   // After a recovery, take the list of voters from the disk of the member whose data was chosen.
   // The list in the ConfigMap still names the former voters. It isn't updated until a leader is
@@ -141,18 +141,18 @@ function lostQuorum(observed: Observed): string | undefined {
   const voters = recovered?.disk.voters ?? knownVoters(observed).map(member => member.id)
   const lost = voters.filter(id => {
     const claims = observed.claims.filter(claim => claim.id === id)
-    return claims.length === 0 || claims.some(isUnmarked)
+    return claims.length === 0 || claims.some(isClaimUnmarked)
   })
   // `voters` is empty if the ZkCluster was recreated with existing disks, and the operator doesn't
   // know its voters yet. That doesn't mean that the quorum is lost.
-  if (voters.length === 0 || voters.length - lost.length >= quorumOf(voters.length))
+  if (voters.length === 0 || voters.length - lost.length >= quorumSize(voters.length))
     return undefined
   if (hasOldVoters(observed)) return 'the old voters are gone'
-  return lostText(lost.map(id => ({ name: voterName(observed.cluster, id) })))
+  return lostDisksText(lost.map(id => ({ name: voterName(observed.cluster, id) })))
 }
 
 /** Lists each distinct version of the data, with the command that chooses it. */
-function choiceText(observed: Observed): string {
+function choiceText(observed: ObservedState): string {
   const all = candidates(observed)
   const choices = all
     .filter(pod => all.find(each => hasSameHistory(pod, each)) === pod)
@@ -179,7 +179,7 @@ function historyOf(pod: Candidate): string {
   return `${ensembleId} ${epochRecovered} ${end}`
 }
 
-function ignoreReason(observed: Observed): string | undefined {
+function ignoreReason(observed: ObservedState): string | undefined {
   const asked = observed.cluster.spec.recover
   if (asked === undefined) return undefined
   const all = candidates(observed).map(pod => pod.name)
@@ -189,13 +189,13 @@ function ignoreReason(observed: Observed): string | undefined {
 }
 
 /** The status of a recovery, or undefined while the ensemble serves with all its members. */
-export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
+export function recoveryStatus(observed: ObservedState): RecoveryStatus | undefined {
   const disks = candidates(observed).map(pod => ({
     member: pod.name,
     serving: isServing(pod),
     znodes: pod.disk.znodes,
     zxid: zxidText(pod.disk),
-    ...defined({ lastWrite: pod.disk.lastWrite }),
+    ...omitUndefined({ lastWrite: pod.disk.lastWrite }),
     command: commandFor(observed, pod),
   }))
   return disks.length === 0 ? undefined : { token: tokenOf(observed), disks }
@@ -205,7 +205,7 @@ export function recoveryStatus(observed: Observed): RecoveryStatus | undefined {
  * Checks whether a recovery is possible. During a migration, it is impossible while members of the
  * old ensemble vote or lead, because a recovery would have to consider their disks too.
  */
-function canRecover(observed: Observed): boolean {
+function canRecover(observed: ObservedState): boolean {
   const { migration } = observed
   if (!isInitialized(observed) || oldMembersRemedy(observed) !== undefined) return false
   if (migration === undefined || !hasOldVoters(observed)) return true
@@ -218,7 +218,7 @@ function canRecover(observed: Observed): boolean {
   )
 }
 
-function candidates(observed: Observed): readonly Candidate[] {
+function candidates(observed: ObservedState): readonly Candidate[] {
   if (!canRecover(observed)) return []
   return voterPods(observed).filter(
     (pod): pod is Candidate => pod.disk !== undefined && pod.address !== undefined,
@@ -235,7 +235,7 @@ function candidates(observed: Observed): readonly Candidate[] {
  * `metadata.generation`, taken when the token first appears in the status. Setting `spec.recover`
  * raises the generation, so every later token differs from the one that was used.
  */
-function tokenOf(observed: Observed): string {
+function tokenOf(observed: ObservedState): string {
   const { meta, status } = observed.cluster
   const disks = candidates(observed).map(pod => [pod.id, historyOf(pod)])
   const start = `t${contentHash({ cluster: meta.uid, disks })}-`
@@ -243,7 +243,7 @@ function tokenOf(observed: Observed): string {
   return offered?.startsWith(start) === true ? offered : `${start}${meta.generation}`
 }
 
-function commandFor(observed: Observed, { name: member }: Candidate): string {
+function commandFor(observed: ObservedState, { name: member }: Candidate): string {
   const { name, namespace } = observed.cluster.meta
   const patch = JSON.stringify({ spec: { recover: { member, token: tokenOf(observed) } } })
   return `kubectl -n ${namespace} patch zkcluster ${name} --type=merge -p '${patch}'`

@@ -3,26 +3,26 @@
  * starting or stopping.
  */
 import { votersOf } from '../../lib/wire/config-string.ts'
-import { kubectl } from '../api/kubectl.ts'
+import { kubectlCommand } from '../api/kubectl.ts'
 import { names } from '../desired/names.ts'
-import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
-import { gate, problemSuffix, quorumOf, servingLeader } from './gate.ts'
+import type { ObservedClaim, ObservedPod, ObservedState } from '../ports/observed.ts'
+import { checkChangeGate, problemSuffix, quorumSize, servingLeader } from './gate.ts'
 import { growingClaims } from './volumes.ts'
 import {
-  claimsOf,
+  claimsOfVoter,
   hasClaims,
   isCommittedVoter,
   isInitialized,
-  isStale,
+  isPodOutdated,
+  joinWithAnd,
   knownVoters,
-  listed,
-  type Rule,
-  reconfig,
-  refused,
+  type PlanRule,
+  reconfigStep,
   refusedPod,
+  refusedStep,
   voterPods,
   voterSetOf,
-  wait,
+  waitStep,
 } from './world.ts'
 
 /**
@@ -30,11 +30,11 @@ import {
  * that when the voter joins, but may have missed it. The mark is certain to be right, because a
  * member that is configured as a voter never starts on an empty disk.
  */
-export const markServing: Rule = ({ observed }) => {
+export const markServing: PlanRule = ({ observed }) => {
   if (!hasClaims(observed)) return undefined
   for (const pod of voterPods(observed)) {
     if (!servesAsVoter(observed, pod)) continue
-    const claims = claimsOf(observed, pod.ordinal).filter(isUnmarked)
+    const claims = claimsOfVoter(observed, pod.ordinal).filter(isClaimUnmarked)
     if (claims.length === 0) continue
     const message = `${pod.name} serves and votes: its disk holds data of the ensemble`
     return { step: 'markInitialized', claims, set: undefined, message }
@@ -42,7 +42,7 @@ export const markServing: Rule = ({ observed }) => {
   return undefined
 }
 
-function servesAsVoter(observed: Observed, { id, answer }: ObservedPod): boolean {
+function servesAsVoter(observed: ObservedState, { id, answer }: ObservedPod): boolean {
   return answer?.isServing === true && answer.isVoting && isCommittedVoter(observed, id)
 }
 
@@ -51,7 +51,7 @@ function servesAsVoter(observed: Observed, { id, answer }: ObservedPod): boolean
  * data. That is the case if the claim has no such mark, or if its member has been removed from the
  * ensemble since the claim was marked.
  */
-export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
+export function isClaimUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
   return initialized === undefined || leftAt !== undefined
 }
 
@@ -61,7 +61,7 @@ export function isUnmarked({ initialized, leftAt }: ObservedClaim): boolean {
  * configuration first. The member then starts empty, and joins like a new one. Until the removal,
  * the member waits, because node/config/pod.ts doesn't start a configured voter on an empty disk.
  */
-export const lostDisk: Rule = ({ observed }) => {
+export const lostDisk: PlanRule = ({ observed }) => {
   const lost = lostDisks(observed)
   const [first] = lost
   if (first === undefined) return undefined
@@ -69,26 +69,26 @@ export const lostDisk: Rule = ({ observed }) => {
   // A lost disk can't be repaired without a quorum. The condition DataAtRisk reports that
   // situation.
   if (servingLeader(observed) === undefined || committed === undefined) return undefined
-  const message = lostText(lost)
+  const message = lostDisksText(lost)
   const voters = votersOf(committed).length
-  if (voters - lost.length < quorumOf(voters)) {
-    return refused('DiskLost', `${message}, which leaves no quorum`)
+  if (voters - lost.length < quorumSize(voters)) {
+    return refusedStep('DiskLost', `${message}, which leaves no quorum`)
   }
-  const open = gate(observed, new Set(lost.map(pod => pod.id)))
-  if (!open.isSettled) return wait('DiskLost', `${message}; the repair waits: ${open.message}`)
+  const open = checkChangeGate(observed, new Set(lost.map(pod => pod.id)))
+  if (!open.isSettled) return waitStep('DiskLost', `${message}; the repair waits: ${open.message}`)
   const remedy = 'removing it from the ensemble, so that it can rejoin and copy the data'
-  return reconfig(open, { leaving: [first.id] }, `${first.name} lost its disk: ${remedy}`)
+  return reconfigStep(open, { leaving: [first.id] }, `${first.name} lost its disk: ${remedy}`)
 }
 
 /**
  * Returns the pods of voters that seem to have lost their disk, because one of their
  * PersistentVolumeClaims isn't marked as holding data.
  */
-export function lostDisks(observed: Observed): readonly ObservedPod[] {
+export function lostDisks(observed: ObservedState): readonly ObservedPod[] {
   if (!hasClaims(observed) || !isInitialized(observed)) return []
   const voters = new Set(knownVoters(observed).map(each => each.id))
   return voterPods(observed).filter(pod => {
-    const claims = claimsOf(observed, pod.ordinal)
+    const claims = claimsOfVoter(observed, pod.ordinal)
     return (
       voters.has(pod.id) &&
       !servesAsVoter(observed, pod) &&
@@ -98,8 +98,8 @@ export function lostDisks(observed: Observed): readonly ObservedPod[] {
 }
 
 /** Names the voters that have lost their disks, as in `zk-1 lost its disk`. */
-export function lostText(pods: readonly { readonly name: string }[]): string {
-  return `${listed(pods.map(pod => pod.name))} lost ${pods.length === 1 ? 'its disk' : 'their disks'}`
+export function lostDisksText(pods: readonly { readonly name: string }[]): string {
+  return `${joinWithAnd(pods.map(pod => pod.name))} lost ${pods.length === 1 ? 'its disk' : 'their disks'}`
 }
 
 /**
@@ -107,13 +107,13 @@ export function lostText(pods: readonly { readonly name: string }[]): string {
  * voters are running. Kubernetes removes each of them when its pod stops. Returns undefined if
  * there are none.
  */
-export function deletedClaims(observed: Observed): string | undefined {
+export function deletedClaims(observed: ObservedState): string | undefined {
   const pods = new Set(voterPods(observed).map(pod => pod.ordinal))
   const deleted = observed.claims.filter(
-    claim => claim.isDeleting && !isUnmarked(claim) && pods.has(claim.ordinal),
+    claim => claim.isDeleting && !isClaimUnmarked(claim) && pods.has(claim.ordinal),
   )
   if (deleted.length === 0) return undefined
-  return `deleted claims disappear when their voters stop: ${listed(deleted.map(each => each.name))}`
+  return `deleted claims disappear when their voters stop: ${joinWithAnd(deleted.map(each => each.name))}`
 }
 
 /**
@@ -121,18 +121,18 @@ export function deletedClaims(observed: Observed): string | undefined {
  * rolling restart is pending. A rolling restart solves the problem anyway, because an affected
  * voter gets a new disk when it restarts.
  */
-export const reportDeletedClaims: Rule = ({ observed }) => {
+export const reportDeletedClaims: PlanRule = ({ observed }) => {
   const deleted = deletedClaims(observed)
   if (deleted === undefined) return undefined
   const set = names.voters(observed.cluster.meta.name)
-  const command = kubectl(
+  const command = kubectlCommand(
     observed.cluster.meta.namespace,
     'rollout',
     'restart',
     `statefulset/${set}`,
   )
   const message = `${deleted}; "${command}" gives one voter after the other a new disk with all data`
-  return refused('ClaimDeleting', message)
+  return refusedStep('ClaimDeleting', message)
 }
 
 /**
@@ -143,7 +143,7 @@ export const reportDeletedClaims: Rule = ({ observed }) => {
  * missing, or while a pod with the newer template is broken too. The rule must run before the rule
  * `lostDisk`, which would otherwise wait for the broken pod to become healthy.
  */
-export const restartUnreadyFirst: Rule = ({ observed }) => {
+export const restartUnreadyFirst: PlanRule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isTerminating)) return undefined
@@ -152,11 +152,11 @@ export const restartUnreadyFirst: Rule = ({ observed }) => {
   // nothing about whether the new template works.
   const waiting = new Set(lostDisks(observed))
   const isProven = voters
-    .filter(pod => !isStale(observed, pod) && !waiting.has(pod))
+    .filter(pod => !isPodOutdated(observed, pod) && !waiting.has(pod))
     .every(pod => pod.isReady || pod.answer !== undefined)
   if (!isProven) return undefined
   const broken = voters.find(
-    pod => !pod.isReady && isStale(observed, pod) && isBroken(observed, pod),
+    pod => !pod.isReady && isPodOutdated(observed, pod) && isBroken(observed, pod),
   )
   if (broken === undefined) return undefined
   return {
@@ -182,42 +182,45 @@ const FOLLOWS_MS = 60_000
  * With ephemeral storage, a restart loses the member's data. The pod then counts as broken only if
  * the other members are serving without it, or if it is the only voter.
  */
-function isBroken(observed: Observed, pod: ObservedPod): boolean {
+function isBroken(observed: ObservedState, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod
   if (answer?.isServing === true) return false
   const isSpare = servingLeader(observed) !== undefined || voterPods(observed).length === 1
   if (!isSpare && !hasClaims(observed)) return false
   if (answer === undefined) return true
-  return isSpare ? observed.nowMs - changedMs > FOLLOWS_MS : isLate(observed, pod)
+  return isSpare ? observed.nowMs - changedMs > FOLLOWS_MS : isUnreadyTooLong(observed, pod)
 }
 
 /**
  * Waits for any member that is restarting, starting or stopping, so that only one changes at a
  * time.
  */
-export const oneAtATime: Rule = ({ observed }) => {
+export const awaitChangingMember: PlanRule = ({ observed }) => {
   const set = voterSetOf(observed)
   const voters = voterPods(observed)
   const going = voters.find(pod => pod.isTerminating)
   if (going !== undefined)
-    return wait('MemberStopping', `${going.name} is stopping${problemSuffix(going)}`)
+    return waitStep('MemberStopping', `${going.name} is stopping${problemSuffix(going)}`)
   if (set !== undefined && voters.length < set.replicas) {
     const refusal = refusedPod(observed, set)
-    if (refusal !== undefined) return refused('MemberRefused', refusal)
-    return wait('MemberMissing', `${voters.length} of ${set.replicas} voters have a pod`)
+    if (refusal !== undefined) return refusedStep('MemberRefused', refusal)
+    return waitStep('MemberMissing', `${voters.length} of ${set.replicas} voters have a pod`)
   }
   const unready = voters.find(pod => !pod.isReady)
   if (unready === undefined) return undefined
-  return isLate(observed, unready)
-    ? refused('MemberNotReady', `${unready.name} does not become ready${problemSuffix(unready)}`)
-    : wait('MemberStarting', `${unready.name} is not ready yet${problemSuffix(unready)}`)
+  return isUnreadyTooLong(observed, unready)
+    ? refusedStep(
+        'MemberNotReady',
+        `${unready.name} does not become ready${problemSuffix(unready)}`,
+      )
+    : waitStep('MemberStarting', `${unready.name} is not ready yet${problemSuffix(unready)}`)
 }
 
 /** Whether the pod has been unready for longer than the spec allows. */
-export function isLate(observed: Observed, pod: ObservedPod): boolean {
+export function isUnreadyTooLong(observed: ObservedState, pod: ObservedPod): boolean {
   const { progressDeadlineSeconds } = observed.cluster.spec.update
   return observed.nowMs - pod.changedMs > progressDeadlineSeconds * 1000
 }
 
-export const waitUntilSettled: Rule = ({ gate }) =>
-  gate.isSettled ? undefined : wait('NotSettled', gate.message)
+export const waitUntilSettled: PlanRule = ({ gate }) =>
+  gate.isSettled ? undefined : waitStep('NotSettled', gate.message)

@@ -5,14 +5,14 @@
  */
 import { parseTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 
 /**
  * Returns when a restart of the whole cluster was last requested. Users request one with
  * `spec.restartedAt`, or by giving the ZkCluster the annotation that `kubectl rollout restart`
  * uses.
  */
-export function restartAsked(observed: Observed): string | undefined {
+export function restartAsked(observed: ObservedState): string | undefined {
   const { meta, spec } = observed.cluster
   const all = [...observed.sets.values(), ...observed.pods]
   const known = all.map(each => each.restartAsked).reduce(later, undefined)
@@ -20,7 +20,7 @@ export function restartAsked(observed: Observed): string | undefined {
 }
 
 /** When `kubectl rollout restart` was last run for each StatefulSet. */
-export function restartsOf(observed: Observed): ReadonlyMap<string, string> {
+export function rolloutRestartTimes(observed: ObservedState): ReadonlyMap<string, string> {
   const restarts = new Map<string, string>()
   // Put the pods first and the StatefulSets last. If `later` can't parse one of its two times, it
   // returns the second one. In that case, the StatefulSet's value should win.

@@ -1,6 +1,6 @@
 /** Creates a new ensemble from a snapshot: spec.storage.data.restoreFrom. */
 import { restoredClaims } from '../desired/restored-claims.ts'
-import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
+import { isInitialized, type PlanRule, refusedStep, voterSetOf } from './world.ts'
 
 /**
  * Creates the first voter's PersistentVolumeClaims from the VolumeSnapshot. This happens once,
@@ -8,7 +8,7 @@ import { isInitialized, type Rule, refused, voterSetOf } from './world.ts'
  * snapshot. If they did, a PVC that is lost later would be recreated from the snapshot, and its
  * member would vote with outdated data.
  */
-export const restore: Rule = ({ observed, desired }) => {
+export const restoreFromVolumeSnapshot: PlanRule = ({ observed, desired }) => {
   const { cluster, claims } = observed
   const wanted = restoredClaims(desired.input)
   if (wanted.length === 0) return undefined
@@ -28,13 +28,13 @@ export const restore: Rule = ({ observed, desired }) => {
     // deleted, and the StatefulSet has replaced it with an empty one.
     const what = `claim ${first.manifest.metadata.name} does not come from the snapshot ${first.from}`
     const way = 'delete the ZkCluster and its claims, and apply it again'
-    return refused('ClaimInTheWay', `${what}, and no member has data: ${way}`)
+    return refusedStep('ClaimInTheWay', `${what}, and no member has data: ${way}`)
   }
   const old = claims.find(claim => claim.restored !== cluster.meta.uid)
   if (old !== undefined) {
     const way =
       'remove restoreFrom to keep its data, or delete the ZkCluster and its claims and start again'
-    return refused(
+    return refusedStep(
       'ClaimInTheWay',
       `claim ${old.name} holds the data of an earlier cluster: ${way}`,
     )

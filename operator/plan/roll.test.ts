@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { testCluster } from '../desired/testing/input.ts'
 import type { ObservedPod } from '../ports/observed.ts'
-import { drain, roll } from './roll.ts'
+import { handOverOnNodeDrain, rollingRestart } from './roll.ts'
 import { observedWhenSettled, worldOf } from './testing/observed.ts'
-import type { Rule } from './world.ts'
+import type { PlanRule } from './world.ts'
 
 const healthy = await observedWhenSettled()
 const leader = healthy.pods.find(pod => pod.answer?.role === 'leader')!
@@ -14,7 +14,7 @@ const PODS = [leader, ...healthy.pods.filter(pod => pod !== leader)]
 
 type Changes = readonly Partial<ObservedPod>[]
 
-function decision(rule: Rule, changes: Changes, update: JsonObject = {}): string | undefined {
+function decision(rule: PlanRule, changes: Changes, update: JsonObject = {}): string | undefined {
   const pods = PODS.map((pod, i) => ({ ...pod, isNodeClosed: false, ...changes[i] }))
   const step = rule(worldOf({ ...healthy, pods, cluster: testCluster({ update }) }))
   const place = (key: unknown) => PODS.findIndex(({ id, name }) => key === id || key === name)
@@ -28,20 +28,21 @@ const CLOSED = { isNodeClosed: true }
 const readyFor = (seconds: number) => ({ changedMs: healthy.nowMs - seconds * 1000 })
 
 test('followers restart first, and the leader hands over before it restarts', () => {
-  equal(decision(roll, [OLD, OLD, OLD]), 'restart 1')
-  equal(decision(roll, [OLD, readyFor(3600), OLD]), 'restart 2')
-  equal(decision(roll, [OLD]), 'hand over to 1 and restart')
-  equal(decision(roll, [OLD, CLOSED]), 'hand over to 2 and restart')
-  equal(decision(roll, []), undefined)
+  equal(decision(rollingRestart, [OLD, OLD, OLD]), 'restart 1')
+  equal(decision(rollingRestart, [OLD, readyFor(3600), OLD]), 'restart 2')
+  equal(decision(rollingRestart, [OLD]), 'hand over to 1 and restart')
+  equal(decision(rollingRestart, [OLD, CLOSED]), 'hand over to 2 and restart')
+  equal(decision(rollingRestart, []), undefined)
 })
 
 test('nothing restarts while a voter is down, or with the strategy OnDelete', () => {
-  equal(decision(roll, [OLD, OLD, { isReady: false }]), undefined)
-  equal(decision(roll, [OLD, OLD, OLD], { strategy: 'OnDelete' }), undefined)
+  equal(decision(rollingRestart, [OLD, OLD, { isReady: false }]), undefined)
+  equal(decision(rollingRestart, [OLD, OLD, OLD], { strategy: 'OnDelete' }), undefined)
 })
 
 test('only the first new pod holds up the others, for canarySeconds', () => {
-  const withCanary = (...changes: Changes) => decision(roll, changes, { canarySeconds: 600 })
+  const withCanary = (...changes: Changes) =>
+    decision(rollingRestart, changes, { canarySeconds: 600 })
   equal(withCanary(OLD, OLD, OLD), 'restart 1')
   equal(withCanary(OLD, readyFor(599), OLD), 'wait')
   equal(withCanary(OLD, readyFor(600), OLD), 'restart 2')
@@ -49,9 +50,9 @@ test('only the first new pod holds up the others, for canarySeconds', () => {
 })
 
 test('before a drain, the leader hands over only to a node that is known to stay', () => {
-  equal(decision(drain, [{}, CLOSED]), undefined)
-  equal(decision(drain, [CLOSED, CLOSED]), 'hand over to 2')
-  equal(decision(drain, [CLOSED, CLOSED, CLOSED]), undefined)
-  equal(decision(drain, [CLOSED, CLOSED, { isNodeClosed: undefined }]), undefined)
-  equal(decision(drain, [CLOSED, { isReady: false }]), undefined)
+  equal(decision(handOverOnNodeDrain, [{}, CLOSED]), undefined)
+  equal(decision(handOverOnNodeDrain, [CLOSED, CLOSED]), 'hand over to 2')
+  equal(decision(handOverOnNodeDrain, [CLOSED, CLOSED, CLOSED]), undefined)
+  equal(decision(handOverOnNodeDrain, [CLOSED, CLOSED, { isNodeClosed: undefined }]), undefined)
+  equal(decision(handOverOnNodeDrain, [CLOSED, { isReady: false }]), undefined)
 })

@@ -3,28 +3,28 @@
  * over its leadership.
  */
 
-import { allowedAway } from '../desired/disruption-budget.ts'
+import { maxUnavailableObservers } from '../desired/disruption-budget.ts'
 import { names } from '../desired/names.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { canaryMs } from './clocks.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { canaryReadyForMs } from './clocks.ts'
 import { type LeadingPod, problemSuffix } from './gate.ts'
 import { fitsInPlaceOf, waitingForRoom } from './no-room.ts'
-import { isLate } from './repair.ts'
+import { isUnreadyTooLong } from './repair.ts'
 import type { Step } from './steps.ts'
 import { growingClaims, growsAtStart, mountProblem } from './volumes.ts'
 import {
   isCommittedVoter,
-  isStale,
-  listed,
-  type Rule,
-  refused,
+  isPodOutdated,
+  joinWithAnd,
+  type PlanRule,
   refusedPod,
-  unseenTemplate,
+  refusedStep,
+  unprocessedTemplateText,
   voterPods,
-  wait,
+  waitStep,
 } from './world.ts'
 
-export const roll: Rule = ({ observed, gate }) => {
+export const rollingRestart: PlanRule = ({ observed, gate }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete' || !gate.isSettled) return undefined
   const observers = rollObservers(observed)
   if (observers !== undefined) return observers
@@ -37,7 +37,7 @@ export const roll: Rule = ({ observed, gate }) => {
   const [stuck] = due
   if (able.length === 0 && stuck !== undefined) {
     const message = mountProblem(observed, stuck)
-    return refused('VolumeNotGrown', `${stuck.name} could not start again: ${message}`)
+    return refusedStep('VolumeNotGrown', `${stuck.name} could not start again: ${message}`)
   }
   const follower = able.find(pod => pod.id !== leader.id)
   if (follower !== undefined) return restart(observed, follower)
@@ -48,16 +48,16 @@ export const roll: Rule = ({ observed, gate }) => {
  * Waits for `canarySeconds` after the first voter has restarted with the new template. That way, a
  * bad template takes down only that voter.
  */
-function canaryOf(observed: Observed): Step | undefined {
+function canaryOf(observed: ObservedState): Step | undefined {
   const { canarySeconds } = observed.cluster.spec.update
   // A value of 0 turns the wait off. This needs its own check, because the canary's measured age
-  // (`canaryMs`) is negative if its Kubernetes node's clock is slightly ahead. The comparison below
-  // would then still wait.
+  // (`canaryReadyForMs`) is negative if its Kubernetes node's clock is slightly ahead. The
+  // comparison below would then still wait.
   if (canarySeconds === 0) return undefined
-  const [first, ...others] = voterPods(observed).filter(pod => !isStale(observed, pod))
+  const [first, ...others] = voterPods(observed).filter(pod => !isPodOutdated(observed, pod))
   if (first === undefined || others.length > 0) return undefined
-  if (canaryMs(observed, first) >= canarySeconds * 1000) return undefined
-  return wait('Canary', `only ${first.name} runs the new template, for ${canarySeconds} s`)
+  if (canaryReadyForMs(observed, first) >= canarySeconds * 1000) return undefined
+  return waitStep('Canary', `only ${first.name} runs the new template, for ${canarySeconds} s`)
 }
 
 /**
@@ -65,20 +65,20 @@ function canaryOf(observed: Observed): Step | undefined {
  * operator can't tell which pods are outdated. This rule runs after the rule `roll`, which restarts
  * the outdated pods.
  */
-export const awaitTemplate: Rule = ({ observed }) => {
-  const message = unseenTemplate(observed)
-  return message === undefined ? undefined : wait('TemplateNotSeen', message)
+export const awaitTemplate: PlanRule = ({ observed }) => {
+  const message = unprocessedTemplateText(observed)
+  return message === undefined ? undefined : waitStep('TemplateNotSeen', message)
 }
 
 function reasonToRestart(
-  observed: Observed,
+  observed: ObservedState,
   pod: ObservedPod,
 ): 'Changed' | 'VolumeGrown' | undefined {
-  if (isStale(observed, pod)) return 'Changed'
+  if (isPodOutdated(observed, pod)) return 'Changed'
   return growsAtStart(observed, pod) ? 'VolumeGrown' : undefined
 }
 
-function restart(observed: Observed, pod: ObservedPod): Step {
+function restart(observed: ObservedState, pod: ObservedPod): Step {
   const reason = reasonToRestart(observed, pod) ?? 'Changed'
   const message =
     reason === 'Changed'
@@ -92,21 +92,24 @@ function restart(observed: Observed, pod: ObservedPod): Step {
  * Chooses the next leader among the ready followers. It prefers a follower on a node that isn't
  * being drained. Its second preference is a follower that already runs the current pod template.
  */
-export function successorOf(observed: Observed, leader: LeadingPod): ObservedPod | undefined {
+export function chooseNextLeader(
+  observed: ObservedState,
+  leader: LeadingPod,
+): ObservedPod | undefined {
   const followers = voterPods(observed).filter(
     pod => pod.id !== leader.id && isCommittedVoter(observed, pod.id) && pod.isReady,
   )
   const staying = followers.filter(pod => pod.isNodeClosed !== true)
   return (
-    staying.find(pod => !isStale(observed, pod)) ??
+    staying.find(pod => !isPodOutdated(observed, pod)) ??
     staying[0] ??
-    followers.find(pod => !isStale(observed, pod)) ??
+    followers.find(pod => !isPodOutdated(observed, pod)) ??
     followers[0]
   )
 }
 
-function restartLeader(observed: Observed, leader: LeadingPod): Step {
-  const successor = successorOf(observed, leader)
+function restartLeader(observed: ObservedState, leader: LeadingPod): Step {
+  const successor = chooseNextLeader(observed, leader)
   if (successor === undefined) return restart(observed, leader)
   return {
     step: 'passLead',
@@ -124,11 +127,11 @@ function restartLeader(observed: Observed, leader: LeadingPod): Step {
  * count as failed, because that wait doesn't show that the new pod template is broken. Such an
  * observer doesn't delay the restart of the voters either.
  */
-function rollObservers(observed: Observed): Step | undefined {
+function rollObservers(observed: ObservedState): Step | undefined {
   for (const resource of observed.pools) {
     const set = names.pool(resource.meta.name)
     const pods = observed.pods.filter(pod => pod.set === set)
-    const due = pods.filter(pod => isStale(observed, pod) && !pod.isTerminating)
+    const due = pods.filter(pod => isPodOutdated(observed, pod) && !pod.isTerminating)
     const broken = due.find(pod => !pod.isReady)
     const waiting = waitingForRoom(observed, set)
     const away = pods.filter(
@@ -138,16 +141,18 @@ function rollObservers(observed: Observed): Step | undefined {
     // pod never finishes stopping, so its replacement is never created.
     const failed = away.find(
       pod =>
-        !pod.isReady && (pod.isTerminating || !isStale(observed, pod)) && isLate(observed, pod),
+        !pod.isReady &&
+        (pod.isTerminating || !isPodOutdated(observed, pod)) &&
+        isUnreadyTooLong(observed, pod),
     )
     if (failed !== undefined) {
       const what = failed.isTerminating ? 'does not stop' : 'does not become ready'
-      return refused(
+      return refusedStep(
         'ObserverNotReady',
         `${failed.name} ${what}${problemSuffix(failed)}: the rolling restart is on hold`,
       )
     }
-    const fresh = away.filter(pod => pod.isTerminating || !isStale(observed, pod))
+    const fresh = away.filter(pod => pod.isTerminating || !isPodOutdated(observed, pod))
     const found = observed.sets.get(set)
     // Some observers may already be waiting for room on a node or in a quota. In that case, restart
     // a pod only if its replacement needs no more resources than the pod itself. A larger
@@ -161,16 +166,16 @@ function rollObservers(observed: Observed): Step | undefined {
     const replicas = Math.max(pods.length, found?.replicas ?? 0)
     const known = new Set([...pods.map(pod => pod.name), ...waiting])
     const missing = next === broken ? 0 : Math.max(0, replicas - known.size)
-    const allowed = allowedAway(resource.spec.maxUnavailable, replicas)
+    const allowed = maxUnavailableObservers(resource.spec.maxUnavailable, replicas)
     if (next !== undefined && fresh.length + missing < allowed) return restart(observed, next)
     if (!hasWork(observed)) continue
     if (fresh.length > 0) {
-      return wait('ObserverStarting', `waiting for ${listed(fresh.map(pod => pod.name))}`)
+      return waitStep('ObserverStarting', `waiting for ${joinWithAnd(fresh.map(pod => pod.name))}`)
     }
     const refusal = found && refusedPod(observed, found)
     return refusal === undefined
-      ? wait('ObserverStarting', `waiting for a new pod of ${set}`)
-      : refused('ObserverRefused', refusal)
+      ? waitStep('ObserverStarting', `waiting for a new pod of ${set}`)
+      : refusedStep('ObserverRefused', refusal)
   }
   return undefined
 }
@@ -179,15 +184,16 @@ function rollObservers(observed: Observed): Step | undefined {
  * Reports outdated observers whose restart is on hold because Kubernetes has no room for the new
  * pods of their pool.
  */
-export const reportHeldObservers: Rule = ({ observed }) => {
+export const reportHeldObservers: PlanRule = ({ observed }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   const held = observed.pods.filter(
-    pod => !pod.isVoter && isStale(observed, pod) && waitingForRoom(observed, pod.set).length > 0,
+    pod =>
+      !pod.isVoter && isPodOutdated(observed, pod) && waitingForRoom(observed, pod.set).length > 0,
   )
   if (held.length === 0) return undefined
-  return refused(
+  return refusedStep(
     'ObserverNotReady',
-    `the restart of ${listed(held.map(pod => pod.name))} is on hold, because there is no room for observers with the new resources or placement. Add capacity, or undo that change`,
+    `the restart of ${joinWithAnd(held.map(pod => pod.name))} is on hold, because there is no room for observers with the new resources or placement. Add capacity, or undo that change`,
   )
 }
 
@@ -195,7 +201,7 @@ export const reportHeldObservers: Rule = ({ observed }) => {
  * Whether any member still has to restart. If none does, there is no need to wait for an unready
  * observer.
  */
-function hasWork(observed: Observed): boolean {
+function hasWork(observed: ObservedState): boolean {
   return observed.pods.some(pod => reasonToRestart(observed, pod) !== undefined)
 }
 
@@ -203,10 +209,10 @@ function hasWork(observed: Observed): boolean {
  * Moves the leadership to another voter when the leader's Kubernetes node is being drained, before
  * the leader's pod is evicted.
  */
-export const drain: Rule = ({ observed, gate }) => {
+export const handOverOnNodeDrain: PlanRule = ({ observed, gate }) => {
   if (!gate.isSettled || gate.leader.old !== undefined) return undefined
   if (gate.leader.isNodeClosed !== true) return undefined
-  const successor = successorOf(observed, gate.leader)
+  const successor = chooseNextLeader(observed, gate.leader)
   if (successor === undefined || successor.isNodeClosed !== false) return undefined
   return {
     step: 'passLead',

@@ -15,20 +15,27 @@
  * `status.room` is the only state. It records limits for the number of pods. The rules `pools` and
  * `archiver` apply these limits in the next reconciliation.
  */
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
-import { kubectl, onlyIf } from '../api/kubectl.ts'
+import { guardedCommand, kubectlCommand } from '../api/kubectl.ts'
 import { POOLS_MAX } from '../api/limits.ts'
 import { formatTime } from '../api/time.ts'
 import type { RoomLimit, RoomStatus } from '../api/types.ts'
 import { names, podName } from '../desired/names.ts'
-import type { Observed, ObservedArchiver, Unscheduled } from '../ports/observed.ts'
+import type { ObservedArchiver, ObservedState, UnscheduledVoter } from '../ports/observed.ts'
 import { elapsedMs } from './clocks.ts'
-import { podsOf } from './demand.ts'
-import { fixedReplicas, problemOf, shortageIn, waitingForRoom } from './no-room.ts'
-import { isLate } from './repair.ts'
+import { podsOfPool } from './demand.ts'
+import { capacityShortageIn, fixedReplicas, podStartProblem, waitingForRoom } from './no-room.ts'
+import { isUnreadyTooLong } from './repair.ts'
 import type { Step } from './steps.ts'
-import { isStale, listed, type Rule, refused, voterSetOf, wait } from './world.ts'
+import {
+  isPodOutdated,
+  joinWithAnd,
+  type PlanRule,
+  refusedStep,
+  voterSetOf,
+  waitStep,
+} from './world.ts'
 
 /**
  * The pause before the next pod is stopped. It gives the scheduler, whose back-off is up to ten
@@ -51,7 +58,7 @@ interface WaitingVoter {
   readonly name: string
   readonly problem: string | undefined
   readonly situation: string
-  readonly unscheduled: Unscheduled | undefined
+  readonly unscheduled: UnscheduledVoter | undefined
 }
 
 /** A pod that competes with voters for cluster capacity: an observer or the archiver. */
@@ -81,7 +88,7 @@ interface Workload {
 }
 
 /** How many pods a pool's StatefulSet or the archiver's Deployment may have now. */
-export function roomLimit(observed: Observed, workload: string): number {
+export function roomLimit(observed: ObservedState, workload: string): number {
   const limits = observed.cluster.status.room?.limits
   if (limits === undefined) return heldReplicas(observed, workload) ?? Number.POSITIVE_INFINITY
   return limits.find(each => each.workload === workload)?.replicas ?? 0
@@ -96,12 +103,12 @@ export function roomLimit(observed: Observed, workload: string): number {
  * grew, its new observer could take the capacity that the voter needs. The voter would never get
  * that capacity back, because the operator never shrinks a pool below its minimum size.
  */
-function heldReplicas(observed: Observed, workload: string): number | undefined {
+function heldReplicas(observed: ObservedState, workload: string): number | undefined {
   const pool = observed.pools.find(each => names.pool(each.meta.name) === workload)
   const set = observed.sets.get(workload)
   if (observed.cluster.status.room === undefined || !pool || !set) return undefined
   const mayNeedRoom = waitingVoters(observed).some(
-    ({ problem }) => problem === undefined || shortageIn(problem) !== undefined,
+    ({ problem }) => problem === undefined || capacityShortageIn(problem) !== undefined,
   )
   return mayNeedRoom && set.replicas < fixedReplicas(pool) ? set.replicas : undefined
 }
@@ -114,7 +121,7 @@ const BEFORE_RESTART = 'restart'
  * member's place as soon as it is free. That matters for observers too, because only the last pods
  * of a StatefulSet can be withdrawn.
  */
-export function afterWithdrawal(rule: Rule): Rule {
+export function afterPendingPodsWithdrawn(rule: PlanRule): PlanRule {
   return world => {
     const { observed } = world
     const step = rule(world)
@@ -126,7 +133,10 @@ export function afterWithdrawal(rule: Rule): Rule {
   }
 }
 
-function limitsBeforeRestart(observed: Observed, step: Step | undefined): RoomStatus | undefined {
+function limitsBeforeRestart(
+  observed: ObservedState,
+  step: Step | undefined,
+): RoomStatus | undefined {
   const before = observed.cluster.status.room
   const voter = step?.step === 'wait' ? step.restarting : undefined
   const time = formatTime(observed.nowMs)
@@ -136,22 +146,22 @@ function limitsBeforeRestart(observed: Observed, step: Step | undefined): RoomSt
   }
   if (before?.situation !== BEFORE_RESTART) return undefined
   if (step?.step === 'restartPod') return { ...before, time }
-  const isRolling = observed.pods.some(pod => pod.isTerminating || isStale(observed, pod))
+  const isRolling = observed.pods.some(pod => pod.isTerminating || isPodOutdated(observed, pod))
   return isRolling && elapsedMs(observed, before.time) < PATIENCE_MS ? before : undefined
 }
 
 /** Computes the new value of `status.room`. Returns the existing object if nothing changes. */
-export function roomStatus(observed: Observed, step?: Step): RoomStatus | undefined {
+export function roomStatus(observed: ObservedState, step?: Step): RoomStatus | undefined {
   const { spec, status } = observed.cluster
   const voters = waitingVoters(observed)
-  const voter = voters.find(each => shortageIn(each.problem) !== undefined) ?? voters[0]
+  const voter = voters.find(each => capacityShortageIn(each.problem) !== undefined) ?? voters[0]
   if (spec.paused) return undefined
   if (voter === undefined) return limitsBeforeRestart(observed, step)
   const time = formatTime(observed.nowMs)
   const situation = textHash(voters.map(each => each.situation).join())
   const fresh = { voter: voter.name, situation, since: time, time }
   const workloads = workloadsOf(observed)
-  const stop = shortageIn(voter.problem) === 'quota' ? nextStop(workloads) : undefined
+  const stop = capacityShortageIn(voter.problem) === 'quota' ? nextStop(workloads) : undefined
   const before = status.room
   const isSame = before?.situation === situation
   if (before?.limits !== undefined) {
@@ -160,7 +170,7 @@ export function roomStatus(observed: Observed, step?: Step): RoomStatus | undefi
     const pauseMs = stop === undefined || isShrinking ? PATIENCE_MS : STEP_MS
     if (elapsedMs(observed, before.time) < pauseMs) return before
     const { since, lastStopped } = before
-    return { ...fresh, since, ...defined({ lastStopped }), ...stop }
+    return { ...fresh, since, ...omitUndefined({ lastStopped }), ...stop }
   }
   // An administrator may delete a pod to free its place. Its replacement must not take that place.
   const isFreeing = workloads.some(({ pods, placed, replicas }) =>
@@ -168,7 +178,8 @@ export function roomStatus(observed: Observed, step?: Step): RoomStatus | undefi
   )
   if (isSame && !isFreeing) {
     // Withdraw the pods that still find no node, or they would race the voter to the next free one.
-    const needsNode = shortageIn(voter.problem) === 'nodes' && !voter.unscheduled?.isConfined
+    const needsNode =
+      capacityShortageIn(voter.problem) === 'nodes' && !voter.unscheduled?.isConfined
     if (needsNode && workloads.some(each => each.placed < each.replicas)) {
       return { ...before, time, limits: workloads.map(limitOf) }
     }
@@ -182,7 +193,7 @@ export function roomStatus(observed: Observed, step?: Step): RoomStatus | undefi
     : stop && { ...fresh, ...stop }
 }
 
-function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus): boolean {
+function mayRetry(observed: ObservedState, { lastStopped, since, time }: RoomStatus): boolean {
   if (lastStopped === undefined) return true
   const pausedMs = elapsedMs(observed, time)
   const triedMs = elapsedMs(observed, since) - pausedMs
@@ -194,7 +205,7 @@ function mayRetry(observed: Observed, { lastStopped, since, time }: RoomStatus):
  * is included, because another pod could take the capacity that it frees. A voter that can run only
  * on a failed node or in a failed zone is left out, because capacity elsewhere wouldn't help it.
  */
-function waitingVoters(observed: Observed): readonly WaitingVoter[] {
+function waitingVoters(observed: ObservedState): readonly WaitingVoter[] {
   const set = voterSetOf(observed)
   if (set === undefined) return []
   const all = Array.from({ length: set.replicas }, (_, ordinal) => podName(set.name, ordinal))
@@ -202,7 +213,7 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
     const pod = observed.pods.find(each => each.name === name)
     if (pod?.isTerminating === false && (pod.node ?? pod.address) !== undefined) return []
     if (pod?.isNodeDown === true || pod?.unscheduled?.isStranded === true) return []
-    const problem = pod?.isTerminating === true ? undefined : problemOf(observed, name)
+    const problem = pod?.isTerminating === true ? undefined : podStartProblem(observed, name)
     const situation = `${name} ${pod?.uid ?? set.applied} ${isCordonNamed(problem)}`
     return { name, problem, situation, unscheduled: pod?.unscheduled }
   })
@@ -212,7 +223,7 @@ function waitingVoters(observed: Observed): readonly WaitingVoter[] {
  * Returns the observer pools and the archiver, in the order in which their pods are stopped. Pools
  * with `spec.dedicated` come after the other pools, because their clients can't use other members.
  */
-function workloadsOf(observed: Observed): readonly Workload[] {
+function workloadsOf(observed: ObservedState): readonly Workload[] {
   const pools = observed.pools
     .toSorted((a, b) => Number(a.spec.dedicated) - Number(b.spec.dedicated))
     .flatMap(pool => {
@@ -220,7 +231,7 @@ function workloadsOf(observed: Observed): readonly Workload[] {
       if (set === undefined) return []
       const { name } = set
       const replicas = Math.min(set.replicas, roomLimit(observed, name))
-      const pods = podsOf(observed, pool)
+      const pods = podsOfPool(observed, pool)
       const stopping = pods.filter(isStopping).map(pod => pod.name)
       const waiting = [...waitingForRoom(observed, name), ...stopping]
       let placed = replicas
@@ -230,12 +241,13 @@ function workloadsOf(observed: Observed): readonly Workload[] {
   return [...pools.slice(0, POOLS_MAX), ...archiverWorkload(observed)]
 }
 
-function archiverWorkload(observed: Observed): readonly Workload[] {
+function archiverWorkload(observed: ObservedState): readonly Workload[] {
   const { archiver } = observed.backups
   if (archiver?.image === undefined) return []
   const name = names.archiver(observed.cluster.meta.name)
   const replicas = Math.min(1, roomLimit(observed, name))
-  const isPlaced = shortageIn(archiver.problem) === undefined && !archiver.pods.some(isStopping)
+  const isPlaced =
+    capacityShortageIn(archiver.problem) === undefined && !archiver.pods.some(isStopping)
   const placed = isPlaced ? replicas : 0
   const pods = archiver.pods.map(pod => ({ ...pod, name, ordinal: 0 }))
   return [{ name, replicas, placed, fixed: 0, pods }]
@@ -270,30 +282,30 @@ function nextStop(
 }
 
 /** Reports that a voter is waiting for room, and what the user can do about it. */
-export const awaitRoom: Rule = ({ observed }) => {
-  const voter = waitingVoters(observed).find(each => shortageIn(each.problem) !== undefined)
+export const awaitRoom: PlanRule = ({ observed }) => {
+  const voter = waitingVoters(observed).find(each => capacityShortageIn(each.problem) !== undefined)
   if (voter === undefined) return undefined
   const room = roomStatus(observed)
-  const isQuota = shortageIn(voter.problem) === 'quota'
+  const isQuota = capacityShortageIn(voter.problem) === 'quota'
   if (room?.limits !== undefined && (isQuota || elapsedMs(observed, room.since) < PATIENCE_MS)) {
-    return wait('MakingRoom', `making room for the voter ${voter.name}: ${voter.problem}`)
+    return waitStep('MakingRoom', `making room for the voter ${voter.name}: ${voter.problem}`)
   }
   const advice = isQuota ? quotaAdvice(observed) : nodeAdvice(observed, voter)
   if (advice === undefined) return undefined
   const problem = `there is no room for the voter ${voter.name} (${voter.problem})`
-  return refused('ObserversInTheWay', `${problem}. ${advice}`)
+  return refusedStep('ObserversInTheWay', `${problem}. ${advice}`)
 }
 
 /** The operator never shrinks a pool below its minimum, so this names the settings to lower. */
-function quotaAdvice(observed: Observed): string | undefined {
+function quotaAdvice(observed: ObservedState): string | undefined {
   const settings = observed.pools
-    .filter(pool => podsOf(observed, pool).some(pod => pod.ordinal < fixedReplicas(pool)))
+    .filter(pool => podsOfPool(observed, pool).some(pod => pod.ordinal < fixedReplicas(pool)))
     .map(
       ({ meta, spec }) =>
         `${spec.autoscaling ? 'minReplicas' : 'replicas'} of the pool ${meta.name}`,
     )
   if (settings.length === 0) return undefined
-  return `A fixed number of observers may be using it. Raise the quota, or lower ${listed(settings)}`
+  return `A fixed number of observers may be using it. Raise the quota, or lower ${joinWithAnd(settings)}`
 }
 
 /**
@@ -301,19 +313,20 @@ function quotaAdvice(observed: Observed): string | undefined {
  * pending voter would be the only one with the class, and the scheduler could preempt another voter
  * for it.
  */
-function nodeAdvice(observed: Observed, voter: WaitingVoter): string | undefined {
+function nodeAdvice(observed: ObservedState, voter: WaitingVoter): string | undefined {
   const { name, unscheduled } = voter
   if (unscheduled?.isNominated !== false || unscheduled.isConfined) return undefined
   // During a drain, the voter may just be waiting for its own node.
   const pod = observed.pods.find(each => each.name === name)
-  if (isCordonNamed(voter.problem) && pod !== undefined && !isLate(observed, pod)) return undefined
+  if (isCordonNamed(voter.problem) && pod !== undefined && !isUnreadyTooLong(observed, pod))
+    return undefined
   const { meta, spec } = observed.cluster
   const others = [...observed.pods.filter(each => !each.isVoter), ...archiverPods(observed)]
   const running = others.filter(each => each.node !== undefined).map(each => each.name)
   if (running.length === 0) return undefined
   const command = [
-    onlyIf(meta.namespace, `pod/${name}`, 'condition=PodScheduled=false'),
-    kubectl(meta.namespace, 'delete', 'pod', ...running, '--ignore-not-found'),
+    guardedCommand(meta.namespace, `pod/${name}`, 'condition=PodScheduled=false'),
+    kubectlCommand(meta.namespace, 'delete', 'pod', ...running, '--ignore-not-found'),
   ].join(' && ')
   const prevention =
     spec.placement.priorityClassName === undefined
@@ -322,7 +335,7 @@ function nodeAdvice(observed: Observed, voter: WaitingVoter): string | undefined
   return `Once all voters run again, ${prevention}, so that the scheduler makes room next time (docs/kubernetes/production.md#give-the-voters-priority). For now, add a node. Or stop the observers and the archiver, which disconnects the observers' clients; they start again where there is room: ${command}`
 }
 
-function archiverPods({ backups }: Observed): ObservedArchiver['pods'] {
+function archiverPods({ backups }: ObservedState): ObservedArchiver['pods'] {
   return backups.archiver?.pods ?? []
 }
 

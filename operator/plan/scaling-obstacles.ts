@@ -1,25 +1,25 @@
 /** Recognizes the kinds of load that more observers would not relieve. */
 import type { ZkObservers } from '../api/objects.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import {
+  busiestMeanLoad,
   type ClientGroup,
-  type Demand,
-  demandOf,
-  exceeds,
+  exceedsTarget,
   hasHotClient,
-  loadsOf,
+  type MeanLoad,
   mean,
+  memberLoadsOf,
   movableConnections,
-  podsOf,
+  podsOfPool,
   readLatencyOf,
-  readsOf,
+  totalReadRate,
 } from './demand.ts'
 
 /**
  * Why a pool doesn't grow. The messages contain no figures, because every change of a message
  * causes a write of the status.
  */
-export const OBSTACLES = {
+export const SCALING_OBSTACLES = {
   WriteHeavy:
     'Writes cause most of the load. Every member applies every write, so more observers would not help. Give the members more CPU, or find the writers with zk top.',
   HotClient:
@@ -41,7 +41,7 @@ export const OBSTACLES = {
     'The members do not report their utilization. targetUtilizationPercent needs members of version 0.3.0 or later.',
 } as const
 
-export type Obstacle = keyof typeof OBSTACLES
+export type ScalingObstacle = keyof typeof SCALING_OBSTACLES
 
 /** Below this utilization, requests do not wait for each other long enough to make reads slow. */
 export const BUSY_PERCENT = 30
@@ -71,14 +71,14 @@ export function isSaturated(percent: number): boolean {
  * undefined if the pool should grow.
  */
 export function obstacleToGrowth(
-  observed: Observed,
+  observed: ObservedState,
   group: ClientGroup,
   pool: ZkObservers,
-  demand: Demand | undefined,
-): Obstacle | undefined {
+  demand: MeanLoad | undefined,
+): ScalingObstacle | undefined {
   if (demand !== undefined && isWriteHeavy(demand)) return 'WriteHeavy'
   if (demand !== undefined && isMostlyExempt(observed, demand)) return 'ClientsExempt'
-  const own = podsOf(group, pool)
+  const own = podsOfPool(group, pool)
   const share = mean(demand?.pods ?? own, pod => movableConnections(observed, pod))
   const isUnused = own.some(
     pod => pod.answer !== undefined && movableConnections(observed, pod) < share / 2,
@@ -87,7 +87,7 @@ export function obstacleToGrowth(
   return hadNoEffect(group, pool) ? 'NoEffect' : undefined
 }
 
-function isMostlyExempt({ cluster: { spec } }: Observed, { pods }: Demand): boolean {
+function isMostlyExempt({ cluster: { spec } }: ObservedState, { pods }: MeanLoad): boolean {
   if (!spec.rebalanceClients || spec.rebalanceExempt !== 'EphemeralOwners') return false
   const percents = pods.flatMap(({ answer }) => {
     if (answer?.load === undefined) return []
@@ -97,7 +97,7 @@ function isMostlyExempt({ cluster: { spec } }: Observed, { pods }: Demand): bool
   return mean(percents, percent => percent) > EXEMPT_PERCENT_MAX
 }
 
-function isWriteHeavy({ percent, writePercent }: Demand): boolean {
+function isWriteHeavy({ percent, writePercent }: MeanLoad): boolean {
   return writePercent > percent / 2
 }
 
@@ -109,11 +109,11 @@ function isWriteHeavy({ percent, writePercent }: Demand): boolean {
  */
 function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): boolean {
   const before = status.autoscaling?.baseline
-  const now = demandOf(pods)
+  const now = busiestMeanLoad(pods)
   if (before === undefined || now === undefined || size <= before.members) return false
   const gain = 1 + (size / before.members - 1) / 4
   // Extrapolate to members that didn't answer in time, because they still serve reads.
-  const reads = (readsOf(pods) * pods.length) / loadsOf(pods).length
+  const reads = (totalReadRate(pods) * pods.length) / memberLoadsOf(pods).length
   const isSameLoad = reads > before.readsPerSecond / 2 && reads < before.readsPerSecond * gain
   return isSameLoad && now.percent * gain > before.utilizationPercent
 }
@@ -122,26 +122,26 @@ function hadNoEffect({ pods, size }: ClientGroup, { status }: ZkObservers): bool
  * Explains a high load or latency for which the autoscaler deliberately adds no observers. Returns
  * undefined if there is no such problem.
  */
-export function otherTrouble(
-  observed: Observed,
+export function explainUnscalableLoad(
+  observed: ObservedState,
   group: ClientGroup,
   pool: ZkObservers,
-): Obstacle | undefined {
+): ScalingObstacle | undefined {
   const { targetUtilizationPercent: target, readLatencyMs: limitMs } = pool.spec.autoscaling ?? {}
-  const own = podsOf(group, pool)
+  const own = podsOfPool(group, pool)
   const isSlow = limitMs !== undefined && (readLatencyOf(own) ?? 0) > limitMs
   if (!isSlow && target === undefined) return undefined
-  const loads = loadsOf(isSlow ? own : group.pods)
+  const loads = memberLoadsOf(isSlow ? own : group.pods)
   if (loads.length === 0)
     return group.pods.some(pod => pod.answer?.isServing) ? 'MembersTooOld' : undefined
   const busy = loads.filter(({ utilizationPercent: percent }) =>
-    isSlow ? percent >= BUSY_PERCENT : exceeds(percent, target),
+    isSlow ? percent >= BUSY_PERCENT : exceedsTarget(percent, target),
   )
   if (busy.some(load => load.writePercent > load.utilizationPercent / 2)) return 'WriteHeavy'
   if (busy.some(hasHotClient)) return 'HotClient'
   // Slow disks also delay reads. A write waits for a quorum of disks, and a read waits for the
   // earlier writes of its session.
-  const voters = loadsOf(observed.pods.filter(pod => pod.isVoter))
+  const voters = memberLoadsOf(observed.pods.filter(pod => pod.isVoter))
   const slow = voters
     .filter(load => (load.cpuPressurePercent ?? load.utilizationPercent) < STARVED_PERCENT)
     .filter(load => load.flushMs > (isSlow ? limitMs : SLOW_FLUSH_MS))

@@ -6,7 +6,7 @@ import type { AutoscalingStatus } from '../api/types.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { MemberLoad } from '../ports/ensemble-api.ts'
 import { autoscalingStatus } from './autoscale.ts'
-import { needsOf } from './scaling-targets.ts'
+import { replicaNeedsOf } from './scaling-targets.ts'
 import { observedWhenSettled } from './testing/observed.ts'
 
 type Figures = Partial<MemberLoad> & { connections?: number; readLatencyMs?: number }
@@ -40,7 +40,7 @@ function poolWith(targets: JsonObject, { connections = 0, readLatencyMs, ...load
 
 function needed(targets: JsonObject, figures: Figures) {
   const { pool, pods } = poolWith(targets, figures)
-  return needsOf({ service: 'p', pools: [pool], pods, size: REPLICAS }, pool)[0]?.replicas
+  return replicaNeedsOf({ service: 'p', pools: [pool], pods, size: REPLICAS }, pool)[0]?.replicas
 }
 
 const CPU = { targetUtilizationPercent: 60 }

@@ -6,13 +6,13 @@
  * find no node to run on. So the operator adds the anti-affinity only when that is safe and worth a
  * restart.
  */
-import { canonical, type Labels } from '../api/manifest.ts'
+import { canonicalJson, type Labels } from '../api/manifest.ts'
 import type { Placement } from '../api/types.ts'
-import { separationIn } from '../desired/affinity.ts'
+import { nodeSeparationOf } from '../desired/affinity.ts'
 import { poolSelector, voterSelector } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
-import { listed } from './world.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { joinWithAnd } from './world.ts'
 
 /** The voters, or the observers of a pool. */
 interface Group {
@@ -21,7 +21,7 @@ interface Group {
   readonly selector: Labels
 }
 
-function groupsOf({ cluster: { meta, spec }, pools }: Observed): readonly Group[] {
+function groupsOf({ cluster: { meta, spec }, pools }: ObservedState): readonly Group[] {
   return [
     { set: names.voters(meta.name), placement: spec.placement, selector: voterSelector(meta.name) },
     ...pools.map(pool => ({
@@ -36,12 +36,12 @@ function groupsOf({ cluster: { meta, spec }, pools }: Observed): readonly Group[
  * Returns the StatefulSets to which the anti-affinity of `separateNodes` isn't added yet. Their
  * pods get only the user's own affinity. `image` is the image that new pods will run.
  */
-export function postponedSeparations(observed: Observed, image: string): ReadonlySet<string> {
+export function postponedSeparations(observed: ObservedState, image: string): ReadonlySet<string> {
   const postponed = groupsOf(observed).filter(group => isPostponed(observed, group, image))
   return new Set(postponed.map(group => group.set))
 }
 
-function isPostponed(observed: Observed, group: Group, image: string): boolean {
+function isPostponed(observed: ObservedState, group: Group, image: string): boolean {
   const { affinity, separateNodes } = group.placement
   const set = observed.sets.get(group.set)
   const pods = observed.pods.filter(pod => pod.set === group.set)
@@ -49,11 +49,11 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
   // from one of its pods.
   const present = set ?? pods[0]
   if (affinity === undefined || present?.affinity === undefined) return false
-  if (separationIn(present.affinity, group.selector) !== 'Off') return false
+  if (nodeSeparationOf(present.affinity, group.selector) !== 'Off') return false
   // If the anti-affinity is only preferred rather than required, it isn't worth a restart. It is
   // then added only when the pods have to restart anyway.
   if (separateNodes !== 'Required') {
-    return present.image === image && canonical(present.affinity) === canonical(affinity)
+    return present.image === image && canonicalJson(present.affinity) === canonicalJson(affinity)
   }
   const nodes = new Set(pods.flatMap(pod => pod.node ?? []))
   const isVoters = group.set === names.voters(observed.cluster.meta.name)
@@ -69,7 +69,7 @@ function isPostponed(observed: Observed, group: Group, image: string): boolean {
 
 /** Explains why `separateNodes: Required` isn't in force yet. Undefined if it is. */
 export function postponedSeparationText(
-  observed: Observed,
+  observed: ObservedState,
   postponed: ReadonlySet<string> = new Set(),
 ): string | undefined {
   for (const { set, placement } of groupsOf(observed)) {
@@ -77,7 +77,7 @@ export function postponedSeparationText(
     const pods = observed.pods.filter(pod => pod.set === set && pod.node !== undefined)
     const node = pods.find(pod => pods.some(each => each !== pod && each.node === pod.node))?.node
     if (node === undefined) continue
-    const together = listed(pods.filter(pod => pod.node === node).map(pod => pod.name))
+    const together = joinWithAnd(pods.filter(pod => pod.node === node).map(pod => pod.name))
     return `separateNodes: Required takes effect once every member has a node of its own, but ${together} share the node ${node}. Make sure that another node has room, cordon ${node}, delete one of these pods, and uncordon the node again`
   }
   return undefined

@@ -2,7 +2,7 @@
 import { SET_ASIDE_MAX } from '../api/limits.ts'
 import type { SetAsideStatus } from '../api/types.ts'
 import { podName } from '../desired/names.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { voterSetOf } from './world.ts'
 
 /**
@@ -10,7 +10,7 @@ import { voterSetOf } from './world.ts'
  * ensemble doesn't serve it. If a voter doesn't answer, the folders that it last reported stay in
  * the list, because they are still on its disk.
  */
-export function setAsideData(observed: Observed): readonly SetAsideStatus[] {
+export function setAsideData(observed: ObservedState): readonly SetAsideStatus[] {
   const set = voterSetOf(observed)
   const withDisk = observed.claims.flatMap(({ volume, ordinal, initialized }) =>
     set && volume === 'data' && initialized !== undefined ? [podName(set.name, ordinal)] : [],

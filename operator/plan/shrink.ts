@@ -3,24 +3,31 @@
 import { VOTERS_MAX } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { voterId, voterName } from '../desired/names.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { gate, problemSuffix } from './gate.ts'
-import { successorOf } from './roll.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { checkChangeGate, problemSuffix } from './gate.ts'
+import { chooseNextLeader } from './roll.ts'
 import { canStartAgain } from './tls-secrets.ts'
-import { claimsOf, committedMember, type Rule, reconfig, voterPods, voterSetOf } from './world.ts'
+import {
+  claimsOfVoter,
+  committedMember,
+  type PlanRule,
+  reconfigStep,
+  voterPods,
+  voterSetOf,
+} from './world.ts'
 
 /**
  * Cleans up after a voter has been removed. It marks the voter's PVCs as outdated, and removes the
  * pod. It then deletes the PVCs, unless the spec says to retain them. The mark keeps a later member
  * from starting on a retained PVC with the outdated configuration that is stored there.
  */
-export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
+export const cleanUpRemovedVoter: PlanRule = ({ observed, desired }) => {
   const { committed, cluster } = observed
   const set = voterSetOf(observed)
   if (set === undefined || committed === undefined) return undefined
   const last = set.replicas - 1
   if (set.replicas > cluster.spec.voters && !isMember(observed, voterId(cluster, last))) {
-    const claims = claimsOf(observed, last).filter(claim => claim.leftAt === undefined)
+    const claims = claimsOfVoter(observed, last).filter(claim => claim.leftAt === undefined)
     const name = `${set.name}-${last}`
     if (claims.length > 0) {
       const message = `${name} is no longer a member: marking its disk as outdated`
@@ -42,7 +49,7 @@ export const cleanUpRemovedVoter: Rule = ({ observed, desired }) => {
   return { step: 'deleteClaim', claim, message }
 }
 
-function isMember(observed: Observed, id: number): boolean {
+function isMember(observed: ObservedState, id: number): boolean {
   return committedMember(observed, id) !== undefined
 }
 
@@ -50,8 +57,8 @@ function isMember(observed: Observed, id: number): boolean {
  * Returns the voter to remove next, which is the one with the highest id in the committed
  * configuration. Returns undefined unless there are more voters than the spec asks for.
  */
-export function victim(
-  observed: Observed,
+export function nextVoterToRemove(
+  observed: ObservedState,
 ): ObservedPod | { readonly id: number; readonly name: string } | undefined {
   const { committed, cluster } = observed
   // During a migration, the voters may include members of the old ensemble. So the number of voters
@@ -69,21 +76,21 @@ export function victim(
  * Removes a voter that the spec no longer asks for, if that voter is down. This only requires that
  * the other voters are in sync with a stable leader.
  */
-export const shrinkDead: Rule = ({ observed }) => {
-  const dead = victim(observed)
+export const removeDeadVoter: PlanRule = ({ observed }) => {
+  const dead = nextVoterToRemove(observed)
   if (dead === undefined || ('isReady' in dead && dead.isReady)) return undefined
-  const open = gate(observed, new Set([dead.id]))
+  const open = checkChangeGate(observed, new Set([dead.id]))
   if (!open.isSettled || open.leader.id === dead.id) return undefined
   const problem = 'isReady' in dead ? problemSuffix(dead) : ''
   const message = `removing voter ${dead.name}, which is not ready${problem}`
-  return reconfig(open, { leaving: [dead.id] }, message)
+  return reconfigStep(open, { leaving: [dead.id] }, message)
 }
 
 /**
  * Removes former voters that a recovery has turned into observers, if the spec no longer asks for
  * them. That is the case if their ids are higher than the id of the last voter in the spec.
  */
-export const removeDemoted: Rule = ({ observed, gate: open }) => {
+export const removeDemotedVoter: PlanRule = ({ observed, gate: open }) => {
   if (!open.isSettled) return undefined
   const { cluster } = observed
   const [last, most] = [voterId(cluster, cluster.spec.voters - 1), voterId(cluster, VOTERS_MAX - 1)]
@@ -91,19 +98,19 @@ export const removeDemoted: Rule = ({ observed, gate: open }) => {
     .filter(({ id, role }) => role === 'observer' && id > last && id <= most)
     .map(member => member.id)
   if (leaving.length === 0) return undefined
-  return reconfig(open, { leaving }, `removing former voters ${leaving.join(', ')}`)
+  return reconfigStep(open, { leaving }, `removing former voters ${leaving.join(', ')}`)
 }
 
-export const shrink: Rule = world => {
+export const shrinkVoters: PlanRule = world => {
   const { observed, gate: open } = world
-  const going = victim(observed)
+  const going = nextVoterToRemove(observed)
   if (going === undefined || !open.isSettled) return undefined
   const { leader, voters } = open
   if (leader.old === undefined && going.id === leader.id) {
     return {
       step: 'passLead',
       from: leader,
-      to: successorOf(observed, leader)?.id,
+      to: chooseNextLeader(observed, leader)?.id,
       // If the leadership transfer fails, restart the leader instead, but only if its pod can start
       // again. The leader is still a voter at this point. If it is one of only two voters, no new
       // leader can be elected until its pod is back.
@@ -112,5 +119,5 @@ export const shrink: Rule = world => {
     }
   }
   const message = `removing voter ${going.name}: scaling from ${voters.length} to ${voters.length - 1} voters`
-  return reconfig(open, { leaving: [going.id] }, message)
+  return reconfigStep(open, { leaving: [going.id] }, message)
 }

@@ -2,15 +2,15 @@
  * Describes to users that the ensemble has split into parts with separate leaders
  * (observe/leaders.ts).
  */
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 
-export const TWO_ENSEMBLES = 'TwoEnsembles'
+export const TWO_ENSEMBLES_REASON = 'TwoEnsembles'
 
 /**
  * Returns a message that says how the ensemble has split into parts with separate leaders. Returns
  * undefined if it hasn't split.
  */
-export function splitText(observed: Observed): string | undefined {
+export function splitBrainText(observed: ObservedState): string | undefined {
   const witness = observed.pods.find(({ answer }) => answer?.split !== undefined)
   if (witness !== undefined && (observed.split?.length ?? 0) < 2) {
     return `${witness.name} reports that ${witness.answer?.split}`

@@ -1,8 +1,8 @@
 /** Finds voters that would fail together, because they share a node or a zone. */
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { isCommittedVoter, listed, voterPods } from './world.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { isCommittedVoter, joinWithAnd, voterPods } from './world.ts'
 
-export interface SharedPlace {
+export interface SharedNodeOrZone {
   readonly reason: 'SharedNode' | 'SharedZone'
   readonly text: string
   /**
@@ -16,7 +16,10 @@ export interface SharedPlace {
  * Finds a node or zone that holds more than `margin` synchronised voters. `margin` is the number of
  * voters that the ensemble can afford to lose.
  */
-export function sharedPlace(observed: Observed, margin: number): SharedPlace | undefined {
+export function sharedNodeOrZone(
+  observed: ObservedState,
+  margin: number,
+): SharedNodeOrZone | undefined {
   const { separateNodes, separateZones } = observed.cluster.spec.placement
   const synced = voterPods(observed).filter(
     pod => pod.answer?.isServing === true && isCommittedVoter(observed, pod.id),
@@ -44,7 +47,7 @@ function describeColocation(
     const there = pods.filter(pod => pod[kind] === place).map(pod => pod.name)
     if (place === undefined || there.length <= margin) continue
     const where = `${kind === 'node' ? 'on node' : 'in zone'} ${place}`
-    return `${listed(there)} run ${where}, whose loss stops the ensemble`
+    return `${joinWithAnd(there)} run ${where}, whose loss stops the ensemble`
   }
   return undefined
 }

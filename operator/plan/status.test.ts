@@ -5,10 +5,10 @@ import { test } from 'node:test'
 import { type Zxid } from '../../lib/wire/ids.ts'
 import { type ZkClusterStatus } from '../api/types.ts'
 import { Annotation } from '../desired/labels.ts'
-import { type Observed } from '../ports/observed.ts'
+import { type ObservedState } from '../ports/observed.ts'
 import { backupStatus } from './backups.ts'
-import { conditions, findings, type StepFailure } from './conditions.ts'
-import { type Finding, no, yes } from './finding.ts'
+import { conditionFindings, type StepFailure, toConditions } from './conditions.ts'
+import { type ConditionFinding, conditionFalse, conditionTrue } from './finding.ts'
 import { setAsideData } from './set-aside.ts'
 import { clusterStatus, poolStatus } from './status.ts'
 import {
@@ -51,8 +51,8 @@ const STUCK = claim(1, { capacityBytes: 1, growthError: 'the pool is full' })
 const empty = (place: number) => claim(place, { initialized: undefined })
 const REPORT = { reason: 'Archiving', message: 'text', waitingBytes: 0, requests: {} } as const
 
-const finding = (type: string, failure?: StepFailure) => (observed: Observed) => {
-  const found = findings(observed, planOf(observed), failure).get(type)
+const finding = (type: string, failure?: StepFailure) => (observed: ObservedState) => {
+  const found = conditionFindings(observed, planOf(observed), failure).get(type)
   return found && `${found.status} ${found.reason}`
 }
 
@@ -182,14 +182,14 @@ test('a skipped step hides no other problem', () => {
 
 test('a condition keeps its time until its status changes, and its message is bounded', () => {
   const before = since(90, 'Ready', 'True')(HEALTHY).cluster.status.conditions!
-  const next = (found: Finding) =>
-    conditions(new Map([['Ready', found]]), before, 7, HEALTHY.nowMs)[0]
-  partialDeepStrictEqual(next(yes('Other', '')), {
+  const next = (found: ConditionFinding) =>
+    toConditions(new Map([['Ready', found]]), before, 7, HEALTHY.nowMs)[0]
+  partialDeepStrictEqual(next(conditionTrue('Other', '')), {
     lastTransitionTime: ago(90),
     observedGeneration: 7,
   })
-  equal(next(no('', ''))?.lastTransitionTime, ago(0))
-  equal(next(no('', 'x'.repeat(5000)))?.message.length, 4096)
+  equal(next(conditionFalse('', ''))?.lastTransitionTime, ago(0))
+  equal(next(conditionFalse('', 'x'.repeat(5000)))?.message.length, 4096)
 })
 
 function statusWith(...edits: readonly Edit[]): ZkClusterStatus {
@@ -291,7 +291,7 @@ test('set-aside data of a silent voter is reported while its disk exists', () =>
   })
 })
 
-function poolReason(observed: Observed): string | undefined {
+function poolReason(observed: ObservedState): string | undefined {
   const decided = planOf(observed)
   return poolStatus(observed, decided, decided.desired.pools[0]!.pool).conditions?.[0]?.reason
 }

@@ -1,6 +1,6 @@
 /** Turns observations into the status of a cluster and of its pools. */
 
-import { defined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/defined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
@@ -9,40 +9,40 @@ import type { MemberStatus, ZkClusterStatus, ZkObserversStatus } from '../api/ty
 import { unreadKeys } from '../desired/config-keys.ts'
 import { poolSelector, selectorText, voterSelector } from '../desired/labels.ts'
 import { clientHost, names } from '../desired/names.ts'
-import type { Pool } from '../desired/settings.ts'
+import type { ObserverPool } from '../desired/settings.ts'
 import { connectPort } from '../desired/tls.ts'
 import { migrationStatus } from '../migration/status.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
 import { autoscalingStatus } from './autoscale.ts'
 import { backupHealth, backupStatus } from './backups.ts'
-import { conditions, findings, type StepFailure, settledText } from './conditions.ts'
-import { clientGroups, groupOf, isOnDemand, loadText } from './demand.ts'
-import { drainOf } from './drain-observers.ts'
-import type { Finding } from './finding.ts'
+import { conditionFindings, type StepFailure, settledText, toConditions } from './conditions.ts'
+import { clientGroupOf, clientGroups, isOnDemand, loadText } from './demand.ts'
+import { planObserverDrain } from './drain-observers.ts'
+import type { ConditionFinding } from './finding.ts'
 import type { Leader } from './gate.ts'
 import { servingLeader } from './gate.ts'
 import { externalAddress, externalEndpoint } from './member-services.ts'
 import { voterMissingSince } from './missing-voters.ts'
 import { expectedReplicas } from './no-room.ts'
 import type { Plan } from './plan.ts'
-import { rebalancings } from './rebalance.ts'
+import { planRebalancing } from './rebalance.ts'
 import { recoveryStatus } from './recover.ts'
 import { roomStatus } from './room.ts'
 import { setAsideData } from './set-aside.ts'
-import { reasonOf } from './steps.ts'
+import { reasonOfStep } from './steps.ts'
 import { STOPPED_TEXT } from './stop.ts'
-import { leastSize } from './volumes.ts'
+import { smallestClaimCapacity } from './volumes.ts'
 import {
   isCommittedVoter,
   isInitialized,
-  isStale,
+  isPodOutdated,
   isStopped,
   outdatedManifests,
   voterPods,
 } from './world.ts'
 
 export function clusterStatus(
-  observed: Observed,
+  observed: ObservedState,
   plan: Plan,
   failure: StepFailure | undefined,
 ): ZkClusterStatus {
@@ -57,8 +57,8 @@ export function clusterStatus(
   const port = connectPort(plan.desired.input.cluster.spec)
   return {
     observedGeneration: generation,
-    conditions: conditions(
-      findings(observed, plan, failure),
+    conditions: toConditions(
+      conditionFindings(observed, plan, failure),
       cluster.status.conditions ?? [],
       generation,
       nowMs,
@@ -70,26 +70,26 @@ export function clusterStatus(
       pod => pod.isReady && (committed === undefined || isCommittedVoter(observed, pod.id)),
     ).length,
     observers: observed.pods.filter(pod => !pod.isVoter && pod.isReady).length,
-    ...defined({
+    ...omitUndefined({
       leader: leader?.name,
       version: versions.size === 1 ? version : undefined,
       // If the operator can't see a committed configuration, keep the last known configuration
       // version. The operator needs that version to decide whether to trust the next leader
       // (observe/leaders.ts).
       configVersion: committed ? hex(committed.version) : cluster.status.configVersion,
-      dataSize: leastSize(observed, 'data'),
-      logSize: leastSize(observed, 'log'),
+      dataSize: smallestClaimCapacity(observed, 'data'),
+      logSize: smallestClaimCapacity(observed, 'log'),
     }),
     selector: selectorText(voterSelector(name)),
     ...(initialized ? { clientEndpoint: `${host}:${port}` } : {}),
     ...(initialized && isSecurePortOpen(observed, plan)
       ? { secureClientEndpoint: `${host}:${PORTS.secure}` }
       : {}),
-    ...defined({ externalEndpoint: externalEndpoint(observed, voterPods(observed)) }),
+    ...omitUndefined({ externalEndpoint: externalEndpoint(observed, voterPods(observed)) }),
     members: observed.pods.map(pod => memberStatus(observed, pod, leader)),
     ...scalingStatus(observed, plan),
-    ...defined({
-      rebalance: rebalancings(observed, plan)?.map(each => each.status),
+    ...omitUndefined({
+      rebalance: planRebalancing(observed, plan)?.map(each => each.status),
       room: roomStatus(observed, plan.step),
       voterMissingSince: voterMissingSince(observed),
       setAside: setAside.length === 0 ? undefined : setAside,
@@ -105,14 +105,14 @@ export function clusterStatus(
  * Whether the TLS port is open. That is the case once the first member has restarted with TLS, not
  * when the spec changes.
  */
-function isSecurePortOpen({ pods }: Observed, { desired }: Plan): boolean {
+function isSecurePortOpen({ pods }: ObservedState, { desired }: Plan): boolean {
   const isWanted = desired.input.cluster.spec.tls?.clients !== undefined
   return isWanted && pods.some(pod => pod.isReady && pod.clientTls !== undefined)
 }
 
 const SUMMARY_MAX = 200
 
-function summaryOf(observed: Observed, plan: Plan, failure: StepFailure | undefined): string {
+function summaryOf(observed: ObservedState, plan: Plan, failure: StepFailure | undefined): string {
   const [unread] = unreadKeys(observed.cluster.spec.config)
   const isQuiet =
     failure === undefined && plan.step.step === 'settled' && observed.migration === undefined
@@ -125,7 +125,7 @@ function summaryOf(observed: Observed, plan: Plan, failure: StepFailure | undefi
 }
 
 function memberStatus(
-  observed: Observed,
+  observed: ObservedState,
   pod: ObservedPod,
   leader: Leader | undefined,
 ): MemberStatus {
@@ -135,7 +135,7 @@ function memberStatus(
     pod: pod.name,
     voter: isCommittedVoter(observed, pod.id),
     ready: pod.isReady,
-    ...defined({ externalAddress: externalAddress(observed, pod) }),
+    ...omitUndefined({ externalAddress: externalAddress(observed, pod) }),
   }
   if (answer === undefined) return { ...base, role: 'unreachable', synced: false }
   const isApart = observed.split !== undefined && answer.membership !== leader?.answer?.membership
@@ -145,7 +145,7 @@ function memberStatus(
     ...base,
     role: answer.role,
     connections: answer.connections,
-    ...defined({ utilizationPercent: answer.load?.utilizationPercent }),
+    ...omitUndefined({ utilizationPercent: answer.load?.utilizationPercent }),
     synced: answer.isServing && lead !== undefined,
     ...(answer.zxid < 0n ? {} : { zxid: hex(answer.zxid) }),
     // The lag can be computed only if the member's zxid and the leader's zxid have the same epoch.
@@ -168,23 +168,27 @@ export function orphanStatus(
   nowMs: number,
 ): ZkObserversStatus {
   const { meta, status } = pool
-  const finding: Finding = { status: 'False', reason, message }
+  const finding: ConditionFinding = { status: 'False', reason, message }
   const before = status.conditions ?? []
   return {
     ...status,
     observedGeneration: meta.generation,
-    conditions: conditions(new Map([['Ready', finding]]), before, meta.generation, nowMs),
+    conditions: toConditions(new Map([['Ready', finding]]), before, meta.generation, nowMs),
   }
 }
 
-export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserversStatus {
+export function poolStatus(
+  observed: ObservedState,
+  plan: Plan,
+  pool: ObserverPool,
+): ZkObserversStatus {
   const { meta, spec, status } = pool.resource
   const pods = observed.pods.filter(pod => pod.set === names.pool(meta.name))
   const ready = pods.filter(pod => pod.isReady).length
   const finding = poolReadiness(observed, plan, pool, pods)
   return {
     observedGeneration: meta.generation,
-    conditions: conditions(
+    conditions: toConditions(
       new Map([['Ready', finding]]),
       status.conditions ?? [],
       meta.generation,
@@ -193,12 +197,12 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
     replicas: pods.length,
     readyReplicas: ready,
     selector: selectorText(poolSelector(spec.cluster, meta.name)),
-    ...defined({ externalEndpoint: externalEndpoint(observed, pods) }),
+    ...omitUndefined({ externalEndpoint: externalEndpoint(observed, pods) }),
     firstId: pool.firstId,
-    ...defined({
-      load: loadText(groupOf(observed, pool.resource), pool.resource),
+    ...omitUndefined({
+      load: loadText(clientGroupOf(observed, pool.resource), pool.resource),
       autoscaling: autoscalingStatus(observed, pool.resource),
-      drain: drainOf(observed, pool.resource)?.status,
+      drain: planObserverDrain(observed, pool.resource)?.status,
     }),
   }
 }
@@ -208,16 +212,16 @@ export function poolStatus(observed: Observed, plan: Plan, pool: Pool): ZkObserv
  * Tools wait for Ready after a change, and then assume that the change is complete.
  */
 function poolReadiness(
-  observed: Observed,
+  observed: ObservedState,
   { step, desired }: Plan,
-  pool: Pool,
+  pool: ObserverPool,
   pods: readonly ObservedPod[],
-): Finding {
+): ConditionFinding {
   const { meta, spec } = pool.resource
   if (isStopped(observed)) return { status: 'True', reason: 'Stopped', message: STOPPED_TEXT }
   const ready = pods.filter(pod => pod.isReady).length
   if (pods.length > spec.replicas || ready < expectedReplicas(observed, pool.resource)) {
-    const reason = isInitialized(observed) ? 'ObserversNotReady' : reasonOf(step)
+    const reason = isInitialized(observed) ? 'ObserversNotReady' : reasonOfStep(step)
     return { status: 'False', reason, message: `${ready} of ${spec.replicas} observers are ready` }
   }
   const { paused, update } = observed.cluster.spec
@@ -225,7 +229,7 @@ function poolReadiness(
   const isOld =
     outdatedManifests(observed, wanted).length > 0 ||
     observed.sets.get(names.pool(meta.name))?.revision === undefined ||
-    pods.some(pod => isStale(observed, pod))
+    pods.some(pod => isPodOutdated(observed, pod))
   return isOld && ready > 0 && !paused && update.strategy !== 'OnDelete'
     ? { status: 'False', reason: 'Restarting', message: 'observers are older than the spec' }
     : { status: 'True', reason: 'Ready', message: `${ready} observers are ready` }
@@ -236,7 +240,7 @@ function poolReadiness(
  * and a summary of each pool's autoscaler.
  */
 function scalingStatus(
-  observed: Observed,
+  observed: ObservedState,
   { desired }: Plan,
 ): Pick<ZkClusterStatus, 'load' | 'autoscaling'> {
   const [shared] = clientGroups(observed)
@@ -244,9 +248,9 @@ function scalingStatus(
     const status = autoscalingStatus(observed, resource)
     if (status === undefined) return []
     const { reason, message, lastStep } = status
-    return [{ pool: resource.meta.name, ...defined({ reason, message, lastStep }) }]
+    return [{ pool: resource.meta.name, ...omitUndefined({ reason, message, lastStep }) }]
   })
-  return defined({
+  return omitUndefined({
     load: loadText(shared, shared.pools.find(isOnDemand)),
     autoscaling: autoscaling.length === 0 ? undefined : autoscaling,
   })

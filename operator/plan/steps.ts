@@ -188,17 +188,17 @@ type Action =
   | { readonly step: 'refused'; readonly reason: string }
   | { readonly step: 'settled' }
 
-export const SETTLED: Step = { step: 'settled', message: 'the ensemble matches its spec' }
+export const SETTLED_STEP: Step = { step: 'settled', message: 'the ensemble matches its spec' }
 
 /** A one-word description of a step, for the `reason` of a condition. */
-export function reasonOf(step: Step): string {
+export function reasonOfStep(step: Step): string {
   if (step.step === 'wait' || step.step === 'refused') return step.reason
   return `${step.step.charAt(0).toUpperCase()}${step.step.slice(1)}`
 }
 
 /** A step that changes something. */
-export type Change = Exclude<Step, { step: 'wait' | 'refused' | 'settled' }>
+export type ChangingStep = Exclude<Step, { step: 'wait' | 'refused' | 'settled' }>
 
-export function isChange(step: Step): step is Change {
+export function isChangingStep(step: Step): step is ChangingStep {
   return step.step !== 'wait' && step.step !== 'refused' && step.step !== 'settled'
 }

@@ -6,41 +6,41 @@
 
 import { names, podName, voterId } from '../desired/names.ts'
 import { isOldMember } from '../migration/desired.ts'
-import type { Observed } from '../ports/observed.ts'
-import { archiver } from './backups.ts'
-import type { Finding } from './finding.ts'
+import type { ObservedState } from '../ports/observed.ts'
+import { startArchiver } from './backups.ts'
+import type { ConditionFinding } from './finding.ts'
 import { problemSuffix } from './gate.ts'
-import { deletedClaims, isUnmarked, lostText } from './repair.ts'
+import { deletedClaims, isClaimUnmarked, lostDisksText } from './repair.ts'
 import type { Step } from './steps.ts'
 import {
-  applicable,
-  claimsOf,
+  claimsOfVoter,
   isInitialized,
   isStopped,
   isStopping,
+  joinWithAnd,
   knownVoters,
-  listed,
   outdatedManifests,
-  type Rule,
+  type PlanContext,
+  type PlanRule,
   voterPods,
   voterSetOf,
-  type World,
-  wait,
+  waitStep,
+  withoutTakenNames,
 } from './world.ts'
 
 export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
 
 /** Stops the cluster. The archiver stops last, so that it stores the last transactions. */
-export const stop: Rule = world => {
+export const stopCluster: PlanRule = world => {
   const { observed } = world
   if (!observed.cluster.spec.stopped || stopBlocker(observed) !== undefined) return undefined
   const scaling = scaleToZero(world)
   if (scaling !== undefined) return scaling
   if (observed.pods.length > 0) {
     const pods = observed.pods.map(pod => pod.name + problemSuffix(pod))
-    return wait('Stopping', `waiting until these pods have stopped: ${listed(pods)}`)
+    return waitStep('Stopping', `waiting until these pods have stopped: ${joinWithAnd(pods)}`)
   }
-  const last = isInitialized(observed) ? archiver(world) : undefined
+  const last = isInitialized(observed) ? startArchiver(world) : undefined
   return last ?? keepClaim(observed) ?? { step: 'settled', message: STOPPED_TEXT }
 }
 
@@ -51,16 +51,16 @@ export const stop: Rule = world => {
  * - A migration is in progress. The ensemble may need the new members for its quorum, so stopping
  *   them could also cut off the clients of the old members.
  */
-function stopBlocker(observed: Observed): string | undefined {
+function stopBlocker(observed: ObservedState): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
   const message =
     observed.migration === undefined ? deletedClaims(observed) : 'a migration is still in progress'
   return message && `the ensemble cannot be stopped yet: ${message}`
 }
 
-export const reportHeldStop: Rule = ({ observed }) => {
+export const reportHeldStop: PlanRule = ({ observed }) => {
   const message = stopBlocker(observed)
-  return message === undefined ? undefined : wait('Stopping', message)
+  return message === undefined ? undefined : waitStep('Stopping', message)
 }
 
 /**
@@ -68,7 +68,7 @@ export const reportHeldStop: Rule = ({ observed }) => {
  * so that the PVC outlives the ZkCluster. The operator must do this itself, because Kubernetes
  * applies a change of `whenDeleted` only to PVCs that have a pod.
  */
-function keepClaim({ cluster, claims }: Observed): Step | undefined {
+function keepClaim({ cluster, claims }: ObservedState): Step | undefined {
   const claim = claims.find(each => each.ownerUid !== undefined && !each.isDeleting)
   if (claim === undefined || cluster.spec.storage.whenDeleted !== 'Retain') return undefined
   return {
@@ -82,7 +82,7 @@ function keepClaim({ cluster, claims }: Observed): Step | undefined {
  * Scales the StatefulSets to zero. The `replicas` of a ZkObservers isn't changed, because an
  * autoscaler or a GitOps tool may own it.
  */
-function scaleToZero({ observed, desired }: World): Step | undefined {
+function scaleToZero({ observed, desired }: PlanContext): Step | undefined {
   const voters = voterSetOf(observed)
   // If there are voter pods but their StatefulSet is gone, create a new StatefulSet. It adopts the
   // pods and stops them.
@@ -91,7 +91,7 @@ function scaleToZero({ observed, desired }: World): Step | undefined {
     ...desired.pools.map(pool => pool.set(0)),
     ...(hasVoters ? [desired.voterSet(0, voters?.claimSizes)] : []),
   ]
-  const objects = applicable(observed, sets).filter(set => {
+  const objects = withoutTakenNames(observed, sets).filter(set => {
     const found = observed.sets.get(set.metadata.name)
     if (found?.isDeleting === true) return false
     return found?.replicas !== 0 || outdatedManifests(observed, [set]).length > 0
@@ -101,7 +101,7 @@ function scaleToZero({ observed, desired }: World): Step | undefined {
 }
 
 /** The condition Stopped. */
-export function stopFinding(observed: Observed): Finding {
+export function stopFinding(observed: ObservedState): ConditionFinding {
   if (isStopped(observed)) return { status: 'True', reason: 'Stopped', message: STOPPED_TEXT }
   if (!observed.cluster.spec.stopped) {
     return { status: 'False', reason: 'NotAsked', message: 'spec.stopped is false' }
@@ -114,10 +114,13 @@ export function stopFinding(observed: Observed): Finding {
  * Returns the status conditions of a cluster that is stopping or stopped. They don't treat the
  * missing members as a fault.
  */
-export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string, Finding> {
-  const found = new Map<string, Finding>()
+export function stoppedClusterFindings(
+  observed: ObservedState,
+  step: Step,
+): ReadonlyMap<string, ConditionFinding> {
+  const found = new Map<string, ConditionFinding>()
   if (!isStopping(observed)) return found
-  const set = (type: string, status: Finding['status']): unknown =>
+  const set = (type: string, status: ConditionFinding['status']): unknown =>
     found.set(type, { status, reason: 'Stopped', message: STOPPED_TEXT })
   for (const type of ['QuorumAvailable', 'FaultTolerant', 'MembersAligned']) set(type, 'Unknown')
   set('ScaleAllowed', 'False')
@@ -127,7 +130,7 @@ export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string
   if (step.step !== 'refused' || isPaused) set('Degraded', 'False')
   const lost = withoutDisks(observed)
   if (lost.length > 0) {
-    found.set('DataAtRisk', { status: 'True', reason: 'DiskLost', message: lostText(lost) })
+    found.set('DataAtRisk', { status: 'True', reason: 'DiskLost', message: lostDisksText(lost) })
   }
   return found
 }
@@ -136,7 +139,7 @@ export function whileStopped(observed: Observed, step: Step): ReadonlyMap<string
  * Returns the voters whose PVCs were deleted. The result is empty until the cluster has had a
  * leader, because its voters aren't known before that.
  */
-function withoutDisks(observed: Observed): readonly { readonly name: string }[] {
+function withoutDisks(observed: ObservedState): readonly { readonly name: string }[] {
   const { meta, spec, status } = observed.cluster
   if ((status.voters ?? 0) === 0 || !isInitialized(observed)) return []
   const volumes = spec.storage.log === undefined ? 1 : 2
@@ -144,7 +147,8 @@ function withoutDisks(observed: Observed): readonly { readonly name: string }[] 
     .filter(member => observed.migration === undefined || !isOldMember(meta, member))
     .map(({ id }) => id - voterId(observed.cluster, 0))
     .filter(
-      ordinal => claimsOf(observed, ordinal).filter(each => !isUnmarked(each)).length < volumes,
+      ordinal =>
+        claimsOfVoter(observed, ordinal).filter(each => !isClaimUnmarked(each)).length < volumes,
     )
     .map(ordinal => ({ name: podName(names.voters(meta.name), ordinal) }))
 }

@@ -3,27 +3,27 @@
  * mounts, so members keep their current settings until the Secrets that the spec names exist.
  */
 import type { ClientTls } from '../api/types.ts'
-import type { Desired } from '../desired/desired.ts'
+import type { DesiredState } from '../desired/desired.ts'
 import { KEYTAB_KEY } from '../desired/kerberos.ts'
 import { type TlsSecret, tlsSecrets, tlsSecretsOf } from '../desired/tls.ts'
-import type { Observed } from '../ports/observed.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { ageMs, lastCondition } from './clocks.ts'
 import {
   hasMembers,
-  listed,
-  type Rule,
-  refused,
+  joinWithAnd,
+  type PlanContext,
+  type PlanRule,
+  refusedStep,
   voterPods,
   voterSetOf,
-  type World,
-  wait,
+  waitStep,
 } from './world.ts'
 
 /**
  * Returns the client TLS settings for new pods. They normally come from the spec. While a Secret
  * for those settings is missing, new pods keep the settings of the existing pods.
  */
-export function clientTlsOf(observed: Observed): ClientTls | undefined {
+export function clientTlsOf(observed: ObservedState): ClientTls | undefined {
   const clients = observed.cluster.spec.tls?.clients
   const set = voterSetOf(observed)
   const pods = voterPods(observed)
@@ -46,14 +46,14 @@ export function keytabSecrets(
 
 /** Describes the first unusable Secret, or returns undefined if all are usable. */
 export function missingSecret(
-  { secrets }: Observed,
+  { secrets }: ObservedState,
   needed: readonly NeededSecret[],
 ): string | undefined {
   for (const { name, keys } of needed) {
     const found = secrets.get(name)
     const missing = keys.filter(key => found?.has(key) !== true)
     if (missing.length === 0) continue
-    return `Secret ${name} ${found === undefined ? 'does not exist' : `has no ${listed(missing)}`}`
+    return `Secret ${name} ${found === undefined ? 'does not exist' : `has no ${joinWithAnd(missing)}`}`
   }
   return undefined
 }
@@ -62,7 +62,7 @@ export function missingSecret(
  * Checks the Secrets that new pods mount, and describes the first one that is missing or lacks a
  * key.
  */
-function missingPodSecret(observed: Observed, { input }: Desired): string | undefined {
+function missingPodSecret(observed: ObservedState, { input }: DesiredState): string | undefined {
   const forTls = missingSecret(observed, tlsSecretsOf(input))
   if (forTls !== undefined) return `${forTls}: members need it for TLS`
   const forKerberos = missingSecret(observed, keytabSecrets(input.facts.kerberos))
@@ -74,7 +74,7 @@ function missingPodSecret(observed: Observed, { input }: Desired): string | unde
  * is none. The Secret is either one that pods need in order to start, or one that the spec names
  * but that members don't use yet.
  */
-export function secretProblem(observed: Observed, desired: Desired): string | undefined {
+export function secretProblem(observed: ObservedState, desired: DesiredState): string | undefined {
   const problem = missingPodSecret(observed, desired)
   if (problem !== undefined) return `${problem}, and no member starts without it`
   const { tls: { clients, members } = {}, kerberos } = observed.cluster.spec
@@ -88,34 +88,34 @@ export function secretProblem(observed: Observed, desired: Desired): string | un
     : `${missing}: members continue without it until it exists`
 }
 
-export const secretMissing: Rule = ({ observed, desired }) => {
+export const secretMissing: PlanRule = ({ observed, desired }) => {
   const message = secretProblem(observed, desired)
-  return message === undefined ? undefined : refused('SecretMissing', message)
+  return message === undefined ? undefined : refusedStep('SecretMissing', message)
 }
 
 /**
  * Waits for the Secrets of a new cluster, which cert-manager or another tool may still be creating.
  */
-export const awaitSecrets: Rule = ({ observed, desired }) => {
+export const awaitSecrets: PlanRule = ({ observed, desired }) => {
   if (hasMembers(observed)) return undefined
   const message = secretProblem(observed, desired)
   if (message === undefined) return undefined
   const { spec } = observed.cluster
   const waitedMs = ageMs(observed, lastCondition(observed, 'Ready'))
   const isLate = waitedMs > spec.update.progressDeadlineSeconds * 1000
-  return isLate ? refused('SecretMissing', message) : wait('SecretMissing', message)
+  return isLate ? refusedStep('SecretMissing', message) : waitStep('SecretMissing', message)
 }
 
 /**
  * Checks whether a pod would start again if the operator deleted it. This requires that nobody has
  * edited the voters' StatefulSet by hand, and that all Secrets that the pod mounts are usable.
  */
-export function canStartAgain({ observed, desired }: World): boolean {
+export function canStartAgain({ observed, desired }: PlanContext): boolean {
   const isOwn = voterSetOf(observed)?.isEdited !== true
   return isOwn && missingPodSecret(observed, desired) === undefined
 }
 
 /** Wraps a rule that starts or restarts pods, so that it runs only if they can start. */
-export function whenPodsCanStart(rule: Rule): Rule {
+export function whenPodsCanStart(rule: PlanRule): PlanRule {
   return world => (canStartAgain(world) ? rule(world) : undefined)
 }

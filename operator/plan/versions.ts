@@ -18,7 +18,7 @@ function versionOf(
  * Checks whether `image` is an older version of the image `than`. Returns false if they are
  * different images.
  */
-export function isOlder(image: string, than: string): boolean {
+export function isOlderVersion(image: string, than: string): boolean {
   const own = versionOf(image)
   const other = versionOf(than)
   if (own === undefined || other === undefined || own.name !== other.name) return false

@@ -4,15 +4,20 @@ import { partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { Annotation } from '../desired/labels.ts'
 import type { ObservedPredecessor } from '../ports/observed.ts'
-import { type Observed } from '../ports/observed.ts'
+import { type ObservedState } from '../ports/observed.ts'
 import { checkAdoptedClaims } from './adopt.ts'
 import { restoreBackup } from './backups.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
-import { awaitEarlierCluster, deleteUnboundClaims, refuseMovedLog, voterSet } from './create.ts'
-import { beginMove, finishMove } from './move.ts'
+import {
+  applyVoterStatefulSet,
+  awaitEarlierCluster,
+  deleteUnboundClaims,
+  refuseMovedLog,
+} from './create.ts'
+import { beginVolumeMove, finishVolumeMove } from './move.ts'
 import { restartUnreadyFirst } from './repair.ts'
-import { restore } from './restore.ts'
-import { roll } from './roll.ts'
+import { restoreFromVolumeSnapshot } from './restore.ts'
+import { rollingRestart } from './roll.ts'
 import {
   all,
   archiverWith,
@@ -37,7 +42,7 @@ import {
   stepOf,
 } from './testing/cases.ts'
 import { worldOf } from './testing/observed.ts'
-import { growClaims, recreateSet, restartToGrow, volumesGrown } from './volumes.ts'
+import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './volumes.ts'
 
 const GI = 2 ** 30
 const size = (wanted: string) => spec({ storage: { data: { size: wanted } } })
@@ -66,7 +71,7 @@ test('claims grow one at a time, except those of voters that are down', () => {
 })
 
 test('a file system that does not grow online gets one restart', () => {
-  assertCases(stepOf(roll), [TO_20, pending(120)], {
+  assertCases(stepOf(rollingRestart), [TO_20, pending(120)], {
     'after two minutes': ['restart zk-1'],
     earlier: [NOTHING, pending(119)],
     'after the restart': [NOTHING, claim(1, { restartedFor: { size: '20Gi', podUid: 'gone' } })],
@@ -106,7 +111,7 @@ test('growth is reported as stuck after an error or the deadline', () => {
 })
 
 test('the set is recreated when all claims have grown', () => {
-  assertCases(stepOf(recreateSet), [TO_20, claim('all', GROWN)], {
+  assertCases(stepOf(recreateStatefulSet), [TO_20, claim('all', GROWN)], {
     all: ['releasePods'],
     'one is growing': [NOTHING, claim(2, { capacityBytes: GI })],
     'a voter is down': [NOTHING, down(2)],
@@ -141,7 +146,7 @@ test('claim templates change after the claims are marked', () => {
 })
 
 test('a voter moves only while two others hold the data', () => {
-  assertCases(stepOf(beginMove), [MOVING], {
+  assertCases(stepOf(beginVolumeMove), [MOVING], {
     'a follower first': ['2 leaves'],
     'the leader last': ['hand over to 2', claim('all', { annotations: undefined }), claim(0, MARK)],
     'two voters': [NOTHING, spec({ voters: 2 }), config([1, 2])],
@@ -154,7 +159,7 @@ test('a voter moves only while two others hold the data', () => {
 
 const LEFT = all(config([1, 2]), claim(2, { leftAt: '0x1' }))
 test('a claim is deleted only after its voter has left', () => {
-  assertCases(stepOf(finishMove), [MOVING], {
+  assertCases(stepOf(finishVolumeMove), [MOVING], {
     'it still votes': [NOTHING],
     'it has left': ['markLeft data-zk-2', config([1, 2])],
     'it is marked': ['deleteClaim data-zk-2', LEFT],
@@ -208,7 +213,7 @@ test('kept disks neither gain nor lose a log volume', () => {
 })
 
 test('all kept disks start, regardless of the spec', () => {
-  assertCases(stepOf(voterSet), [NO_MEMBERS], {
+  assertCases(stepOf(applyVoterStatefulSet), [NO_MEMBERS], {
     fewer: ['run 3 of zk', spec({ voters: 1 })],
     more: ['run 3 of zk', spec({ voters: 5 })],
   })
@@ -337,9 +342,9 @@ test('an error counts as stuck when no restart can help', () => {
 })
 
 test('every restart of a voter names the claims that grow with it', () => {
-  const growing = (observed: Observed) => {
+  const growing = (observed: ObservedState) => {
     const world = worldOf(observed)
-    const step = restartToGrow(world) ?? restartUnreadyFirst(world) ?? roll(world)
+    const step = restartToGrow(world) ?? restartUnreadyFirst(world) ?? rollingRestart(world)
     return step && 'growing' in step && step.growing?.map(each => each.name)
   }
   assertCases(growing, [TO_20, pending(120)], {
@@ -374,7 +379,7 @@ test('a mark for a move covers both claims of a voter, and keeps earlier marks',
 
 test('moves do not overlap, and restart only their own pod', () => {
   assertCases(
-    stepOf(world => finishMove(world) ?? beginMove(world)),
+    stepOf(world => finishVolumeMove(world) ?? beginVolumeMove(world)),
     [MOVING],
     {
       'another voter is joining': [
@@ -402,7 +407,7 @@ test('moves do not overlap, and restart only their own pod', () => {
 
 test('a cluster that has lost all disks is not restored without an administrator', () => {
   for (const [rule, wanted] of [
-    [restore, spec({ storage: { data: { restoreFrom: 'snapshot' } } })],
+    [restoreFromVolumeSnapshot, spec({ storage: { data: { restoreFrom: 'snapshot' } } })],
     [restoreBackup, all(archiverWith({}), spec({ restore: {} }))],
   ] as const) {
     assertCases(stepOf(rule), [BRAND_NEW, wanted], {

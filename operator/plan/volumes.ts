@@ -6,18 +6,18 @@ import { parseQuantity, printQuantity } from '../api/quantity.ts'
 import { parseTime } from '../api/time.ts'
 import type { ClaimVolume } from '../desired/names.ts'
 import { type ClaimedVolume, claimedVolumes } from '../desired/pod.ts'
-import type { Observed, ObservedClaim, ObservedPod } from '../ports/observed.ts'
+import type { ObservedClaim, ObservedPod, ObservedState } from '../ports/observed.ts'
 import { isTemplateOld } from './claim-settings.ts'
 import { lastCondition } from './clocks.ts'
 import {
-  claimsOf,
+  claimsOfVoter,
   hasOldTemplate,
   isMoving,
-  type Rule,
-  refused,
+  type PlanRule,
+  refusedStep,
   voterPods,
   voterSetOf,
-  wait,
+  waitStep,
 } from './world.ts'
 
 /**
@@ -45,7 +45,7 @@ const STARTS_MS = 60_000
  * stops expanding the others. It makes an exception for voters that have been unready for
  * `STARTS_MS`.
  */
-export const growClaims: Rule = ({ observed }) => {
+export const growClaims: PlanRule = ({ observed }) => {
   const { nowMs: atMs } = observed
   const hasFailed = observed.claims.some(
     claim => claim.growthError !== undefined && isGrowing(observed, claim),
@@ -104,7 +104,7 @@ function lowered(claim: ObservedClaim, { size }: ClaimedVolume): string | undefi
  * that aren't serving. Restarting them does no harm, and it may bring back a member that is down
  * because its disk is full. Members that are serving wait for the rolling restart (`roll`).
  */
-export const restartToGrow: Rule = ({ observed }) => {
+export const restartToGrow: PlanRule = ({ observed }) => {
   const voters = voterPods(observed)
   if (observed.cluster.spec.update.strategy === 'OnDelete') return undefined
   if (voters.some(pod => pod.isTerminating)) return undefined
@@ -124,7 +124,7 @@ export const restartToGrow: Rule = ({ observed }) => {
 }
 
 /** Recreates the StatefulSet with the new sizes, because claim templates are immutable. */
-export const recreateSet: Rule = ({ observed, desired, gate }) => {
+export const recreateStatefulSet: PlanRule = ({ observed, desired, gate }) => {
   const set = voterSetOf(observed)
   if (set === undefined || !gate.isSettled) return undefined
   // Don't delete the StatefulSet while the API server refuses its new pod template, because it
@@ -137,7 +137,7 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
   for (const volume of claimedVolumes(observed.cluster.spec)) {
     const template = set.claimSizes.get(volume.name)
     if (template === undefined) {
-      return refused('VolumeAdded', `StatefulSet ${set.name} has no claims for ${volume.name}`)
+      return refusedStep('VolumeAdded', `StatefulSet ${set.name} has no claims for ${volume.name}`)
     }
     // Recreate the StatefulSet only after all claims have grown. This rule needn't return a `wait`
     // step until then. The rule `volumesGrown` does the waiting, and reports claims that can't
@@ -158,16 +158,16 @@ export const recreateSet: Rule = ({ observed, desired, gate }) => {
  * Waits for the volumes to grow. This rule runs after all rules that don't depend on the new size,
  * because an expansion may take hours or never finish.
  */
-export const volumesGrown: Rule = ({ observed }) => {
+export const volumesGrown: PlanRule = ({ observed }) => {
   const stuck = expansionProblem(observed)
-  if (stuck !== undefined) return refused('VolumeNotGrown', stuck)
+  if (stuck !== undefined) return refusedStep('VolumeNotGrown', stuck)
   const growing = observed.claims.find(claim => isGrowing(observed, claim))
   if (growing === undefined) return undefined
-  return wait('VolumeGrowing', `PVC ${growing.name} is being expanded to ${growing.requested}`)
+  return waitStep('VolumeGrowing', `PVC ${growing.name} is being expanded to ${growing.requested}`)
 }
 
 /** Describes why volumes do not grow. Returns undefined if they are growing or have grown. */
-export function expansionProblem(observed: Observed): string | undefined {
+export function expansionProblem(observed: ObservedState): string | undefined {
   const stuck = observed.claims.flatMap(claim => {
     // A failed expansion can keep pods from mounting a claim. Report such a claim even if the spec
     // no longer asks for the larger size, because the kubelet keeps retrying the expansion anyway.
@@ -186,7 +186,7 @@ export function expansionProblem(observed: Observed): string | undefined {
   )
 }
 
-function stuckReason(observed: Observed, claim: ObservedClaim): string | undefined {
+function stuckReason(observed: ObservedState, claim: ObservedClaim): string | undefined {
   const { update } = observed.cluster.spec
   const pod = voterPods(observed).find(each => each.ordinal === claim.ordinal)
   const isPending = claim.resizePendingSinceMs !== undefined
@@ -209,7 +209,7 @@ function stuckReason(observed: Observed, claim: ObservedClaim): string | undefin
  * The result is then the time at which the cluster's condition StorageHealthy last changed.
  */
 function growingSinceMs(
-  observed: Observed,
+  observed: ObservedState,
   { askedFor, requested }: ObservedClaim,
 ): number | undefined {
   if (askedFor?.atMs !== undefined && bytes(askedFor.size) === bytes(requested)) {
@@ -224,7 +224,7 @@ function growingSinceMs(
  * Returns the claims that still request less than the size in the spec. Either the operator hasn't
  * raised their request yet, or Kubernetes has refused the change.
  */
-export function smallClaims(observed: Observed): readonly ObservedClaim[] {
+export function undersizedClaims(observed: ObservedState): readonly ObservedClaim[] {
   return claimedVolumes(observed.cluster.spec).flatMap(({ name, size }) => {
     return boundClaims(observed, name).filter(claim => bytes(claim.requested) < bytes(size))
   })
@@ -234,12 +234,15 @@ export function smallClaims(observed: Observed): readonly ObservedClaim[] {
  * Returns the smallest capacity among the voters' claims for `volume`, or undefined if none of
  * those claims is bound.
  */
-export function leastSize(observed: Observed, volume: ClaimVolume): string | undefined {
+export function smallestClaimCapacity(
+  observed: ObservedState,
+  volume: ClaimVolume,
+): string | undefined {
   const sizes = boundClaims(observed, volume).flatMap(claim => claim.capacityBytes ?? [])
   return sizes.length === 0 ? undefined : printQuantity(Math.min(...sizes))
 }
 
-function claimsInUse(observed: Observed, volume: ClaimVolume): readonly ObservedClaim[] {
+function claimsInUse(observed: ObservedState, volume: ClaimVolume): readonly ObservedClaim[] {
   const replicas = voterSetOf(observed)?.replicas ?? 0
   return observed.claims.filter(
     claim => claim.volume === volume && claim.ordinal < replicas && !claim.isDeleting,
@@ -247,7 +250,7 @@ function claimsInUse(observed: Observed, volume: ClaimVolume): readonly Observed
 }
 
 /** Returns the claims that are bound to a volume. Kubernetes refuses to resize an unbound claim. */
-function boundClaims(observed: Observed, volume: ClaimVolume): readonly ObservedClaim[] {
+function boundClaims(observed: ObservedState, volume: ClaimVolume): readonly ObservedClaim[] {
   return claimsInUse(observed, volume).filter(claim => claim.capacityBytes !== undefined)
 }
 
@@ -255,7 +258,7 @@ function boundClaims(observed: Observed, volume: ClaimVolume): readonly Observed
  * Whether the claim's volume is still smaller than both the size that the claim requests and the
  * size in the spec.
  */
-export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean {
+export function isGrowing({ cluster }: ObservedState, claim: ObservedClaim): boolean {
   const { capacityBytes, requested } = claim
   const size = claimedVolumes(cluster.spec).find(volume => volume.name === claim.volume)?.size
   if (capacityBytes === undefined || claim.isDeleting) return false
@@ -266,7 +269,7 @@ export function isGrowing({ cluster }: Observed, claim: ObservedClaim): boolean 
  * Whether the pod must restart so that one of its file systems can grow. The operator tries one
  * restart for each requested size.
  */
-export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
+export function growsAtStart(observed: ObservedState, pod: ObservedPod): boolean {
   return growingClaims(observed, pod).some(claim => {
     const pendingMs = claim.resizePendingSinceMs
     if (pendingMs === undefined || wasRestarted(claim, pod) || blocksMount(claim)) return false
@@ -285,8 +288,8 @@ export function growsAtStart(observed: Observed, pod: ObservedPod): boolean {
  * start while the storage driver refuses to grow the file system. The error FailedPrecondition
  * doesn't count as a refusal, because drivers use it to ask for a restart of the pod.
  */
-export function mountProblem(observed: Observed, pod: ObservedPod): string | undefined {
-  const claims = pod.isVoter ? claimsOf(observed, pod.ordinal) : []
+export function mountProblem(observed: ObservedState, pod: ObservedPod): string | undefined {
+  const claims = pod.isVoter ? claimsOfVoter(observed, pod.ordinal) : []
   const claim = claims.find(blocksMount)
   return claim && `claim ${claim.name} does not grow: ${claim.growthError}`
 }
@@ -300,9 +303,9 @@ function blocksMount({ resizePendingSinceMs, growthError }: ObservedClaim): bool
  * Returns the pod's claims that are waiting for their file system to grow. The file systems grow at
  * the pod's next restart.
  */
-export function growingClaims(observed: Observed, pod: ObservedPod): readonly ObservedClaim[] {
+export function growingClaims(observed: ObservedState, pod: ObservedPod): readonly ObservedClaim[] {
   if (!pod.isVoter) return []
-  return claimsOf(observed, pod.ordinal).filter(
+  return claimsOfVoter(observed, pod.ordinal).filter(
     claim => claim.resizePendingSinceMs !== undefined && isGrowing(observed, claim),
   )
 }

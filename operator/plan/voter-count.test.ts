@@ -3,14 +3,14 @@ import { equal, match, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { testCluster } from '../desired/testing/input.ts'
-import type { Observed, ObservedPod } from '../ports/observed.ts'
-import { gate, type OpenGate } from './gate.ts'
-import { grow, join } from './grow.ts'
-import { cleanUpRemovedVoter, removeDemoted, shrink, shrinkDead } from './shrink.ts'
+import type { ObservedPod, ObservedState } from '../ports/observed.ts'
+import { checkChangeGate, type OpenGate } from './gate.ts'
+import { growVoters, promoteToVoter } from './grow.ts'
+import { cleanUpRemovedVoter, removeDeadVoter, removeDemotedVoter, shrinkVoters } from './shrink.ts'
 import { observedWhenSettled, worldOf } from './testing/observed.ts'
 
 const healthy = await observedWhenSettled()
-const open = gate(healthy) as OpenGate
+const open = checkChangeGate(healthy) as OpenGate
 const last = healthy.pods[2]!
 const members = open.committed.members.filter(({ id }) => id !== last.id)
 const withoutLast = { ...healthy, committed: { ...open.committed, members } }
@@ -28,9 +28,9 @@ function wanting(voters: number, leading: number, ...unready: readonly number[])
 }
 
 test('a settled ensemble grows by one pod at a time', () => {
-  partialDeepStrictEqual(grow(wanting(5, 0)), { objects: [{ spec: { replicas: 4 } }] })
-  equal(grow(wanting(5, 0, 1)), undefined)
-  equal(grow(wanting(3, 0)), undefined)
+  partialDeepStrictEqual(growVoters(wanting(5, 0)), { objects: [{ spec: { replicas: 4 } }] })
+  equal(growVoters(wanting(5, 0, 1)), undefined)
+  equal(growVoters(wanting(3, 0)), undefined)
 })
 
 test('a new pod gets its vote when both sides call it synced, and its disk is marked', () => {
@@ -51,7 +51,10 @@ test('a new pod gets its vote when both sides call it synced, and its disk is ma
       answer: { ...answer, role: 'observer', isServing },
     })
     const world = worldOf({ ...withoutLast, pods, claims })
-    return join({ ...world, gate: { ...open, leader: { ...open.leader, answer: leading } } })?.step
+    return promoteToVoter({
+      ...world,
+      gate: { ...open, leader: { ...open.leader, answer: leading } },
+    })?.step
   }
   equal(stepWith({}), 'reconfig')
   equal(stepWith({ isServing: false }), 'wait')
@@ -63,16 +66,16 @@ test('a new pod gets its vote when both sides call it synced, and its disk is ma
 })
 
 test('the last voter leaves if all others are healthy, and hands over first if it leads', () => {
-  match(shrink(wanting(1, 0))?.message ?? '', /^removing voter zk-2/)
-  match(shrinkDead(wanting(1, 0, 2))?.message ?? '', /^removing voter zk-2/)
-  equal(shrink(wanting(1, 2))?.step, 'passLead')
+  match(shrinkVoters(wanting(1, 0))?.message ?? '', /^removing voter zk-2/)
+  match(removeDeadVoter(wanting(1, 0, 2))?.message ?? '', /^removing voter zk-2/)
+  equal(shrinkVoters(wanting(1, 2))?.step, 'passLead')
   for (const world of [wanting(3, 0), wanting(3, 0, 2), wanting(1, 0, 1), wanting(1, 0, 1, 2)]) {
-    equal(shrink(world) ?? shrinkDead(world), undefined)
+    equal(shrinkVoters(world) ?? removeDeadVoter(world), undefined)
   }
 })
 
 test("a removed voter's disk is marked, and is deleted after its pod unless it is retained", () => {
-  const stepOf = (observed: Observed, whenScaled: string = 'Delete') => {
+  const stepOf = (observed: ObservedState, whenScaled: string = 'Delete') => {
     const cluster = testCluster({ voters: 1, storage: { whenScaled } })
     return cleanUpRemovedVoter(worldOf({ ...observed, cluster }))
   }
@@ -96,7 +99,7 @@ test('a voter that a recovery has demoted leaves only if the spec no longer want
     i === 0 ? member : { ...member, role: 'observer' as const },
   )
   const recovered = { ...open, committed: { ...open.committed, members: demoted } }
-  const stepFor = (voters: number) => removeDemoted({ ...wanting(voters, 0), gate: recovered })
+  const stepFor = (voters: number) => removeDemotedVoter({ ...wanting(voters, 0), gate: recovered })
   equal(stepFor(3), undefined)
   equal(stepFor(1)?.message, 'removing former voters 2, 3')
 })

@@ -10,7 +10,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
-import type { JsonObject, Labels, Part } from '../api/manifest.ts'
+import type { JsonObject, Labels, ManifestPart } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
 import type { ZkBackup, ZkCluster, ZkObservers } from '../api/objects.ts'
 import type { OldServerSettings } from '../api/old-server-settings.ts'
@@ -55,7 +55,7 @@ export interface UnlabelledObject
 }
 
 /** What a pod requires from its node and from a ResourceQuota. */
-export interface Footprint {
+export interface PodFootprint {
   /** Requests and limits, summed over the pod's containers, with keys such as `requests.cpu`. */
   readonly amounts: ReadonlyMap<string, number>
   /** A fingerprint that is equal for pods with the same node selector and affinity. */
@@ -73,7 +73,7 @@ export interface PodSetup {
    * `spec.restartedAt`.
    */
   readonly restartAsked: string | undefined
-  readonly footprint?: Footprint
+  readonly footprint?: PodFootprint
   readonly affinity?: JsonObject | undefined
   /** The ConfigMaps that the pod mounts. */
   readonly configMaps: readonly string[]
@@ -90,7 +90,7 @@ export interface PodSetup {
 export interface ObservedStatefulSet extends ObservedObject, PodSetup {
   readonly replicas: number
   /** The pod template, with the API server's defaults. */
-  readonly template?: Part
+  readonly template?: ManifestPart
   /**
    * The revision that new pods get. Undefined until the StatefulSet controller has seen the last
    * change.
@@ -110,7 +110,7 @@ export interface ObservedStatefulSet extends ObservedObject, PodSetup {
 }
 
 /** What is known about a voter for which the scheduler has found no node. */
-export interface Unscheduled {
+export interface UnscheduledVoter {
   /** True if the scheduler is preempting other pods to make room for the voter. */
   readonly isNominated: boolean
   /** True if a rule of the spec keeps the voter out of the zones of the other voters. */
@@ -150,7 +150,7 @@ export interface ObservedPod extends PodSetup {
   readonly isNodeClosed: boolean | undefined
   /** Whether the pod's node is known not to be ready. */
   readonly isNodeDown?: boolean
-  readonly unscheduled?: Unscheduled
+  readonly unscheduled?: UnscheduledVoter
   /** The zone of its node, or undefined if the node has none or couldn't be read. */
   readonly zone?: string | undefined
   /**
@@ -377,7 +377,7 @@ export interface SplitLeader {
   readonly isStray: boolean
 }
 
-export interface Observed {
+export interface ObservedState {
   /** Absent if no migration was asked for, or if it is over. */
   readonly migration?: ObservedMigration | undefined
   readonly predecessor?: ObservedPredecessor | undefined
@@ -449,6 +449,6 @@ export interface Observed {
 }
 
 /** The pods, and during a migration the old members. */
-export function allMembers({ pods, migration }: Observed): readonly ObservedMember[] {
+export function allMembers({ pods, migration }: ObservedState): readonly ObservedMember[] {
   return migration === undefined ? pods : [...pods, ...migration.members]
 }

@@ -9,12 +9,12 @@ export interface Grant {
 }
 
 /** The hard limits of a quota, where -1 means no limit. */
-export interface Limits {
+export interface QuotaLimits {
   readonly znodes: number
   readonly bytes: number
 }
 
-export interface Usage {
+export interface QuotaUsage {
   readonly znodes: number
   readonly bytes: number
 }
@@ -41,13 +41,13 @@ export interface TreeSession {
    * Sets a quota, and returns how much of it is used. If `limits` is undefined, the quota is
    * removed instead, but only if the operator set it.
    */
-  setQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
+  setQuota(path: string, limits: QuotaLimits | undefined): Promise<QuotaUsage | undefined>
   /**
    * Like `setQuota`, but for the root znode of a tenant's subtree. Creates that znode if it is
    * missing. If the operator set the znode's quota because of a ZkNode resource, this method never
    * removes that quota.
    */
-  setTenantQuota(path: string, limits: Limits | undefined): Promise<Usage | undefined>
+  setTenantQuota(path: string, limits: QuotaLimits | undefined): Promise<QuotaUsage | undefined>
   /**
    * Deletes a subtree and its quotas. Also deletes ancestors of the subtree that the operator
    * created and that are now empty, but only if they lie below one of the `tenantPaths`. Returns

@@ -6,16 +6,16 @@
  * one that it would build, when the wait begins. The existing template is kept until that hash
  * changes. After that, the pods get the new template with their old image, like pinned ensembles.
  */
-import { contentHash, keyOf, type Manifest, shortKey } from '../api/manifest.ts'
+import { contentHash, type Manifest, objectKeyOf, shortKey } from '../api/manifest.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { objectAt, textAt } from '../api/read.ts'
-import { type Desired, desire } from '../desired/desired.ts'
+import { buildDesiredState, type DesiredState } from '../desired/desired.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { lastCondition } from '../plan/clocks.ts'
 import { outdatedManifests, voterSetOf } from '../plan/world.ts'
-import type { Observed, ObservedStatefulSet } from '../ports/observed.ts'
+import type { ObservedState, ObservedStatefulSet } from '../ports/observed.ts'
 
 /** The voters, a pool or the archiver. */
 interface Workload {
@@ -30,11 +30,11 @@ interface Workload {
  * the wait is just beginning.
  */
 export function keepTemplates(
-  observed: Observed,
+  observed: ObservedState,
   input: DesiredInput,
   recorded: readonly string[] | undefined,
-): { readonly desired: Desired; readonly hashes: readonly string[] } {
-  const plain = desire(input)
+): { readonly desired: DesiredState; readonly hashes: readonly string[] } {
+  const plain = buildDesiredState(input)
   const all = workloadsOf(observed, plain)
   const hashes = recorded ?? changedByOperator(observed, all).map(each => each.hash)
   const kept = all.filter(each => hashes.includes(each.hash))
@@ -42,10 +42,10 @@ export function keepTemplates(
   const keptTemplates = new Map(kept.flatMap(({ set }) => (set ? [[set.name, set.template]] : [])))
   const keepsArchiver = kept.some(each => each.set === undefined)
   const facts = { ...input.facts, keptTemplates, keepsArchiver }
-  return { desired: desire({ ...input, facts }), hashes }
+  return { desired: buildDesiredState({ ...input, facts }), hashes }
 }
 
-function workloadsOf(observed: Observed, desired: Desired): readonly Workload[] {
+function workloadsOf(observed: ObservedState, desired: DesiredState): readonly Workload[] {
   const ofSet = (set: ObservedStatefulSet, wanted: Manifest, pool?: ZkObservers): Workload => {
     // This operator couldn't recreate a deleted zoo.cfg for the old template.
     const prefix = names.config(observed.cluster.meta.name, '')
@@ -57,7 +57,7 @@ function workloadsOf(observed: Observed, desired: Desired): readonly Workload[] 
   }
   const voters = voterSetOf(observed)
   const archiver = desired.archiver.map(wanted => {
-    const found = observed.objects.get(shortKey(keyOf(wanted)))
+    const found = observed.objects.get(shortKey(objectKeyOf(wanted)))
     return [wanted, found?.applied, found?.isEdited]
   })
   return [
@@ -74,7 +74,7 @@ function workloadsOf(observed: Observed, desired: Desired): readonly Workload[] 
  * Returns the workloads that are outdated only because the operator is new. If the previous
  * operator may have left a change undone, that change comes first.
  */
-function changedByOperator(observed: Observed, all: readonly Workload[]): readonly Workload[] {
+function changedByOperator(observed: ObservedState, all: readonly Workload[]): readonly Workload[] {
   const { meta, spec, status } = observed.cluster
   const isApplied =
     status.observedGeneration === meta.generation &&
@@ -85,7 +85,7 @@ function changedByOperator(observed: Observed, all: readonly Workload[]): readon
   return all.filter(({ wanted, set, pool }) => {
     if (mayOthersLag && set?.name !== names.voters(meta.name)) return false
     if (pool !== undefined && pool.status.observedGeneration !== pool.meta.generation) return false
-    const found = wanted.map(each => observed.objects.get(shortKey(keyOf(each))))
+    const found = wanted.map(each => observed.objects.get(shortKey(objectKeyOf(each))))
     const isIntact = found.every(each => each !== undefined && each.isEdited !== true)
     return isIntact && outdatedManifests(observed, wanted).length > 0
   })

@@ -6,7 +6,7 @@
 import type { Clock } from '../../lib/base/ports.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
-import { canonical, type Labels } from '../api/manifest.ts'
+import { canonicalJson, type Labels } from '../api/manifest.ts'
 import { conditionOf, textAt } from '../api/read.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { type ClusterRef, type Entry, frontOf, nextQueue, type Request } from './queue.ts'
@@ -132,8 +132,8 @@ export class StoredQueue implements UpgradeQueue {
   }
 
   async #write(entries: readonly Entry[], writer: Writer = this.#options.kube): Promise<void> {
-    const text = canonical(entries)
-    if (text === canonical(this.#entries)) return
+    const text = canonicalJson(entries)
+    if (text === canonicalJson(this.#entries)) return
     if (this.#lease === undefined) throw new KubeError('NotFound', 'it has been deleted')
     const { namespace, name, uid, resourceVersion } = this.#lease.metadata
     const { lease } = this.#options

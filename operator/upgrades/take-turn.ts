@@ -5,16 +5,16 @@
  * had the old image, so its repairs and its user's changes go ahead as usual.
  */
 import type { UpgradeStatus, ZkClusterStatus } from '../api/types.ts'
-import { type Desired, desire } from '../desired/desired.ts'
+import { buildDesiredState, type DesiredState } from '../desired/desired.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
 import { backupHealth } from '../plan/backups.ts'
 import { ageMs, lastCondition } from '../plan/clocks.ts'
 import { desiredInput } from '../plan/facts.ts'
-import { plan } from '../plan/plan.ts'
-import { reasonOf, SETTLED } from '../plan/steps.ts'
-import { isOlder } from '../plan/versions.ts'
-import { isInitialized, listed, voterPods, voterSetOf } from '../plan/world.ts'
-import type { Observed } from '../ports/observed.ts'
+import { planNextStep } from '../plan/plan.ts'
+import { reasonOfStep, SETTLED_STEP } from '../plan/steps.ts'
+import { isOlderVersion } from '../plan/versions.ts'
+import { isInitialized, joinWithAnd, voterPods, voterSetOf } from '../plan/world.ts'
+import type { ObservedState } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
 import type { Request, Turn } from './queue.ts'
 import type { Place, UpgradeQueue, Writer } from './stored-queue.ts'
@@ -28,11 +28,11 @@ export const PROVEN_MS = 30_000
 /** Returns the objects that the ensemble should have now. Without a queue, there is no limit. */
 export async function takeTurn(
   queue: UpgradeQueue | undefined,
-  observed: Observed,
+  observed: ObservedState,
   settings: OperatorSettings,
   writer: Writer,
-): Promise<{ readonly desired: Desired; readonly upgrade?: UpgradeStatus }> {
-  const desired = desire(desiredInput(observed, settings))
+): Promise<{ readonly desired: DesiredState; readonly upgrade?: UpgradeStatus }> {
+  const desired = buildDesiredState(desiredInput(observed, settings))
   if (queue === undefined) return { desired }
   const { image } = settings
   const waiting = isPinned(desired) ? undefined : whileWaiting(observed, settings)
@@ -57,19 +57,19 @@ export async function takeTurn(
   }
 }
 
-function isPinned({ input }: Desired): boolean {
+function isPinned({ input }: DesiredState): boolean {
   return input.cluster.spec.image !== undefined || input.facts.heldImage !== undefined
 }
 
 interface Waiting {
-  readonly desired: Desired
+  readonly desired: DesiredState
   readonly kept: Pick<UpgradeStatus, 'keptImage' | 'keptTemplates'>
   /** Why the ensemble doesn't ask for a turn, as the end of a sentence. */
   readonly obstacle: string | undefined
 }
 
 /** What the ensemble keeps until its turn. Undefined if it needs no turn. */
-function whileWaiting(observed: Observed, settings: OperatorSettings): Waiting | undefined {
+function whileWaiting(observed: ObservedState, settings: OperatorSettings): Waiting | undefined {
   const keptImage = imageToKeep(observed, settings.image)
   if (keptImage === undefined) return undefined
   const before = observed.cluster.status.upgrade
@@ -82,7 +82,7 @@ function whileWaiting(observed: Observed, settings: OperatorSettings): Waiting |
   return { desired, kept, obstacle: obstacleOf(observed, desired) }
 }
 
-function imageToKeep(observed: Observed, wanted: string): string | undefined {
+function imageToKeep(observed: ObservedState, wanted: string): string | undefined {
   const before = observed.cluster.status.upgrade
   if (!isInitialized(observed)) return undefined
   // Only a change of the operator's image begins a wait. Removing spec.image and allowing a
@@ -97,23 +97,23 @@ function imageToKeep(observed: Observed, wanted: string): string | undefined {
 }
 
 /** Whether the operator's image cancels an earlier upgrade, or replaces one that has failed. */
-function isRepair(observed: Observed, present: string, wanted: string): boolean {
+function isRepair(observed: ObservedState, present: string, wanted: string): boolean {
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isReady && pod.image === wanted)) return true
   if (lastCondition(observed, 'Degraded')?.status !== 'True') return false
   const isStuck =
     voters.some(pod => pod.isReady && pod.image !== present) &&
     observed.pods.some(pod => !pod.isReady && pod.image === present)
-  return isStuck || isOlder(wanted, present)
+  return isStuck || isOlderVersion(wanted, present)
 }
 
-function obstacleOf(observed: Observed, desired: Desired): string | undefined {
+function obstacleOf(observed: ObservedState, desired: DesiredState): string | undefined {
   const { paused, stopped } = observed.cluster.spec
   if (paused || stopped) return `while spec.${paused ? 'paused' : 'stopped'} is true`
   if (observed.migration !== undefined) return 'until the migration has finished'
-  const { step, gate } = plan(observed, desired, new Set())
+  const { step, gate } = planNextStep(observed, desired, new Set())
   // Only the upgrade can cure members that are too old for the spec.
-  const isWell = step.step === 'settled' || reasonOf(step) === 'MemberTooOld'
+  const isWell = step.step === 'settled' || reasonOfStep(step) === 'MemberTooOld'
   return isWell && gate.isSettled ? undefined : 'until this ensemble is Ready'
 }
 
@@ -121,7 +121,7 @@ function obstacleOf(observed: Observed, desired: Desired): string | undefined {
  * Ends a turn once the image has proved to work. Pinning or pausing an ensemble to rescue it from
  * a bad image doesn't end its turn, because the next ensemble would then get that image.
  */
-function renewed(observed: Observed, desired: Desired, turn: Turn): Turn | undefined {
+function renewed(observed: ObservedState, desired: DesiredState, turn: Turn): Turn | undefined {
   const { image } = desired.input.settings
   const { spec } = observed.cluster
   if (turn.image !== image) {
@@ -144,7 +144,7 @@ function queueText({ front, problem }: Place): string {
   if (front.length === 0)
     return 'for other ensembles, first for those with status.upgrade.state: Upgrading'
   const more = front.length > NAMED_MAX ? [`${front.length - NAMED_MAX} more`] : []
-  return `for ${listed([...front.slice(0, NAMED_MAX), ...more])} to be healthy with the new image`
+  return `for ${joinWithAnd([...front.slice(0, NAMED_MAX), ...more])} to be healthy with the new image`
 }
 
 /** Adds the upgrade to a status. Waiting is no problem, so the ensemble stays Ready. */
@@ -153,6 +153,6 @@ export function withUpgrade(
   upgrade: UpgradeStatus | undefined,
 ): ZkClusterStatus {
   if (upgrade === undefined) return status
-  const summary = status.summary === SETTLED.message ? upgrade.message : undefined
+  const summary = status.summary === SETTLED_STEP.message ? upgrade.message : undefined
   return { ...status, upgrade, ...(summary === undefined ? {} : { summary }) }
 }

@@ -12,12 +12,12 @@ import { setPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { gunzipSync } from 'node:zlib'
-import { chainsTo } from '../../archive/catalog.ts'
-import { windowOf } from '../../archive/choice.ts'
+import { chainsToTarget } from '../../archive/catalog.ts'
+import { windowForTarget } from '../../archive/choice.ts'
 import { FolderStore } from '../../archive/io/folder-store.ts'
 import { readCatalog } from '../../archive/io/read-catalog.ts'
-import { keyOf, type Named, snapshotOfCopy } from '../../archive/names.ts'
-import { NEWEST } from '../../archive/target.ts'
+import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../archive/names.ts'
+import { NEWEST_TARGET } from '../../archive/target.ts'
 import { hexDigits } from '../../lib/wire/ids.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { ArchiverProcess } from '../interop/backups/commands.ts'
@@ -214,9 +214,13 @@ async function restore(work: string): Promise<readonly Row[]> {
 
 /** The newest chain as the files of a member (archive.md "Objects"). */
 async function unpack(archive: string, folder: string): Promise<void> {
-  const [chain] = chainsTo(windowOf(await readCatalog(new FolderStore(archive)), NEWEST), NEWEST)
+  const [chain] = chainsToTarget(
+    windowForTarget(await readCatalog(new FolderStore(archive)), NEWEST_TARGET),
+    NEWEST_TARGET,
+  )
   if (chain === undefined || chain.segments.length === 0) throw new Error('the archive has a gap')
-  const bytesOf = (named: Named): Buffer => gunzipSync(readFileSync(join(archive, keyOf(named))))
+  const bytesOf = (named: ArchiveObject): Buffer =>
+    gunzipSync(readFileSync(join(archive, objectKeyOf(named))))
   mkdirSync(folder)
   writeFileSync(
     join(folder, `snapshot.${hexDigits(chain.copy.zxid)}`),

@@ -6,8 +6,8 @@ import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
-import { Tickets } from '../../lib/kerberos/io/tickets.ts'
-import type { Opening } from '../../lib/kerberos/sasl-gssapi.ts'
+import { TicketCache } from '../../lib/kerberos/io/tickets.ts'
+import type { GssapiClientStart } from '../../lib/kerberos/sasl-gssapi.ts'
 import { Client, ok } from '../interop/harness/client.ts'
 import { flagsOf, Kdc, withKeytab } from '../interop/harness/kdc.ts'
 import { Probe, type Stalls } from './load/probe.ts'
@@ -26,7 +26,7 @@ interface Storm extends Stalls {
   readonly tookMs: number
 }
 
-async function logIn(port: number, { side, token: first }: Opening): Promise<Client> {
+async function logIn(port: number, { side, token: first }: GssapiClientStart): Promise<Client> {
   const client = await Client.connect(port, { timeOut: 40_000 })
   for (let token = first; ; ) {
     const answer = side.answer(ok(await client.ask('sasl', { token })) ?? new Uint8Array(0))
@@ -37,7 +37,7 @@ async function logIn(port: number, { side, token: first }: Opening): Promise<Cli
 }
 
 /** The probe has its own thread, because the clients keep this one busy. */
-async function storm({ port, pid }: BenchServer, tickets: Tickets): Promise<Storm> {
+async function storm({ port, pid }: BenchServer, tickets: TicketCache): Promise<Storm> {
   const openings = await Promise.all(Array.from({ length: CLIENTS }, () => tickets.open(SERVICE)))
   const probe = new Worker(import.meta.filename, { workerData: { port, pid } })
   await once(probe, 'message')
@@ -57,7 +57,7 @@ async function measure(kdc: Kdc): Promise<Record<Kind, Storm[]>> {
   process.env['JAVA_TOOL_OPTIONS'] = flagsOf(properties).join(' ')
   process.env['KRB5_CONFIG'] = kdc.configPath
   const keytab = await kdc.add('alice')
-  const tickets = new Tickets({ principal: 'alice', keytab, ticketCache: undefined })
+  const tickets = new TicketCache({ principal: 'alice', keytab, ticketCache: undefined })
   const storms: Record<Kind, Storm[]> = { apache: [], ours: [] }
   for (const kind of KINDS) {
     const lines = [`clientPortListenBacklog=${CLIENTS}`]

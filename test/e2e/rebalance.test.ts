@@ -5,9 +5,9 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { askPlainWord } from '../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../lib/base/io/ask.ts'
 import type { RebalanceStatus } from '../../operator/api/types.ts'
-import { hasEnded } from '../../operator/plan/rebalance.ts'
+import { hasRebalanceEnded } from '../../operator/plan/rebalance.ts'
 import { poll } from '../interop/harness/wait.ts'
 import { read } from './kube.ts'
 import { eventMessages, removeEnsemble, replaced, restartAll, STEP_MS, uids } from './members.ts'
@@ -31,7 +31,7 @@ interface Cluster {
 function outcome(earlier?: RebalanceStatus): Promise<RebalanceStatus> {
   const ended = async (): Promise<RebalanceStatus | undefined> =>
     (await read<Cluster>('zk', NAME)).status.rebalance?.find(
-      each => each.podsHash !== earlier?.podsHash && hasEnded(each),
+      each => each.podsHash !== earlier?.podsHash && hasRebalanceEnded(each),
     )
   return poll('the rebalancing ends', ended, 3 * STEP_MS, 1000)
 }
@@ -40,7 +40,7 @@ function outcome(earlier?: RebalanceStatus): Promise<RebalanceStatus> {
 async function clientsOf(ordinal: number): Promise<number> {
   const { podIP } = (await member(ordinal)).status
   assert.ok(podIP !== undefined)
-  const { text } = await askPlainWord(podIP, 2181, 'srvr', STEP_MS)
+  const { text } = await askPlainFourLetterWord(podIP, 2181, 'srvr', STEP_MS)
   return Number(/^Connections: (\d+)/m.exec(text)?.[1]) - 1
 }
 

@@ -3,7 +3,7 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { ErrorCode } from '../../lib/wire/errors.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
-import { Phase } from '../../node/pipeline/connection.ts'
+import { ConnectionPhase } from '../../node/pipeline/connection.ts'
 import type { TestClient } from '../../node/pipeline/testing/client.ts'
 import { TestEnsemble } from '../../node/pipeline/testing/ensemble.ts'
 import { TestMember } from '../../node/pipeline/testing/member.ts'
@@ -134,7 +134,7 @@ class FuzzRun {
     if (this.#open.length === 0 || (random.oneIn(6) && this.#open.length < HOSTILE_MAX))
       this.#enter()
     const hostile = random.pick(this.#open)
-    const bytes = this.#source.next(hostile.connection.phase === Phase.fresh)
+    const bytes = this.#source.next(hostile.connection.phase === ConnectionPhase.fresh)
     if (random.oneIn(3)) {
       const at = random.int(bytes.length + 1)
       hostile.push(bytes.slice(0, at))

@@ -1,5 +1,5 @@
 /** One seed: it decides the size of the ensemble, its settings, its load and its faults. */
-import { PIECE_MS } from '../../node/pipeline/commit-backlog.ts'
+import { COMMIT_PIECE_MS } from '../../node/pipeline/commit-backlog.ts'
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
@@ -99,7 +99,8 @@ export async function runSeed(
   const { workload, world } = ensemble
   if (plan.hasCrowd)
     for (const machine of ensemble.machines) machine.memory = smallMemory(plan.seed)
-  if (plan.hasSlowCommits) for (const machine of ensemble.machines) machine.commitMs = PIECE_MS
+  if (plan.hasSlowCommits)
+    for (const machine of ensemble.machines) machine.commitMs = COMMIT_PIECE_MS
   workload.everyMs = plan.askEveryMs
   world.trace(`faults: ${plan.faults.map(({ name }) => name).join(', ')}`)
   ensemble.start()

@@ -5,7 +5,7 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { Failure, Target } from '../../node/links/ports.ts'
+import type { ConnectFailure, DialTarget } from '../../node/links/ports.ts'
 import { type Environment, type Host, LAN, PLAIN_HOST, roundTripMs } from './net/environment.ts'
 import {
   type AddressKind,
@@ -49,8 +49,8 @@ const PREFIXES: Readonly<Record<AddressKind, string>> = {
   ipv6: 'fd00::',
 }
 const KINDS: readonly AddressKind[] = ['main', 'spare', 'ipv6']
-const REFUSED: Failure = { code: 'ECONNREFUSED', message: 'connection refused' }
-const NO_ANSWER: Failure = { code: 'EAI_AGAIN', message: 'the name server has failed' }
+const REFUSED: ConnectFailure = { code: 'ECONNREFUSED', message: 'connection refused' }
+const NO_ANSWER: ConnectFailure = { code: 'EAI_AGAIN', message: 'the name server has failed' }
 /** The time in which a nearby firewall rejects a connection. */
 const REJECT_MS = 0.2
 
@@ -181,7 +181,11 @@ export class SimNet {
     for (const socket of this.#wires.sockets) if (socket.owner === endpoint) socket.close()
   }
 
-  lookup(from: PeerId, name: string, done: (found: readonly string[] | Failure) => void): void {
+  lookup(
+    from: PeerId,
+    name: string,
+    done: (found: readonly string[] | ConnectFailure) => void,
+  ): void {
     const { dnsMs, dnsFailurePercent } = this.#host(from)
     const id = Number(/^host(\d+)$/.exec(name)?.[1])
     invariant(id >= 0, 'a member looks up only the names of members')
@@ -196,8 +200,8 @@ export class SimNet {
    */
   connect(
     caller: Endpoint,
-    { ip, port: portNumber }: Target,
-    done: (outcome: TcpSocket | Failure) => void,
+    { ip, port: portNumber }: DialTarget,
+    done: (outcome: TcpSocket | ConnectFailure) => void,
   ): () => void {
     const address = KINDS.find(kind => ip.startsWith(PREFIXES[kind]))
     const port = PORTS[portNumber]

@@ -12,17 +12,17 @@ import type { ArchiverStatus } from '../../../lib/wire/archiver-status.ts'
 import { type HostPort, parseMembership } from '../../../lib/wire/config-string.ts'
 import { startEnsemble, type TestEnsemble } from '../../../node/io/dev/testing.ts'
 import { ArchiveError } from '../../errors.ts'
-import type { Chunks } from '../../store.ts'
+import type { ByteChunks } from '../../store.ts'
 import { ArchiveHistory } from '../archive-history.ts'
 import { Archiver, type ArchiverOptions } from '../archiver.ts'
 import { FolderStore } from '../folder-store.ts'
-import { membersAt } from '../members.ts'
+import { plaintextMemberAccess } from '../members.ts'
 
 /** A folder store that can simulate the faults of real stores. */
 class FaultyStore extends FolderStore {
   fault: 'down' | 'forgets' | 'never deletes' | undefined = undefined
 
-  override async write(key: string, chunks: Chunks): Promise<void> {
+  override async write(key: string, chunks: ByteChunks): Promise<void> {
     if (this.fault === 'down') throw new ArchiveError('store', 'the store is down')
     if (this.fault !== 'forgets') await super.write(key, chunks)
   }
@@ -87,7 +87,7 @@ export class Stage implements AsyncDisposable {
     const log: Log = { trace: say, debug: say, info: say, warn: say, error: say }
     const archiver = new Archiver({
       store: this.store,
-      ensemble: membersAt(ports),
+      ensemble: plaintextMemberAccess(ports),
       onMembers: () => {},
       intervalMs: 20,
       checkMs: 500,

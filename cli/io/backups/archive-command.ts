@@ -1,28 +1,35 @@
 /** `zk archive`: runs the archiver until a signal ends it. */
 
 import { Archiver, type ArchiverOptions } from '../../../archive/io/archiver.ts'
-import { parseSchedule, type Schedule } from '../../../archive/io/maintenance.ts'
-import { type MemberAccess, membersAt, membersOf } from '../../../archive/io/members.ts'
+import { type FullCopySchedule, parseSchedule } from '../../../archive/io/maintenance.ts'
+import {
+  type MemberAccess,
+  memberAccessFromZooCfg,
+  plaintextMemberAccess,
+} from '../../../archive/io/members.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { serveStatus } from '../../../archive/io/status-server.ts'
-import { keyOf, parseKey } from '../../../archive/names.ts'
+import { objectKeyOf, parseObjectKey } from '../../../archive/names.ts'
 import { withSourceLines } from '../../../lib/base/io/source-lines.ts'
 import { LineLog } from '../../../lib/base/line-log.ts'
 import type { Log } from '../../../lib/base/ports.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { type HostPort, parseHostPort } from '../../../lib/wire/config-string.ts'
 import { lineWriter, standardOutput, writesToJournal } from '../../../node/io/log/log-output.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
-import type { ToolWorld } from '../tool.ts'
-import { archiveOwner, durationOf } from './history-source.ts'
+import { parseIntegerArgument } from '../../given.ts'
+import type { ToolContext } from '../tool.ts'
+import { archiveOwner, parseDurationOption } from './history-source.ts'
 
 const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffer: '64' } as const
 const CHECK_MS = 60_000
 const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
 
-export async function archive({ words, values }: CommandArgs, world: ToolWorld): Promise<Result> {
+export async function runArchive(
+  { words, values }: CommandArgs,
+  world: ToolContext,
+): Promise<CommandResult> {
   if (world.isShell) throw new CommandError('archive runs until it is stopped', 'run `zk archive`')
   const [location = '', where = ''] = words
   const settings = archiverSettingsOf(values)
@@ -62,7 +69,7 @@ export function archiverSettingsOf(
   values: CommandArgs['values'],
 ): Omit<ArchiverOptions, 'store' | 'ensemble' | 'onMembers' | 'log'> {
   const option = (name: keyof typeof DEFAULTS): string => values.get(name) ?? DEFAULTS[name]
-  const intervalMs = durationOf('--interval', option('interval'))
+  const intervalMs = parseDurationOption('--interval', option('interval'))
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
     throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
   }
@@ -72,36 +79,37 @@ export function archiverSettingsOf(
     checkMs: CHECK_MS,
     intervalMs,
     schedule: scheduleOf(option('schedule')),
-    retentionMs: durationOf('--retention', option('retention')),
-    bufferBytes: integerOf('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
+    retentionMs: parseDurationOption('--retention', option('retention')),
+    bufferBytes: parseIntegerArgument('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
   }
 }
 
 async function membersIn(where: string, log: Log): Promise<MemberAccess> {
-  if (!/:\d+$/.test(where)) return await membersOf(where, process.env, log)
-  return membersAt(where.split(',').map(each => addressOf('A quorum port', each)))
+  if (!/:\d+$/.test(where)) return await memberAccessFromZooCfg(where, process.env, log)
+  return plaintextMemberAccess(where.split(',').map(each => addressOf('A quorum port', each)))
 }
 
 function addressOf(what: string, text: string): HostPort {
   const address = parseHostPort(text)
   if (address !== undefined) return address
-  throw new CommandError(`${what} is ${shownName(text)}`, 'expected host:port')
+  throw new CommandError(`${what} is ${escapeName(text)}`, 'expected host:port')
 }
 
 function timelineOf(text: string | undefined): string | undefined {
-  if (text === undefined || parseKey(keyOf({ kind: 'owner', timeline: text }))) return text
+  if (text === undefined || parseObjectKey(objectKeyOf({ kind: 'owner', timeline: text })))
+    return text
   throw new CommandError(
-    `--take-over is ${shownName(text)}`,
+    `--take-over is ${escapeName(text)}`,
     'expected the timeline that the refusal names, such as 20261125T140500Z-1f3a9c07',
   )
 }
 
-function scheduleOf(text: string): Schedule {
+function scheduleOf(text: string): FullCopySchedule {
   try {
     return parseSchedule(text)
   } catch (error) {
     throw new CommandError(
-      `--schedule is ${shownName(text)}: ${(error as Error).message}`,
+      `--schedule is ${escapeName(text)}: ${(error as Error).message}`,
       'expected minute, hour, day, month and weekday, such as "0 */6 * * *"',
     )
   }

@@ -3,32 +3,32 @@
  * runs.
  */
 
-import { flag, valued } from '../../options.ts'
+import { flagOption, valueOption } from '../../options.ts'
 import { DECODE_OPTION } from '../../znode-commands.ts'
 import type { Tool } from '../tool.ts'
 
 const HISTORY = {
-  from: valued(
+  from: valueOption(
     'archive|dataDir',
     'the backup archive or data directory to read; default: ZK_ARCHIVE',
   ),
-  logs: valued(
+  logs: valueOption(
     'dataLogDir',
     'the directory of the transaction logs, if it is separate from the data directory',
   ),
-  timeline: valued('name', 'uses this timeline of the archive'),
+  timeline: valueOption('name', 'uses this timeline of the archive'),
 } as const
 const FROM = '[--from archive|dataDir] [--logs dataLogDir] [--timeline name]'
 const MOMENT = {
-  at: valued(
+  at: valueOption(
     'time|zxid',
     'the point in time: a timestamp, an age such as 15m, or the last zxid to include',
   ),
-  to: valued('time|zxid', 'the same as --at'),
-  before: valued('time|zxid', 'uses the data as it was just before this time or zxid'),
+  to: valueOption('time|zxid', 'the same as --at'),
+  before: valueOption('time|zxid', 'uses the data as it was just before this time or zxid'),
 } as const
 const WAIT = {
-  wait: valued(
+  wait: valueOption(
     'duration',
     'how long to wait for the backups to reach that point in time; default: 30s',
   ),
@@ -41,33 +41,34 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       '[--schedule cron] [--retention 7d] [--interval 5s] [--buffer MiB] [--listen host:port] [--take-over timeline] s3://bucket/path|gs://bucket/path|azure://account/container/path|folder zoo.cfg|host:port,host:port',
     does: 'backs up an ensemble continuously until you stop it; pass its zoo.cfg or its quorum ports',
     options: {
-      schedule: valued('cron', 'the cron schedule for full copies, in UTC; default: daily'),
-      retention: valued('duration', 'how far back you can restore; default: 7d'),
-      interval: valued('duration', 'how often new transactions are uploaded; default: 5s'),
-      buffer: valued(
+      schedule: valueOption('cron', 'the cron schedule for full copies, in UTC; default: daily'),
+      retention: valueOption('duration', 'how far back you can restore; default: 7d'),
+      interval: valueOption('duration', 'how often new transactions are uploaded; default: 5s'),
+      buffer: valueOption(
         'MiB',
         'the memory for transactions that are waiting to be uploaded; default: 64',
       ),
-      listen: valued('host:port', 'serves the status and metrics on this address'),
-      'take-over': valued(
+      listen: valueOption('host:port', 'serves the status and metrics on this address'),
+      'take-over': valueOption(
         'timeline',
         'takes over an archive from the ensemble that wrote this timeline',
       ),
     },
     words: [2, 2],
-    run: async (given, world) => await (await import('./archive-command.ts')).archive(given, world),
+    run: async (given, world) =>
+      await (await import('./archive-command.ts')).runArchive(given, world),
   },
   backups: {
     usage: '[--verify] [--max-age duration] [--timeline name] [archive]',
     does: 'lists the periods that you can restore from an archive, and checks the latest backup',
     options: {
-      verify: flag('test-restores every backup in memory'),
-      'max-age': valued('duration', 'fails if the latest backup is older than this'),
-      timeline: valued('name', 'uses this timeline of the archive'),
-      from: valued('archive', 'another way to name the archive; default: ZK_ARCHIVE'),
+      verify: flagOption('test-restores every backup in memory'),
+      'max-age': valueOption('duration', 'fails if the latest backup is older than this'),
+      timeline: valueOption('name', 'uses this timeline of the archive'),
+      from: valueOption('archive', 'another way to name the archive; default: ZK_ARCHIVE'),
     },
     words: [0, 1],
-    run: async given => await (await import('./backups-command.ts')).backups(given),
+    run: async given => await (await import('./backups-command.ts')).runBackups(given),
   },
   restore: {
     usage: `[${AT} | --snapshot name] [--timeline name] [--logs dataLogDir] [--keep-sessions] [--myid id] [--or-empty] [--if-missing] [--report file] archive|dataDir|snapshot newDataDir`,
@@ -76,40 +77,41 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       'state',
     options: {
       ...MOMENT,
-      snapshot: valued('name', 'restores the snapshot file with this name from a bucket'),
-      timeline: valued('name', 'uses this timeline of the archive'),
-      logs: valued(
+      snapshot: valueOption('name', 'restores the snapshot file with this name from a bucket'),
+      timeline: valueOption('name', 'uses this timeline of the archive'),
+      logs: valueOption(
         'dataLogDir',
         'the directory of the transaction logs, if it is separate from the data directory',
       ),
-      'keep-sessions': flag('keeps the client sessions in the backup until they expire'),
-      myid: valued('id', 'also writes the file myid'),
-      'or-empty': flag('writes an empty data directory if the archive has no backup'),
-      'if-missing': flag('does nothing if the directory already holds restored data'),
-      report: valued(
+      'keep-sessions': flagOption('keeps the client sessions in the backup until they expire'),
+      myid: valueOption('id', 'also writes the file myid'),
+      'or-empty': flagOption('writes an empty data directory if the archive has no backup'),
+      'if-missing': flagOption('does nothing if the directory already holds restored data'),
+      report: valueOption(
         'file',
         'writes the zxid, time and digest of the restored data to this file, as JSON',
       ),
     },
     words: [2, 2],
-    run: async (given, world) => await (await import('./restore-command.ts')).restore(given, world),
+    run: async (given, world) =>
+      await (await import('./restore-command.ts')).runRestore(given, world),
   },
   blame: {
     usage: `[--exact] [--diff] [--since time|zxid] [--to time|zxid] [--audit file,file] ${FROM} path`,
     does: 'lists the changes to a subtree, with the time, zxid, session and client of each',
     options: {
       ...HISTORY,
-      exact: flag('lists only changes to this znode, not to its descendants'),
-      diff: flag('shows which lines each write has changed, also in compressed data'),
-      since: valued('time|zxid', 'lists only changes from this point on'),
-      to: valued('time|zxid', 'lists only changes up to this point'),
-      at: valued('time|zxid', 'the same as --to'),
-      before: valued('time|zxid', 'lists only changes before this point'),
-      audit: valued('file,file', "the members' audit logs, which identify the clients"),
+      exact: flagOption('lists only changes to this znode, not to its descendants'),
+      diff: flagOption('shows which lines each write has changed, also in compressed data'),
+      since: valueOption('time|zxid', 'lists only changes from this point on'),
+      to: valueOption('time|zxid', 'lists only changes up to this point'),
+      at: valueOption('time|zxid', 'the same as --to'),
+      before: valueOption('time|zxid', 'lists only changes before this point'),
+      audit: valueOption('file,file', "the members' audit logs, which identify the clients"),
     },
     words: [1, 1],
     pathAt: 0,
-    run: async (given, world) => await (await import('./past-commands.ts')).blame(given, world),
+    run: async (given, world) => await (await import('./past-commands.ts')).runBlame(given, world),
   },
   undo: {
     usage: `[${AT}] [--overwrite] [--prune] [--dry-run] [--yes] [--counters steps] [--restart-counters] ${FROM} path`,
@@ -120,15 +122,15 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       ...HISTORY,
       ...MOMENT,
       ...WAIT,
-      overwrite: flag('also reverts znodes that were changed since'),
-      prune: flag('also deletes znodes that were created since'),
-      'dry-run': flag('lists what would change, without changing anything'),
-      yes: flag('does not ask for confirmation'),
-      counters: valued(
+      overwrite: flagOption('also reverts znodes that were changed since'),
+      prune: flagOption('also deletes znodes that were created since'),
+      'dry-run': flagOption('lists what would change, without changing anything'),
+      yes: flagOption('does not ask for confirmation'),
+      counters: valueOption(
         'steps',
         'the most that a sequence counter may be advanced; default: 10 million',
       ),
-      'restart-counters': flag(
+      'restart-counters': flagOption(
         'continues if a counter exceeds --counters, even though that can reorder a queue',
       ),
     },
@@ -143,7 +145,7 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
  * The commands that read from backups. If the user gives a point in time, these commands replace
  * the ordinary ones of the same names. They need no session.
  */
-export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
+export const POINT_IN_TIME_TOOLS: Readonly<Record<string, Tool>> = {
   get: {
     usage: `${AT} ${FROM} [-s] [-b] [-x] path [--raw] [--decode]`,
     does: 'prints the data that a znode had at an earlier time, from the backups',
@@ -151,15 +153,16 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
       ...HISTORY,
       ...MOMENT,
       ...WAIT,
-      s: flag('also prints the stat'),
-      b: flag('prints the data as Base64'),
-      x: flag('prints the data as a hex dump'),
-      raw: flag('prints the exact bytes of the data, without a trailing newline'),
+      s: flagOption('also prints the stat'),
+      b: flagOption('prints the data as Base64'),
+      x: flagOption('prints the data as a hex dump'),
+      raw: flagOption('prints the exact bytes of the data, without a trailing newline'),
       ...DECODE_OPTION,
     },
     words: [1, 1],
     pathAt: 0,
-    run: async (given, world) => await (await import('./past-commands.ts')).getAt(given, world),
+    run: async (given, world) =>
+      await (await import('./past-commands.ts')).getFromPast(given, world),
   },
   export: {
     usage: `${AT} ${FROM} path [file]`,
@@ -167,6 +170,7 @@ export const PAST_TOOLS: Readonly<Record<string, Tool>> = {
     options: { ...HISTORY, ...MOMENT, ...WAIT },
     words: [1, 2],
     pathAt: 0,
-    run: async (given, world) => await (await import('./past-commands.ts')).exportAt(given, world),
+    run: async (given, world) =>
+      await (await import('./past-commands.ts')).exportFromPast(given, world),
   },
 }

@@ -2,59 +2,68 @@
  * `zk backups` shows which states an archive can restore, and fails if the archive's newest state
  * can't be restored.
  */
-import { type Catalog, CLOCK_SKEW_MS, type Timeline, windowText } from '../../../archive/catalog.ts'
 import {
+  type ArchiveCatalog,
+  CLOCK_SKEW_MS,
+  describeRestorableWindow,
+  type Timeline,
+} from '../../../archive/catalog.ts'
+import {
+  matchingTimelines,
   newestTimeline,
-  ownerText,
   type TimelineChoice,
-  timelinesOf,
+  timelineOwnerText,
 } from '../../../archive/choice.ts'
-import { headsOf, replacementOf, succeeds } from '../../../archive/descent.ts'
-import { ArchiveError, isDamage } from '../../../archive/errors.ts'
+import {
+  continuesTimeline,
+  findReplacingTimeline,
+  headTimelines,
+} from '../../../archive/descent.ts'
+import { ArchiveError, isDamageError } from '../../../archive/errors.ts'
 import { verifyChain } from '../../../archive/io/archive-history.ts'
-import { ChainCheck, listedFault } from '../../../archive/io/chain-check.ts'
+import { ChainCheck, findFaultInListing } from '../../../archive/io/chain-check.ts'
 import { readHeader } from '../../../archive/io/objects.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
-import { keyOf, type Named, snapshotOfCopy } from '../../../archive/names.ts'
-import { lostBeginning } from '../../../archive/retention.ts'
-import type { Store } from '../../../archive/store.ts'
+import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../../archive/names.ts'
+import { lostOldestBackupsText } from '../../../archive/retention.ts'
+import type { ObjectStore } from '../../../archive/store.ts'
 import { timeText } from '../../../archive/target.ts'
-import { shownDuration } from '../../../lib/base/amounts.ts'
-import { shownName, shownText } from '../../../lib/base/shown.ts'
+import { formatDuration } from '../../../lib/base/amounts.ts'
+import { escapeName, escapeText } from '../../../lib/base/shown.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { CommandArgs, Result } from '../../command.ts'
-import { durationOf, locationOf, timelineChoiceOf } from './history-source.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { historyLocation, parseDurationOption, timelineChoiceOf } from './history-source.ts'
 
-export async function backups(given: CommandArgs): Promise<Result> {
+export async function runBackups(given: CommandArgs): Promise<CommandResult> {
   const maxAge = given.values.get('max-age')
   const verifies = given.flags.has('verify')
-  const sinceMs = maxAge === undefined ? 0 : Date.now() - durationOf('--max-age', maxAge)
-  const store = await openStore(given.words[0] ?? locationOf(given), process.env)
+  const sinceMs = maxAge === undefined ? 0 : Date.now() - parseDurationOption('--max-age', maxAge)
+  const store = await openStore(given.words[0] ?? historyLocation(given), process.env)
   const catalog = await readCatalog(store)
   const choice = timelineChoiceOf(given)
   const lines: string[] = []
   const timelines = []
-  for (const timeline of timelinesOf(catalog, { timeline: choice.timeline })) {
+  for (const timeline of matchingTimelines(catalog, { timeline: choice.timeline })) {
     const problems = await problemsOf(store, catalog, timeline, verifies)
     timelines.push({ ...jsonOf(timeline), problems })
     lines.push(...linesOf(catalog, timeline), ...problems.map(problem => `  DAMAGED ${problem}`))
   }
   const { strays } = catalog
   const isDamaged = timelines.some(({ problems }) => problems.length > 0)
-  lines.push(...strays.map(key => `no part of the archive: ${shownName(key)}`))
+  lines.push(...strays.map(key => `no part of the archive: ${escapeName(key)}`))
   if (verifies && !isDamaged) lines.push('Every chain gives the right digests')
   const newest = await checkNewest(store, catalog, choice, sinceMs)
   return {
-    text: shownText([...lines, newest.message].join('\n')),
+    text: escapeText([...lines, newest.message].join('\n')),
     json: { timelines, strays, newest },
     exitCode: isDamaged || !newest.healthy ? 1 : 0,
   }
 }
 
 async function checkNewest(
-  store: Store,
-  catalog: Catalog,
+  store: ObjectStore,
+  catalog: ArchiveCatalog,
   choice: TimelineChoice,
   sinceMs: number,
 ): Promise<{ readonly healthy: boolean; readonly message: string }> {
@@ -62,7 +71,10 @@ async function checkNewest(
     const head = newestTimeline(catalog, choice)
     const { owner = head.header?.owner } = choice
     if (choice.timeline === undefined && owner !== (head.header?.owner ?? owner)) {
-      throw new ArchiveError('target', `the archive belongs to ${ownerText(head)}, not to ${owner}`)
+      throw new ArchiveError(
+        'target',
+        `the archive belongs to ${timelineOwnerText(head)}, not to ${owner}`,
+      )
     }
     const { timeline, untilMs: namedMs } = await new ChainCheck(store).run(catalog, head)
     // `namedMs` comes from the name of the newest object, and was read from the leader's clock. If
@@ -99,25 +111,26 @@ function jsonOf({ name, header, windows, bytes }: Timeline): object {
   }
 }
 
-function linesOf(catalog: Catalog, timeline: Timeline): readonly string[] {
+function linesOf(catalog: ArchiveCatalog, timeline: Timeline): readonly string[] {
   const { name, header, windows, objects, bytes } = timeline
   const cold = objects.filter(each => isCold(catalog, each)).length
-  const replacement = replacementOf(catalog.timelines, name)
-  const ending = replacement && !succeeds(replacement, timeline) ? ', until a take-over' : ''
-  const retention = header?.retentionMs ? `; retention ${shownDuration(header.retentionMs)}` : ''
+  const replacement = findReplacingTimeline(catalog.timelines, name)
+  const ending =
+    replacement && !continuesTimeline(replacement, timeline) ? ', until a take-over' : ''
+  const retention = header?.retentionMs ? `; retention ${formatDuration(header.retentionMs)}` : ''
   return [
     `timeline ${name}${originText(timeline)}`,
     ...windows.map(
       each =>
-        `  ${windowText(each)}: ${each.copies.length} full copies, ${each.segments.length} segments`,
+        `  ${describeRestorableWindow(each)}: ${each.copies.length} full copies, ${each.segments.length} segments`,
     ),
-    `  ${bytes} bytes from ${ownerText(timeline)}${ending}${retention}`,
+    `  ${bytes} bytes from ${timelineOwnerText(timeline)}${ending}${retention}`,
     ...(cold > 0 ? [`  ${cold} objects are in a cold storage class`] : []),
   ]
 }
 
-function isCold({ listed }: Catalog, named: Named): boolean {
-  return listed.get(keyOf(named))?.isCold === true
+function isCold({ listed }: ArchiveCatalog, named: ArchiveObject): boolean {
+  return listed.get(objectKeyOf(named))?.isCold === true
 }
 
 function originText({ header, follows }: Timeline): string {
@@ -131,8 +144,8 @@ function originText({ header, follows }: Timeline): string {
 }
 
 async function problemsOf(
-  store: Store,
-  catalog: Catalog,
+  store: ObjectStore,
+  catalog: ArchiveCatalog,
   timeline: Timeline,
   verifies: boolean,
 ): Promise<readonly string[]> {
@@ -140,12 +153,14 @@ async function problemsOf(
   const faults = [
     ...objects,
     ...windows.flatMap(({ copies }) => copies.map(snapshotOfCopy)),
-  ].flatMap(each => (isCold(catalog, each) ? [] : (listedFault(catalog, each)?.message ?? [])))
+  ].flatMap(each =>
+    isCold(catalog, each) ? [] : (findFaultInListing(catalog, each)?.message ?? []),
+  )
   const problems = new Set([...holes, ...faults])
-  const loss = lostBeginning(timeline, header, Date.now())
-  if (loss !== undefined && headsOf(catalog.timelines).includes(timeline)) problems.add(loss)
+  const loss = lostOldestBackupsText(timeline, header, Date.now())
+  if (loss !== undefined && headTimelines(catalog.timelines).includes(timeline)) problems.add(loss)
   const note = (error: unknown): void => {
-    if (!isDamage(error)) throw error
+    if (!isDamageError(error)) throw error
     problems.add(error.message)
   }
   if (header === undefined) await readHeader(store, { kind: 'header', timeline: name }).catch(note)

@@ -1,11 +1,11 @@
 /** Supplies the value that each change of a history has replaced, for `zk blame --diff`. */
 import { ArchiveError } from '../../../archive/errors.ts'
-import type { History } from '../../../archive/history.ts'
-import type { Scope } from '../../../archive/scope.ts'
-import type { Target } from '../../../archive/target.ts'
-import { type Change, changeOf } from '../../../client/values/change.ts'
-import { type Content, plainContent } from '../../../client/values/compression.ts'
-import { shownCount } from '../../../lib/base/amounts.ts'
+import type { PastStateSource } from '../../../archive/history.ts'
+import type { TreeScope } from '../../../archive/scope.ts'
+import type { RestoreTarget } from '../../../archive/target.ts'
+import { compareValues, type ValueChange } from '../../../client/values/change.ts'
+import { type DecompressedValue, plainContent } from '../../../client/values/compression.ts'
+import { formatCount } from '../../../lib/base/amounts.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'
 import { decompress } from '../decompress.ts'
@@ -30,12 +30,12 @@ export class EarlierValues {
    * the first old one must come from the state before each series of transactions.
    */
   static async load(
-    history: History,
+    history: PastStateSource,
     sinceMs: number,
     select: (txn: Txn) => readonly Txn[],
-    scope: () => Scope,
+    scope: () => TreeScope,
   ): Promise<EarlierValues> {
-    const starts: { id: string | undefined; target?: Target; paths: Set<string> }[] = []
+    const starts: { id: string | undefined; target?: RestoreTarget; paths: Set<string> }[] = []
     let created = new Set<string>()
     await history.read(
       {
@@ -72,7 +72,7 @@ export class EarlierValues {
   }
 
   /** Applies a change, and describes it if it has written data. Call this for every change. */
-  apply({ body }: Txn): Change | undefined {
+  apply({ body }: Txn): ValueChange | undefined {
     const values = this.#series[this.#current]
     if (!('data' in body)) {
       if (body.type === OpCode.closeSession)
@@ -90,9 +90,9 @@ export class EarlierValues {
 }
 
 /** Cuts the diff of a new znode, so that its whole value doesn't bury the later changes. */
-function beginningOf(change: Change): Change {
+function beginningOf(change: ValueChange): ValueChange {
   if (typeof change === 'string' || change.length <= CREATED_LINES_MAX) return change
-  const more = shownCount(change.length - CREATED_LINES_MAX)
+  const more = formatCount(change.length - CREATED_LINES_MAX)
   const text = `${more} more lines, which get --decode --at prints`
   return [...change.slice(0, CREATED_LINES_MAX), { sign: '…', text }]
 }
@@ -101,14 +101,14 @@ function isUpdate(type: number): boolean {
   return type === OpCode.setData || type === OpCode.reconfig
 }
 
-function changeFrom(before: Content, data: Uint8Array): Change {
-  return changeOf(before, decompress(data))
+function changeFrom(before: DecompressedValue, data: Uint8Array): ValueChange {
+  return compareValues(before, decompress(data))
 }
 
 async function valuesAt(
-  history: History,
-  target: Target,
-  scope: Scope,
+  history: PastStateSource,
+  target: RestoreTarget,
+  scope: TreeScope,
   paths: ReadonlySet<string>,
 ): Promise<Values> {
   const values: Values = new Map()

@@ -5,25 +5,25 @@
 import { CLOCK_SKEW_MS } from '../../../archive/catalog.ts'
 import type { PastState } from '../../../archive/history.ts'
 import type { ZkClient } from '../../../client/client.ts'
-import { unless } from '../../../client/persist.ts'
-import { atTop } from '../../../client/subtree/export-file.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { ignoreErrorCode } from '../../../client/persist.ts'
+import { toFullPath } from '../../../client/subtree/export-file.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { isAnyHost, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
-import type { Paths } from './past-state.ts'
+import type { ChrootedPath } from './past-state.ts'
 
 /**
  * Returns a warning if the backed-up state seems to come from another ensemble. This isn't an
  * error, because the members may simply have moved to other addresses, or the user may really want
  * another ensemble's data.
  */
-export async function foreignWarning(
+export async function foreignHistoryWarning(
   zk: ZkClient,
   state: PastState,
-  paths: Paths,
+  paths: ChrootedPath,
 ): Promise<string | undefined> {
   const sign = (await otherCreation(zk, state, paths)) ?? (await otherMembers(zk, state))
-  return sign && shownName(`WARNING: this may be the history of ANOTHER ensemble: ${sign}`)
+  return sign && escapeName(`WARNING: this may be the history of ANOTHER ensemble: ${sign}`)
 }
 
 /**
@@ -34,12 +34,12 @@ export async function foreignWarning(
 async function otherCreation(
   zk: ZkClient,
   { database: { tree, lastZxid }, timeMs }: PastState,
-  { path, chroot }: Paths,
+  { path, chroot }: ChrootedPath,
 ): Promise<string | undefined> {
   for (let each = path; ; each = parentOf(each) || '/') {
-    const live = await unless('noAuth', zk.exists(each))
+    const live = await ignoreErrorCode('noAuth', zk.exists(each))
     if (live !== undefined && (live.czxid <= lastZxid || live.ctime < timeMs - CLOCK_SKEW_MS)) {
-      const id = tree.find(atTop(chroot, each))
+      const id = tree.find(toFullPath(chroot, each))
       if (id < 0 || tree.stat(id).ctime !== live.ctime)
         return `it lacks the creation of the present ${each}`
     }

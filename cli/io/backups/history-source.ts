@@ -6,19 +6,19 @@ import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TimelineChoice } from '../../../archive/choice.ts'
 import { DirectoryHistory } from '../../../archive/directory-history.ts'
-import type { History, PastState } from '../../../archive/history.ts'
+import type { PastState, PastStateSource } from '../../../archive/history.ts'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../../archive/io/open-store.ts'
-import { ROOT } from '../../../archive/names.ts'
-import { parseDuration, parseTarget, type Target } from '../../../archive/target.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { TIMELINES_PREFIX } from '../../../archive/names.ts'
+import { parseDuration, parseRestoreTarget, type RestoreTarget } from '../../../archive/target.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { zlibCompression } from '../../../node/io/disk/gzip.ts'
 import type { CommandArgs } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { DISK, sizeOf } from '../disk/disk-files.ts'
+import { fileSizeBytes, LOCAL_DISK } from '../disk/disk-files.ts'
 
 /** The location of the history, from `--from` or else from ZK_ARCHIVE. */
-export function locationOf({ values }: CommandArgs): string {
+export function historyLocation({ values }: CommandArgs): string {
   const location = values.get('from') ?? process.env['ZK_ARCHIVE']
   if (location) return location
   throw new CommandError(
@@ -27,8 +27,8 @@ export function locationOf({ values }: CommandArgs): string {
   )
 }
 
-export function sourceText(location: string, { origin }: PastState): string {
-  return shownName(origin === undefined ? location : `${location}, ${origin.text}`)
+export function historySourceText(location: string, { origin }: PastState): string {
+  return escapeName(origin === undefined ? location : `${location}, ${origin.text}`)
 }
 
 /**
@@ -44,10 +44,10 @@ export function timelineChoiceOf({ values }: Pick<CommandArgs, 'values'>): Timel
   return { timeline: values.get('timeline'), owner: archiveOwner() }
 }
 
-export function durationOf(what: string, text: string): number {
+export function parseDurationOption(what: string, text: string): number {
   const ms = parseDuration(text)
   if (ms !== undefined && ms > 0) return ms
-  throw new CommandError(`${what} is ${shownName(text)}`, 'expected a time such as 5s, 12h or 7d')
+  throw new CommandError(`${what} is ${escapeName(text)}`, 'expected a time such as 5s, 12h or 7d')
 }
 
 /** Opens an archive, or a data directory with or without `version-2` in its name. */
@@ -55,9 +55,9 @@ export async function openHistory(
   location: string,
   { values }: CommandArgs,
   warn: (line: string) => void,
-): Promise<History> {
+): Promise<PastStateSource> {
   const snapshots = isUrl(location) ? undefined : dataIn(location)
-  if (snapshots === undefined || existsSync(join(location, ROOT))) {
+  if (snapshots === undefined || existsSync(join(location, TIMELINES_PREFIX))) {
     if (snapshots !== undefined)
       warn(`${location} is read as an archive, without the files of a member in ${snapshots}`)
     return new ArchiveHistory(
@@ -68,13 +68,19 @@ export async function openHistory(
   }
   const apart = values.get('logs')
   const logs = apart === undefined ? snapshots : (dataIn(apart) ?? apart)
-  return new DirectoryHistory({ disk: DISK, compression: zlibCompression, snapshots, logs, warn })
+  return new DirectoryHistory({
+    disk: LOCAL_DISK,
+    compression: zlibCompression,
+    snapshots,
+    logs,
+    warn,
+  })
 }
 
 function dataIn(folder: string): string | undefined {
-  if (sizeOf(folder) !== undefined) {
+  if (fileSizeBytes(folder) !== undefined) {
     throw new CommandError(
-      `${shownName(folder)} is a file`,
+      `${escapeName(folder)} is a file`,
       'expected an archive or a data directory',
     )
   }
@@ -86,7 +92,7 @@ function dataIn(folder: string): string | undefined {
   const copies = [folder, inner, join(inner, 'version-2')].filter(hasLog)
   if (copies.length > 1) {
     throw new CommandError(
-      `Several folders hold a log: ${shownName(copies.join(', '))}`,
+      `Several folders hold a log: ${escapeName(copies.join(', '))}`,
       'move the files that you mean into a folder of their own',
     )
   }
@@ -98,11 +104,11 @@ function dataIn(folder: string): string | undefined {
  * Returns the point in time that `--at`, `--to` or `--before` names, or undefined if none of them
  * is given.
  */
-export function targetOf({ values }: CommandArgs): Target | undefined {
+export function targetFromOptions({ values }: CommandArgs): RestoreTarget | undefined {
   const [name, other] = ['at', 'to', 'before'].filter(each => values.has(each))
   if (name === undefined) return undefined
   if (other !== undefined) throw new CommandError(`--${name} cannot be combined with --${other}`)
-  const target = parseTarget(values.get(name) ?? '', Date.now())
+  const target = parseRestoreTarget(values.get(name) ?? '', Date.now())
   if (name !== 'before' || target.kind === 'newest') return target
   if (target.kind === 'time') return { kind: 'time', timeMs: target.timeMs - 1 }
   return { kind: 'before', zxid: target.zxid }

@@ -3,28 +3,28 @@
  * are plausible, the user must choose one.
  */
 import { RESTORED_EPOCH_MIN } from '../../../archive/descent.ts'
-import type { History, PastState } from '../../../archive/history.ts'
-import { type Target, timeText } from '../../../archive/target.ts'
+import type { PastState, PastStateSource } from '../../../archive/history.ts'
+import { type RestoreTarget, timeText } from '../../../archive/target.ts'
 import type { ZkClient } from '../../../client/client.ts'
-import { unless } from '../../../client/persist.ts'
-import { belowTop } from '../../../client/subtree/export-file.ts'
-import type { Job } from '../../../client/subtree/job.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { ignoreErrorCode } from '../../../client/persist.ts'
+import { toRelativePath } from '../../../client/subtree/export-file.ts'
+import type { SubtreeJob } from '../../../client/subtree/job.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { counterOf, epochOf, hex, zxid } from '../../../lib/wire/ids.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
 import {
   type ConcurrentWrite,
-  type Deletion,
+  type DeletionRun,
   findDeletions,
   SERIES_PAUSE_MS,
 } from '../../disk/deletions.ts'
 import { CommandError } from '../../errors.ts'
-import { isNumbered } from '../../transfer.ts'
-import { isThere, missingParents } from '../../transfer-plan.ts'
-import { type Paths, waitForEnd } from './past-state.ts'
+import { hasSequenceSuffix } from '../../transfer.ts'
+import { missingParents, znodeExists } from '../../transfer-plan.ts'
+import { type ChrootedPath, waitForEnd } from './past-state.ts'
 
 export interface UndoMoment {
-  readonly target: Target
+  readonly target: RestoreTarget
   readonly hints: readonly string[]
   /**
    * Call this after loading the tree as it was at `target`. It throws CommandError if that tree
@@ -47,8 +47,8 @@ function lastLines(lines: readonly string[]): readonly string[] {
 
 function writesText(writes: readonly ConcurrentWrite[], chroot: string): readonly string[] {
   if (writes.length === 0) return []
-  const lastOfEach = new Map(writes.map(each => [belowTop(each.path, chroot), each.zxid]))
-  const lines = Array.from(lastOfEach, ([path, last]) => `  ${hex(last)}  ${shownName(path)}`)
+  const lastOfEach = new Map(writes.map(each => [toRelativePath(each.path, chroot), each.zxid]))
+  const lines = Array.from(lastOfEach, ([path, last]) => `  ${hex(last)}  ${escapeName(path)}`)
   const title =
     'These writes came while the deletion ran, and do NOT return. `get --at` has their data:'
   return [[title, ...lastLines(lines)].join('\n')]
@@ -56,9 +56,9 @@ function writesText(writes: readonly ConcurrentWrite[], chroot: string): readonl
 
 /** Returns the moment just before the last deletion of the subtree began. */
 export async function lastDeletion(
-  { zk, note }: Job,
-  history: History,
-  { path, full, chroot }: Paths,
+  { zk, note }: SubtreeJob,
+  history: PastStateSource,
+  { path, full, chroot }: ChrootedPath,
   waitMs: number,
   command: (...words: readonly string[]) => string,
 ): Promise<UndoMoment> {
@@ -66,12 +66,12 @@ export async function lastDeletion(
   const end = await waitForEnd(history, each => each.zxid >= needed, waitMs, note)
   const found = await findDeletions(history, full, Date.now())
   const { ofTop, before, since, deletedSince, writes, gaps } = found
-  const undoing = ({ first }: Deletion): string => command('--before', hex(first), path)
-  const line = ({ firstMs, first, count, path: last }: Deletion): string => {
+  const undoing = ({ first }: DeletionRun): string => command('--before', hex(first), path)
+  const line = ({ firstMs, first, count, path: last }: DeletionRun): string => {
     const others = count === 1 ? '' : ` and ${count - 1} more`
-    return `  ${timeText(firstMs)}  ${hex(first)}  ${shownName(belowTop(last, chroot))}${others}`
+    return `  ${timeText(firstMs)}  ${hex(first)}  ${escapeName(toRelativePath(last, chroot))}${others}`
   }
-  const listed = (title: string, series: readonly Deletion[]): readonly string[] => {
+  const listed = (title: string, series: readonly DeletionRun[]): readonly string[] => {
     const [oldest] = series
     if (oldest === undefined) return []
     const lines = lastLines(series.map(line))
@@ -82,7 +82,7 @@ export async function lastDeletion(
   const known = ofTop && `To undo the one of ${timeText(ofTop.firstMs)}: ${undoing(ofTop)}`
   if (end.zxid < needed) {
     throw new CommandError(
-      `The history ends at ${hex(end.zxid)}, before ${hex(needed)}: it may lack the last deletion of ${shownName(path)}`,
+      `The history ends at ${hex(end.zxid)}, before ${hex(needed)}: it may lack the last deletion of ${escapeName(path)}`,
       `check that the archiver of this ensemble runs, or raise --wait${known ? `. ${known}` : ''}`,
     )
   }
@@ -91,25 +91,25 @@ export async function lastDeletion(
   if (gap !== undefined) {
     const beforeGap = `For the last state before it, which a restore may have discarded: ${command('--at', hex(gap), path)}`
     throw new CommandError(
-      `The history has a gap or a restore after ${hex(gap)}: it may lack the last deletion of ${shownName(path)}`,
+      `The history has a gap or a restore after ${hex(gap)}: it may lack the last deletion of ${escapeName(path)}`,
       [beforeGap, ...(known ? [known] : []), ...later].join('\n'),
     )
   }
   const hasRestore = gaps.length > 0 || epochOf(end.zxid) > RESTORED_EPOCH_MIN
   if (hasRestore && ofTop !== undefined && ofTop.first > needed) {
     throw new CommandError(
-      `The last deletion of ${shownName(path)} is in a part of the history that this ensemble lacks since a restore`,
+      `The last deletion of ${escapeName(path)} is in a part of the history that this ensemble lacks since a restore`,
       `${known}\n\`blame\` shows earlier ones`,
     )
   }
   if (ofTop === undefined) {
     const advice = later[0] ?? '--at or --before names a moment that `blame` shows'
-    throw new CommandError(`The history shows no deletion of ${shownName(full)}`, advice)
+    throw new CommandError(`The history shows no deletion of ${escapeName(full)}`, advice)
   }
   const question = (when: string): CommandError =>
     new CommandError(
-      `${shownName(path)} was deleted at ${timeText(ofTop.firstMs)}, and znodes below it ${when}`,
-      [`To undo the deletion of ${shownName(path)}: ${undoing(ofTop)}`, ...later].join('\n'),
+      `${escapeName(path)} was deleted at ${timeText(ofTop.firstMs)}, and znodes below it ${when}`,
+      [`To undo the deletion of ${escapeName(path)}: ${undoing(ofTop)}`, ...later].join('\n'),
     )
   if ((since[0]?.firstMs ?? 0) - ofTop.lastMs >= SERIES_PAUSE_MS) throw question('much later')
   const check = (state: PastState): void => {
@@ -131,7 +131,7 @@ export async function lastDeletion(
  */
 function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
   const id = tree.find(path)
-  return id >= 0 && tree.owner(id) === 0n && !isNumbered(path)
+  return id >= 0 && tree.owner(id) === 0n && !hasSequenceSuffix(path)
 }
 
 /**
@@ -141,8 +141,8 @@ function wouldReturn({ database: { tree } }: PastState, path: string): boolean {
 async function lastPossibleDeletion(zk: ZkClient, path: string): Promise<bigint> {
   await zk.sync('/')
   const [highest = path] = await missingParents(zk, path)
-  const isGone = !(await isThere(zk, path))
-  const stat = await unless('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
+  const isGone = !(await znodeExists(zk, path))
+  const stat = await ignoreErrorCode('noAuth', zk.exists(isGone ? parentOf(highest) || '/' : path))
   // Don't return the client's last zxid if its counter is 0. Such a zxid marks the start of an
   // epoch and belongs to no transaction. The caller waits until the stored history reaches the
   // returned zxid, and would wait in vain.

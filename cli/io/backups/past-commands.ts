@@ -2,79 +2,97 @@
 import { createReadStream } from 'node:fs'
 import { createInterface } from 'node:readline'
 import type { PastState } from '../../../archive/history.ts'
-import type { Scope } from '../../../archive/scope.ts'
-import { isBeyond, NEWEST, parseTarget } from '../../../archive/target.ts'
-import { askWord } from '../../../client/io/sockets.ts'
+import type { TreeScope } from '../../../archive/scope.ts'
+import { isAfterTarget, NEWEST_TARGET, parseRestoreTarget } from '../../../archive/target.ts'
+import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { printExport } from '../../../client/subtree/export-file.ts'
-import type { Change } from '../../../client/values/change.ts'
-import { shownJson, shownName, shownText } from '../../../lib/base/shown.ts'
+import type { ValueChange } from '../../../client/values/change.ts'
+import { escapedJson, escapeName, escapeText } from '../../../lib/base/shown.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'
-import type { CommandArgs, Result } from '../../command.ts'
-import { changesAt, clientIn } from '../../disk/blame.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { parseClientLine, subtreeChangesInTxn } from '../../disk/blame.ts'
 import { txnJson, txnText } from '../../disk/txn-text.ts'
 import { CommandError } from '../../errors.ts'
 import { dataResult } from '../../znode-commands.ts'
 import { decompress } from '../decompress.ts'
-import { writeNew } from '../files.ts'
-import { findEnsemble, tlsOf } from '../members/members.ts'
-import { scopeOf } from '../memory-guard.ts'
+import { writeNewFile } from '../files.ts'
+import { findEnsemble, tlsOptionsOf } from '../members/members.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
 import { dateText } from '../terminal.ts'
-import type { ToolWorld } from '../tool.ts'
+import type { ToolContext } from '../tool.ts'
 import { EarlierValues } from './earlier-values.ts'
-import { targetOf } from './history-source.ts'
-import { find, historyOf, momentText, pathsOf, stateAt, waitMsOf, znodesOf } from './past-state.ts'
+import { targetFromOptions } from './history-source.ts'
+import {
+  chrootedPathArgument,
+  describePointInTime,
+  findPastZnode,
+  historyFromOptions,
+  loadPastState,
+  pastZnodeBatches,
+  waitMsOf,
+} from './past-state.ts'
 
-async function stateOf(given: CommandArgs, world: ToolWorld, scope: Scope): Promise<PastState> {
-  const [target = NEWEST, waitMs] = [targetOf(given), waitMsOf(given)]
+async function stateOf(
+  given: CommandArgs,
+  world: ToolContext,
+  scope: TreeScope,
+): Promise<PastState> {
+  const [target = NEWEST_TARGET, waitMs] = [targetFromOptions(given), waitMsOf(given)]
   const note = (line: string): void => world.terminal.printError(line)
-  return await stateAt(await historyOf(given, world), target, scope, waitMs, note)
+  return await loadPastState(await historyFromOptions(given, world), target, scope, waitMs, note)
 }
 
-export async function getAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
-  const { path, full } = pathsOf(given, world)
+export async function getFromPast(given: CommandArgs, world: ToolContext): Promise<CommandResult> {
+  const { path, full } = chrootedPathArgument(given, world)
   // Load the children too if the Stat is printed, because the Stat includes their number.
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
-  const state = await stateOf(given, world, scopeOf(full, depth))
-  const id = find(state, full)
+  const state = await stateOf(given, world, memoryGuardedScope(full, depth))
+  const id = findPastZnode(state, full)
   const data = state.database.tree.data(id)
   const stat = state.database.tree.stat(id)
   return dataResult(path, { data, stat }, given, { isClassic: false, dateText, decompress })
 }
 
-export async function exportAt(given: CommandArgs, world: ToolWorld): Promise<Result> {
-  const { path, full, chroot } = pathsOf(given, world)
-  const scope = scopeOf(full)
+export async function exportFromPast(
+  given: CommandArgs,
+  world: ToolContext,
+): Promise<CommandResult> {
+  const { path, full, chroot } = chrootedPathArgument(given, world)
+  const scope = memoryGuardedScope(full)
   const state = await stateOf(given, world, scope)
-  find(state, full)
-  const text = printExport(path, znodesOf(state, scope, full, chroot))
+  findPastZnode(state, full)
+  const text = printExport(path, pastZnodeBatches(state, scope, full, chroot))
   const [, file] = given.words
   if (file === undefined) {
     await world.terminal.writeAll(text)
     return { isPrinted: true }
   }
-  await writeNew(file, text)
+  await writeNewFile(file, text)
   const json = { file, zxid: hex(state.database.lastZxid) }
-  return { text: `${shownName(path)} at ${momentText(state)} is in ${shownName(file)}`, json }
+  return {
+    text: `${escapeName(path)} at ${describePointInTime(state)} is in ${escapeName(file)}`,
+    json,
+  }
 }
 
-export async function blame(given: CommandArgs, world: ToolWorld): Promise<Result> {
+export async function runBlame(given: CommandArgs, world: ToolContext): Promise<CommandResult> {
   const { terminal, wantsJson } = world
-  const { full } = pathsOf(given, world)
-  const history = await historyOf(given, world)
-  const since = parseTarget(given.values.get('since') ?? '0x0', Date.now())
+  const { full } = chrootedPathArgument(given, world)
+  const history = await historyFromOptions(given, world)
+  const since = parseRestoreTarget(given.values.get('since') ?? '0x0', Date.now())
   const sinceMs = since.kind === 'time' ? since.timeMs : 0
   const sinceZxid = since.kind === 'zxid' ? since.zxid : 0n
-  const until = targetOf(given) ?? NEWEST
+  const until = targetFromOptions(given) ?? NEWEST_TARGET
   const clients = await clientsOf(given, world)
   const isExact = given.flags.has('exact')
   const select = (txn: Txn): readonly Txn[] => {
     const { zxid, timeMs } = txn
-    const isOutside = timeMs < sinceMs || zxid < sinceZxid || isBeyond(until, zxid, timeMs)
-    return isOutside ? [] : changesAt(txn, full, isExact)
+    const isOutside = timeMs < sinceMs || zxid < sinceZxid || isAfterTarget(until, zxid, timeMs)
+    return isOutside ? [] : subtreeChangesInTxn(txn, full, isExact)
   }
-  const scope = (): Scope => scopeOf(full, isExact ? 'znode' : 'subtree')
+  const scope = (): TreeScope => memoryGuardedScope(full, isExact ? 'znode' : 'subtree')
   const values = given.flags.has('diff')
     ? await EarlierValues.load(history, sinceMs, select, scope)
     : undefined
@@ -94,12 +112,12 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
           const json = txnJson(change)
           const client = clients.get(json.session)
           const session =
-            client === undefined ? json.session : `${json.session} ${shownName(client)}`
+            client === undefined ? json.session : `${json.session} ${escapeName(client)}`
           if (wantsJson)
-            terminal.print(shownJson({ ...json, client, diff: diff && diffLines(diff) }, 0))
+            terminal.print(escapedJson({ ...json, client, diff: diff && diffLines(diff) }, 0))
           else {
             terminal.print(txnText({ ...json, session }))
-            if (diff !== undefined) terminal.print(`${shownText(diffLines(diff).join('\n'))}\n`)
+            if (diff !== undefined) terminal.print(`${escapeText(diffLines(diff).join('\n'))}\n`)
           }
           count++
         }
@@ -110,11 +128,11 @@ export async function blame(given: CommandArgs, world: ToolWorld): Promise<Resul
   if (stretches === 0 && sinceMs === 0) {
     throw new CommandError('There is no transaction log', '--logs names the dataLogDir')
   }
-  if (count === 0) terminal.printError(`The history shows no change of ${shownName(full)}`)
+  if (count === 0) terminal.printError(`The history shows no change of ${escapeName(full)}`)
   return { isPrinted: true }
 }
 
-function diffLines(change: Change): readonly string[] {
+function diffLines(change: ValueChange): readonly string[] {
   if (typeof change === 'string') return [`  (${change})`]
   return change.map(({ sign, text }) => (sign === '…' && text === '' ? sign : `${sign} ${text}`))
 }
@@ -125,17 +143,17 @@ function diffLines(change: Change): readonly string[] {
  */
 async function clientsOf(
   { values }: CommandArgs,
-  { settings }: ToolWorld,
+  { settings }: ToolContext,
 ): Promise<Map<string, string>> {
   const clients = new Map<string, string>()
   const take = (line: string): void => {
-    const found = clientIn(line)
+    const found = parseClientLine(line)
     if (found !== undefined) clients.set(...found)
   }
   const members = settings.isNamed === true ? (await findEnsemble(settings, undefined)).members : []
   for (const { place } of members) {
     const server = { ...place, address: place.host, name: printHostPort(place) }
-    const { text } = await askWord(server, 'cons', tlsOf(settings.options))
+    const { text } = await askFourLetterWord(server, 'cons', tlsOptionsOf(settings.options))
     for (const line of text.split('\n')) take(line)
   }
   for (const file of values.get('audit')?.split(',') ?? []) {

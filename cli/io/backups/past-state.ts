@@ -1,21 +1,25 @@
 /** Loads the state that a subtree had at an earlier time, for the commands that read backups. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { ArchiveError } from '../../../archive/errors.ts'
-import type { End, History, PastState } from '../../../archive/history.ts'
-import type { Scope } from '../../../archive/scope.ts'
-import { parseDuration, type Target, timeText } from '../../../archive/target.ts'
+import type { HistoryEnd, PastState, PastStateSource } from '../../../archive/history.ts'
+import type { TreeScope } from '../../../archive/scope.ts'
+import { parseDuration, type RestoreTarget, timeText } from '../../../archive/target.ts'
 import { parseAddresses } from '../../../client/addresses.ts'
-import { atTop, belowTop, type Znode } from '../../../client/subtree/export-file.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import {
+  type ExportedZnode,
+  toFullPath,
+  toRelativePath,
+} from '../../../client/subtree/export-file.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import { pathFault } from '../../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import type { CommandArgs } from '../../command.ts'
-import { exportOf } from '../../disk/snapshot-znodes.ts'
+import { znodesForExport } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
-import type { ToolWorld } from '../tool.ts'
-import { locationOf, openHistory } from './history-source.ts'
+import type { ToolContext } from '../tool.ts'
+import { historyLocation, openHistory } from './history-source.ts'
 
-export interface Paths {
+export interface ChrootedPath {
   /** The path as the user gave it. */
   readonly path: string
   /** The path as it appears in transactions, including the chroot of -server. */
@@ -23,15 +27,21 @@ export interface Paths {
   readonly chroot: string
 }
 
-export function pathsOf({ words: [path = ''] }: CommandArgs, { settings }: ToolWorld): Paths {
-  const fault = pathFault(path)
-  if (fault !== undefined) throw new CommandError(`${shownName(path)}: ${fault}`)
+export function chrootedPathArgument(
+  { words: [path = ''] }: CommandArgs,
+  { settings }: ToolContext,
+): ChrootedPath {
+  const fault = invalidPathReason(path)
+  if (fault !== undefined) throw new CommandError(`${escapeName(path)}: ${fault}`)
   const chroot = parseAddresses(settings.server).chroot || '/'
-  return { path, full: atTop(chroot, path), chroot }
+  return { path, full: toFullPath(chroot, path), chroot }
 }
 
-export function historyOf(given: CommandArgs, { terminal }: ToolWorld): Promise<History> {
-  return openHistory(locationOf(given), given, line => terminal.printError(shownName(line)))
+export function historyFromOptions(
+  given: CommandArgs,
+  { terminal }: ToolContext,
+): Promise<PastStateSource> {
+  return openHistory(historyLocation(given), given, line => terminal.printError(escapeName(line)))
 }
 
 /**
@@ -41,7 +51,7 @@ export function waitMsOf({ values }: CommandArgs): number {
   const text = values.get('wait') ?? '30s'
   const waitMs = parseDuration(text)
   if (waitMs !== undefined) return waitMs
-  throw new CommandError(`--wait is ${shownName(text)}`, 'expected a time such as 30s')
+  throw new CommandError(`--wait is ${escapeName(text)}`, 'expected a time such as 30s')
 }
 
 const POLL_MS = 500
@@ -51,11 +61,11 @@ const POLL_MS = 500
  * the last end that it saw.
  */
 export async function waitForEnd(
-  history: History,
-  isEnough: (end: End) => boolean,
+  history: PastStateSource,
+  isEnough: (end: HistoryEnd) => boolean,
   waitMs: number,
   note: (line: string) => void,
-): Promise<End> {
+): Promise<HistoryEnd> {
   const untilMs = performance.now() + waitMs
   for (let isFirst = true; ; isFirst = false) {
     const end = await history.end()
@@ -69,10 +79,10 @@ export async function waitForEnd(
  * Returns the state at a point in time. If a running archiver hasn't yet uploaded the transactions
  * up to that time, waits for them.
  */
-export async function stateAt(
-  history: History,
-  target: Target,
-  scope: Scope,
+export async function loadPastState(
+  history: PastStateSource,
+  target: RestoreTarget,
+  scope: TreeScope,
   waitMs: number,
   note: (line: string) => void,
 ): Promise<PastState> {
@@ -82,7 +92,7 @@ export async function stateAt(
   } catch (error) {
     if (!(error instanceof ArchiveError) || error.kind !== 'target') throw error
     if (target.kind === 'newest' || (target.kind === 'time' && target.timeMs > startMs)) throw error
-    const isEnough = ({ zxid, untilMs }: End): boolean =>
+    const isEnough = ({ zxid, untilMs }: HistoryEnd): boolean =>
       target.kind === 'time' ? untilMs >= target.timeMs : zxid >= target.zxid
     const end = await history.end().catch(() => undefined)
     if (end === undefined) throw error
@@ -96,33 +106,33 @@ export async function stateAt(
   }
 }
 
-export function momentText({ database, timeMs }: PastState): string {
+export function describePointInTime({ database, timeMs }: PastState): string {
   return `${hex(database.lastZxid)}${timeMs === 0 ? '' : ` (${timeText(timeMs)})`}`
 }
 
 /** Returns the id of the znode in that state. Throws CommandError if it doesn't exist there. */
-export function find(state: PastState, full: string): number {
+export function findPastZnode(state: PastState, full: string): number {
   const id = state.database.tree.find(full)
   if (id >= 0) return id
-  const advice = `it did not exist at ${momentText(state)}; \`blame\` shows when it did`
-  throw new CommandError(`Node does not exist: ${shownName(full)}`, advice)
+  const advice = `it did not exist at ${describePointInTime(state)}; \`blame\` shows when it did`
+  throw new CommandError(`Node does not exist: ${escapeName(full)}`, advice)
 }
 
 const BATCH = 200
 const BATCH_BYTES: number = 1 << 20
 
 /** Yields the znodes of the subtree at `top` in batches. Their paths are relative to `chroot`. */
-export function* znodesOf(
+export function* pastZnodeBatches(
   { database }: PastState,
-  scope: Scope,
+  scope: TreeScope,
   top: string,
   chroot: string,
-): Generator<readonly Znode[]> {
-  let batch: Znode[] = []
+): Generator<readonly ExportedZnode[]> {
+  let batch: ExportedZnode[] = []
   let bytes = 0
-  for (const znodes of exportOf(database, top)) {
+  for (const znodes of znodesForExport(database, top)) {
     for (const znode of znodes) {
-      batch.push({ ...znode, path: belowTop(znode.path, chroot) })
+      batch.push({ ...znode, path: toRelativePath(znode.path, chroot) })
       bytes += znode.data?.length ?? 0
     }
     if (batch.length < BATCH && bytes < BATCH_BYTES) continue

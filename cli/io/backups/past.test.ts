@@ -6,14 +6,14 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { ArchiveError } from '../../../archive/errors.ts'
-import type { History } from '../../../archive/history.ts'
+import type { PastStateSource } from '../../../archive/history.ts'
 import { Stage } from '../../../archive/io/testing/stage.ts'
 import { newDatabase } from '../../../archive/replay.ts'
 import { WHOLE_TREE } from '../../../archive/scope.ts'
 import { connect } from '../../../client/io/index.ts'
 import { hex, NO_ZXID } from '../../../lib/wire/ids.ts'
 import { typed } from '../testing/run.ts'
-import { stateAt } from './past-state.ts'
+import { loadPastState } from './past-state.ts'
 
 const APACHE = join(import.meta.dirname, '../../../node/storage/testdata', 'disk')
 
@@ -194,7 +194,7 @@ test('a copy of a data directory does not hide an archive, and a bad copy gets w
 test('a moment is found if its upload arrives just after the first attempt', async () => {
   const state = { database: newDatabase(), timeMs: 0, timeline: undefined }
   let attempts = 0
-  const history: History = {
+  const history: PastStateSource = {
     stateAt: async () => {
       if (attempts++ === 0) throw new ArchiveError('target', 'outside the window')
       return state
@@ -202,7 +202,7 @@ test('a moment is found if its upload arrives just after the first attempt', asy
     end: async () => ({ zxid: NO_ZXID, untilMs: 2 }),
     read: async () => {},
   }
-  equal(await stateAt(history, { kind: 'time', timeMs: 1 }, WHOLE_TREE, 0, () => {}), state)
+  equal(await loadPastState(history, { kind: 'time', timeMs: 1 }, WHOLE_TREE, 0, () => {}), state)
 })
 
 test('blame --diff shows the changed lines, also in compressed data and of the first write', async () => {

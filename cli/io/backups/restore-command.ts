@@ -7,39 +7,47 @@ import {
   earlierRestore,
   hasData,
   isInsideDataDir,
-  type Restored,
+  type RestoreSummary,
   writeDataDirectory,
 } from '../../../archive/io/data-directory.ts'
 import { isUrl, openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
 import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import { newDatabase } from '../../../archive/replay.ts'
-import { NEWEST } from '../../../archive/target.ts'
-import { shownName } from '../../../lib/base/shown.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import { NEWEST_TARGET } from '../../../archive/target.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { lostAclWarning } from '../../disk/snapshot-file.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
-import { scopeOf } from '../memory-guard.ts'
-import type { ToolWorld } from '../tool.ts'
-import { archiveOwner, openHistory, sourceText, targetOf } from './history-source.ts'
+import { parseIntegerArgument } from '../../given.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
+import type { ToolContext } from '../tool.ts'
+import {
+  archiveOwner,
+  historySourceText,
+  openHistory,
+  targetFromOptions,
+} from './history-source.ts'
 
 const MOVE_AWAY = 'name a new directory, or move its version-2 away, and that of dataLogDir'
 const INSIDE_ARCHIVE = /\/timelines(\/\d{8}T\d{6}Z-.*|\/)?$/
 
-export async function restore(given: CommandArgs, { terminal }: ToolWorld): Promise<Result> {
+export async function runRestore(
+  given: CommandArgs,
+  { terminal }: ToolContext,
+): Promise<CommandResult> {
   const { words, flags, values } = given
   const [location = '', dataDir = ''] = words
   const id = values.get('myid')
-  const myid = id === undefined ? undefined : integerOf('--myid', id, 0)
+  const myid = id === undefined ? undefined : parseIntegerArgument('--myid', id, 0)
   if (isInsideDataDir(dataDir)) {
     throw new CommandError(
-      `${shownName(dataDir)} is no data directory: a restore creates version-2 itself`,
-      `name the dataDir of zoo.cfg: ${shownName(dirname(resolve(dataDir)))}`,
+      `${escapeName(dataDir)} is no data directory: a restore creates version-2 itself`,
+      `name the dataDir of zoo.cfg: ${escapeName(dirname(resolve(dataDir)))}`,
     )
   }
   if (await hasData(dataDir)) return await keep(dataDir, given)
-  const warn = (line: string): void => terminal.printError(shownName(line))
+  const warn = (line: string): void => terminal.printError(escapeName(line))
   const state = await stateOf(location, given, warn)
   const wanted = archiveOwner()
   const found = state.origin?.owner
@@ -51,15 +59,15 @@ export async function restore(given: CommandArgs, { terminal }: ToolWorld): Prom
   const warning = lostAclWarning(state.database)
   if (warning !== undefined) terminal.printError(warning)
   return reported(given, restored, [
-    `${shownName(dataDir)} holds ${stateText(restored)}`,
-    `It is from ${sourceText(location, state)}.`,
+    `${escapeName(dataDir)} holds ${stateText(restored)}`,
+    `It is from ${historySourceText(location, state)}.`,
     `${restored.closedSessions} sessions are closed. The new ensemble continues from epoch ${restored.epoch}.`,
     'Copy this version-2 to every voter before any of them starts.',
   ])
 }
 
-async function keep(dataDir: string, given: CommandArgs): Promise<Result> {
-  const name = shownName(dataDir)
+async function keep(dataDir: string, given: CommandArgs): Promise<CommandResult> {
+  const name = escapeName(dataDir)
   if (!given.flags.has('if-missing')) {
     throw new CommandError(`${name} holds data already, which stays as it is`, MOVE_AWAY)
   }
@@ -72,11 +80,15 @@ async function keep(dataDir: string, given: CommandArgs): Promise<Result> {
   ])
 }
 
-function stateText({ zxid, time, znodes, digest }: Restored): string {
+function stateText({ zxid, time, znodes, digest }: RestoreSummary): string {
   return `${zxid}${time ? ` of ${time}` : ''}: ${znodes} znodes, digest ${digest}`
 }
 
-function reported({ values }: CommandArgs, restored: Restored, lines: readonly string[]): Result {
+function reported(
+  { values }: CommandArgs,
+  restored: RestoreSummary,
+  lines: readonly string[],
+): CommandResult {
   const report = values.get('report')
   if (report !== undefined) writeFileSync(report, JSON.stringify(restored))
   return { text: lines.join('\n'), json: restored }
@@ -87,13 +99,13 @@ async function stateOf(
   given: CommandArgs,
   warn: (line: string) => void,
 ): Promise<PastState> {
-  const target = targetOf(given)
+  const target = targetFromOptions(given)
   const isFile = !isUrl(location) && statSync(location).isFile()
   const snapshot = isFile ? basename(location) : given.values.get('snapshot')
   if (snapshot !== undefined) {
     if (target !== undefined) throw new CommandError('A snapshot holds only one moment')
     const store = await openStore(isFile ? dirname(location) : location, process.env)
-    return await readSnapshotObject(store, snapshot, warn, scopeOf())
+    return await readSnapshotObject(store, snapshot, warn, memoryGuardedScope())
   }
   const history = await openHistory(location, given, warn)
   const isNamed = target !== undefined || given.values.has('timeline')
@@ -102,11 +114,11 @@ async function stateOf(
     if (catalog.timelines.length === 0 && catalog.strays.length === 0) {
       if (INSIDE_ARCHIVE.test(catalog.location)) {
         const advice = 'name the folder above timelines/, and a timeline with --timeline'
-        throw new CommandError(`${shownName(location)} is a part of an archive`, advice)
+        throw new CommandError(`${escapeName(location)} is a part of an archive`, advice)
       }
       warn(`${catalog.location} holds no backup yet: the new ensemble is empty`)
       return { database: newDatabase(), timeMs: 0, timeline: undefined }
     }
   }
-  return await history.stateAt(target ?? NEWEST, scopeOf())
+  return await history.stateAt(target ?? NEWEST_TARGET, memoryGuardedScope())
 }

@@ -17,8 +17,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { ArchiveError } from '../../../archive/errors.ts'
-import type { History } from '../../../archive/history.ts'
-import type { Restored } from '../../../archive/io/data-directory.ts'
+import type { PastStateSource } from '../../../archive/history.ts'
+import type { RestoreSummary } from '../../../archive/io/data-directory.ts'
 import { FolderStore } from '../../../archive/io/folder-store.ts'
 import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import {
@@ -28,7 +28,7 @@ import {
   TIMELINE,
   writeSegment,
 } from '../../../archive/io/testing/backup.ts'
-import { keyOf, snapshotOfCopy } from '../../../archive/names.ts'
+import { objectKeyOf, snapshotOfCopy } from '../../../archive/names.ts'
 import { SegmentLog } from '../../../archive/segment-log.ts'
 import { snapshotBytes } from '../../../archive/snapshot-bytes.ts'
 import { timeText } from '../../../archive/target.ts'
@@ -38,12 +38,12 @@ import { ControlGroup } from '../../../lib/base/io/control-groups.ts'
 import { hex, makeZxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { logName, snapshotName } from '../../../node/storage/file-names.ts'
-import { scopeOf } from '../memory-guard.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
 import { commandsAt } from '../testing/run.ts'
 import { archiverSettingsOf } from './archive-command.ts'
-import { foreignWarning } from './foreign-history.ts'
+import { foreignHistoryWarning } from './foreign-history.ts'
 import { lastDeletion } from './last-deletion.ts'
-import { stateAt, znodesOf } from './past-state.ts'
+import { loadPastState, pastZnodeBatches } from './past-state.ts'
 
 const LEDGER = new Ledger([
   { type: OpCode.createSession, timeoutMs: 4000 },
@@ -59,7 +59,7 @@ const { run, refused } = commandsAt('')
 after(() => rmSync(root, { recursive: true }))
 
 async function restore(words: string, dataDir = fresh()) {
-  const restored = JSON.parse(await run(`restore --json ${words} ${dataDir}`)) as Restored
+  const restored = JSON.parse(await run(`restore --json ${words} ${dataDir}`)) as RestoreSummary
   const snapshot = `version-2/${snapshotName(makeZxid(restored.epoch, 0), 'plain')}`
   const { database } = await readSnapshotObject(new FolderStore(dataDir), snapshot, () => {})
   return { ...restored, database, dataDir, snapshot }
@@ -72,7 +72,7 @@ test('restore writes the moment that its options name', async () => {
     [`--before ${hex(z(4))}`]: 3,
     [`--to ${timeText(minute(7))}`]: 7,
     [`--before ${timeText(minute(7))}`]: 6,
-    [`--snapshot ${keyOf(snapshotOfCopy(copyAt(5)))}`]: 5,
+    [`--snapshot ${objectKeyOf(snapshotOfCopy(copyAt(5)))}`]: 5,
   }
   for (const [option, n] of Object.entries(cases)) {
     const { zxid, database } = await restore(`${option} --keep-sessions ${archive}`)
@@ -94,7 +94,7 @@ test('a restored directory has a new epoch, no sessions, and private files', asy
     [3, epoch, epoch],
   )
   match(readFileSync(report, 'utf8'), /"closedSessions":1/)
-  for (const file of [join(dataDir, snapshot), join(archive, keyOf(segmentAfter(1)))])
+  for (const file of [join(dataDir, snapshot), join(archive, objectKeyOf(segmentAfter(1)))])
     equal(statSync(file).mode & 0o007, 0)
 })
 
@@ -229,7 +229,7 @@ test('undo leaves the choice to the user after a gap, a restore, or much later d
   /** Steps such as `5 /app`: at minute 5, /app is deleted. The ensemble has the first `live` ones. */
   const choose = (text: string, live: number) => {
     const steps = text.split(', ').map(step => step.split(' '))
-    const history: History = {
+    const history: PastStateSource = {
       stateAt: () => fail(),
       end: async () => ({ zxid: z(steps.length), untilMs: 0 }),
       read: async reader => {
@@ -286,7 +286,7 @@ test('a history is foreign if it has another creation of a live znode, or none o
       exists: async (path: string) =>
         path === '/' ? { czxid: z(n), ctime: minute(at) } : undefined,
     } as unknown as ZkClient
-    const warning = await foreignWarning(
+    const warning = await foreignHistoryWarning(
       zk,
       { ...STATE, origin: { text: '', owner: undefined, members } },
       { path: '/a', full: '/app/a', chroot: '/app' },
@@ -298,7 +298,7 @@ test('a history is foreign if it has another creation of a live znode, or none o
 test('a moment that is not uploaded yet is awaited only from an archiver that runs', async () => {
   const read = (untilMs: number) => {
     let uploaded = 0
-    const history: History = {
+    const history: PastStateSource = {
       read: () => fail(),
       end: async () => ({ zxid: z(++uploaded), untilMs }),
       stateAt: async () => {
@@ -306,7 +306,13 @@ test('a moment that is not uploaded yet is awaited only from an archiver that ru
         return STATE
       },
     }
-    return stateAt(history, { kind: 'zxid', zxid: z(2) }, scopeOf(), 3_600_000, fail)
+    return loadPastState(
+      history,
+      { kind: 'zxid', zxid: z(2) },
+      memoryGuardedScope(),
+      3_600_000,
+      fail,
+    )
   }
   equal(await read(Date.now() - 1000), STATE)
   await rejects(read(0), /not yet/)
@@ -318,7 +324,8 @@ test('a large past comes in batches, until the container is short of memory', t 
   t.mock.method(ControlGroup.prototype, 'limits', () => [
     { bytes: 2 ** 34, freeBytes: () => freeMib << 20 },
   ])
-  const read = () => [...znodesOf({ ...STATE, database }, scopeOf(), '/', '/')].flat()
+  const read = () =>
+    [...pastZnodeBatches({ ...STATE, database }, memoryGuardedScope(), '/', '/')].flat()
   equal(read().length, 251)
   freeMib = 200
   throws(read, /do not fit into memory/)
@@ -361,6 +368,6 @@ test('backups finds damage in an older chain, and --verify also in the second on
   await writeSegment(store, creations('/other'), 7)
   await refused(`backups --verify ${store.location}`, /DAMAGED/)
   await writeSegment(store, LEDGER, 7)
-  await store.remove(keyOf(snapshotOfCopy(copyAt(1))))
+  await store.remove(objectKeyOf(snapshotOfCopy(copyAt(1))))
   await refused(`backups ${store.location}`, /DAMAGED .*The newest state/s)
 })

@@ -1,53 +1,57 @@
 /** `zk undo`: reads the earlier state of a subtree for `cli/undo.ts`. */
 import type { PastState } from '../../../archive/history.ts'
-import { atTop, belowTop } from '../../../client/subtree/export-file.ts'
-import { sequenceOf } from '../../../client/subtree/sequence.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { toFullPath, toRelativePath } from '../../../client/subtree/export-file.ts'
+import { sequenceCounterOf } from '../../../client/subtree/sequence.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
-import type { CommandArgs, Result } from '../../command.ts'
-import { STEPS_MAX } from '../../copy-commands.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { DEFAULT_COUNTER_STEPS_MAX } from '../../copy-commands.ts'
 import { znodesBelow } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
+import { parseIntegerArgument } from '../../given.ts'
 import { missingParents, unfinishedParent } from '../../transfer-plan.ts'
-import { type PastSubtree, undo } from '../../undo.ts'
-import { scopeOf } from '../memory-guard.ts'
-import type { ToolWorld } from '../tool.ts'
-import { foreignWarning } from './foreign-history.ts'
-import { locationOf, sourceText, targetOf } from './history-source.ts'
+import { type PastSubtree, restorePastSubtree } from '../../undo.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
+import type { ToolContext } from '../tool.ts'
+import { foreignHistoryWarning } from './foreign-history.ts'
+import { historyLocation, historySourceText, targetFromOptions } from './history-source.ts'
 import { lastDeletion, type UndoMoment } from './last-deletion.ts'
 import {
-  find,
-  historyOf,
-  momentText,
-  type Paths,
-  pathsOf,
-  stateAt,
+  type ChrootedPath,
+  chrootedPathArgument,
+  describePointInTime,
+  findPastZnode,
+  historyFromOptions,
+  loadPastState,
+  pastZnodeBatches,
   waitMsOf,
-  znodesOf,
 } from './past-state.ts'
 
-export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise<Result> {
+export async function undoSubtree(given: CommandArgs, world: ToolContext): Promise<CommandResult> {
   const { flags, values } = given
-  const paths = pathsOf(given, world)
+  const paths = chrootedPathArgument(given, world)
   const { path, full, chroot } = paths
-  const stepsMax = integerOf('--counters', values.get('counters') ?? STEPS_MAX, 0)
-  const named = targetOf(given)
+  const stepsMax = parseIntegerArgument(
+    '--counters',
+    values.get('counters') ?? DEFAULT_COUNTER_STEPS_MAX,
+    0,
+  )
+  const named = targetFromOptions(given)
   const waitMs = waitMsOf(given)
-  const history = await historyOf(given, world)
+  const history = await historyFromOptions(given, world)
   const job = await world.job()
   const command = (...words: readonly string[]): string => commandText(given, world, words)
   const choice: UndoMoment =
     named === undefined
       ? await lastDeletion(job, history, paths, waitMs, command)
       : { target: named, hints: [] }
-  const scope = scopeOf(full)
-  const state = await stateAt(history, choice.target, scope, waitMs, job.note)
+  const scope = memoryGuardedScope(full)
+  const state = await loadPastState(history, choice.target, scope, waitMs, job.note)
   choice.check?.(state)
   const { tree } = state.database
-  if (tree.stat(find(state, full)).ephemeralOwner !== 0n) {
+  if (tree.stat(findPastZnode(state, full)).ephemeralOwner !== 0n) {
     const advice = 'only its own session can create it again; `get --at` shows its data'
-    throw new CommandError(`${shownName(path)} was an ephemeral znode`, advice)
+    throw new CommandError(`${escapeName(path)} was an ephemeral znode`, advice)
   }
   // If ancestors of `path` were deleted too, they are restored as well, but without their other
   // children. The earlier state of those children isn't available, because only the requested
@@ -56,23 +60,23 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
   const highest = (await unfinishedParent(job.zk, missing)) ?? missing
   const hints = [...choice.hints]
   if (highest !== path) {
-    const what = `${shownName(highest)} was deleted too, and returns without its other children`
+    const what = `${escapeName(highest)} was deleted too, and returns without its other children`
     hints.push(`${what}. For all of them: ${command(highest)}`)
   }
-  const warning = await foreignWarning(job.zk, state, paths)
+  const warning = await foreignHistoryWarning(job.zk, state, paths)
   if (warning !== undefined) hints.push(warning)
   const past: PastSubtree = {
     top: path,
-    creation: each => tree.stat(find(state, atTop(chroot, each))),
-    moment: momentText(state),
-    source: sourceText(locationOf(given), state),
-    znodes: () => znodesOf(state, scope, atTop(chroot, highest), chroot),
-    parentSequence: sequenceOf(tree.stat(find(state, parentOf(full) || '/'))),
+    creation: each => tree.stat(findPastZnode(state, toFullPath(chroot, each))),
+    moment: describePointInTime(state),
+    source: historySourceText(historyLocation(given), state),
+    znodes: () => pastZnodeBatches(state, scope, toFullPath(chroot, highest), chroot),
+    parentSequence: sequenceCounterOf(tree.stat(findPastZnode(state, parentOf(full) || '/'))),
     ephemerals: ephemeralsOf(state, paths),
     hints,
   }
   const confirm = flags.has('yes') ? async () => {} : world.confirm
-  return await undo({ ...job, confirm }, past, {
+  return await restorePastSubtree({ ...job, confirm }, past, {
     overwrites: flags.has('overwrite'),
     prunes: flags.has('prune'),
     isDry: flags.has('dry-run'),
@@ -82,10 +86,10 @@ export async function undoSubtree(given: CommandArgs, world: ToolWorld): Promise
   })
 }
 
-function ephemeralsOf({ database }: PastState, { full, chroot }: Paths): readonly string[] {
+function ephemeralsOf({ database }: PastState, { full, chroot }: ChrootedPath): readonly string[] {
   const ephemerals: string[] = []
   for (const { id, path } of znodesBelow(database, full)) {
-    if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(belowTop(path, chroot))
+    if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(toRelativePath(path, chroot))
   }
   return ephemerals
 }
@@ -96,7 +100,7 @@ function ephemeralsOf({ database }: PastState, { full, chroot }: Paths): readonl
  */
 function commandText(
   { values }: CommandArgs,
-  { isShell, settings }: ToolWorld,
+  { isShell, settings }: ToolContext,
   words: readonly string[],
 ): string {
   const server = settings.isNamed === true ? ['-server', settings.server] : []
@@ -107,5 +111,5 @@ function commandText(
   const quoted = (word: string): string =>
     /^[\w/.,:@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'"'"'`)}'`
   const all = [...(isShell ? [] : ['zk', ...server]), 'undo', ...source, ...words]
-  return shownName(all.map(quoted).join(' '))
+  return escapeName(all.map(quoted).join(' '))
 }

@@ -6,8 +6,8 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../../archive/io/testing/stage.ts'
 import { op } from '../../../client/multi.ts'
-import { raiseSequence } from '../../../client/subtree/sequence.ts'
-import { UNFINISHED } from '../../transfer-plan.ts'
+import { raiseSequenceCounter } from '../../../client/subtree/sequence.ts'
+import { UNFINISHED_ACL_ENTRY } from '../../transfer-plan.ts'
 import { typed } from '../testing/run.ts'
 
 async function scene(stage: Stage, intervalMs: number = 20) {
@@ -184,7 +184,7 @@ test('a repeated undo gives its ACL to a parent that the first run has left unfi
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
   await live('create -p /p/app', 'setAcl /p world:anyone:rd', 'deleteall /p', 'create /p')
-  await client.setAcl('/p', [{ scheme: 'world', id: 'anyone', perms: 31 }, UNFINISHED])
+  await client.setAcl('/p', [{ scheme: 'world', id: 'anyone', perms: 31 }, UNFINISHED_ACL_ENTRY])
   await past('undo /p/app')
   deepEqual((await client.getAcl('/p')).acl, [{ scheme: 'world', id: 'anyone', perms: 9 }])
 })
@@ -260,7 +260,7 @@ test('the plan announces the cost of a counter, and a broken order needs consent
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
   await client.create('/queue')
-  await raiseSequence(client, '/queue', 2000, () => {})
+  await raiseSequenceCounter(client, '/queue', 2000, () => {})
   await live('create -s /queue/job-')
   const undo = `undo /queue --at 0x${(await client.setData('/queue', '')).mzxid.toString(16)}`
   await live('deleteall /queue')

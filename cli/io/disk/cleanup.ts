@@ -5,9 +5,9 @@
 import { existsSync } from 'node:fs'
 import { FileDisk } from '../../../node/io/disk/file-disk.ts'
 import { memberArguments } from '../../../node/io/process/health-check.ts'
-import { environmentOf, readMemberConfig } from '../../../node/io/process/member-config.ts'
+import { environmentAsMap, readMemberConfig } from '../../../node/io/process/member-config.ts'
 import { type DataDirs, dataDirs } from '../../../node/storage/file-names.ts'
-import { PURGE_RETAIN_MIN, purge } from '../../../node/storage/purge.ts'
+import { PURGE_RETAIN_MIN, purgeOldFiles } from '../../../node/storage/purge.ts'
 import { CommandError } from '../../errors.ts'
 import type { Terminal } from '../terminal.ts'
 
@@ -31,7 +31,7 @@ export async function runCleanup(
   // while the disk fills up.
   const missing = [dirs.snapshots, dirs.logs].find(folder => !existsSync(folder))
   if (missing !== undefined) throw new CommandError(`${missing} is missing or not accessible.`)
-  for (const path of await purge(new FileDisk(), dirs, Number(count))) {
+  for (const path of await purgeOldFiles(new FileDisk(), dirs, Number(count))) {
     terminal.print(`Removing file: ${path}`)
   }
   return 0
@@ -48,6 +48,6 @@ async function dirsOf(
   if (first !== undefined) return dataDirs(second ?? first, first)
   const zooCfg = env['ZK_CLEANUP_CONFIG']
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
-  const { dataDir, dataLogDir } = readMemberConfig(args, environmentOf(env))
+  const { dataDir, dataLogDir } = readMemberConfig(args, environmentAsMap(env))
   return dataDirs(dataDir, dataLogDir)
 }

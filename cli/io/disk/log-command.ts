@@ -1,28 +1,34 @@
 /** `zk log`: reads the transaction logs of any member. */
 
-import { shownJson } from '../../../lib/base/shown.ts'
+import { escapedJson } from '../../../lib/base/shown.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { listLogs } from '../../../node/storage/file-names.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { compareLogs, comparisonText } from '../../disk/log-compare.ts'
-import { type LogEntry, logEntries, txnOf } from '../../disk/log-entries.ts'
-import { LogCheck, type LogReport, reportText } from '../../disk/log-report.ts'
-import { partAt, txnJson, txnText } from '../../disk/txn-text.ts'
-import type { ToolWorld } from '../tool.ts'
-import { DISK, filesOf, sizeOf, snapshotsBeside, twoOf } from './disk-files.ts'
+import { decodeLogEntry, type LogEntry, logEntries } from '../../disk/log-entries.ts'
+import { formatLogReport, LogCheck, type LogReport } from '../../disk/log-report.ts'
+import { txnJson, txnPartInSubtree, txnText } from '../../disk/txn-text.ts'
+import type { ToolContext } from '../tool.ts'
+import {
+  expandToFiles,
+  fileSizeBytes,
+  LOCAL_DISK,
+  requireTwoArguments,
+  snapshotZxidsInSameFolder,
+} from './disk-files.ts'
 
-export async function readLogs(given: CommandArgs, world: ToolWorld): Promise<Result> {
+export async function readLogs(given: CommandArgs, world: ToolContext): Promise<CommandResult> {
   const { words, flags, values } = given
-  if (flags.has('compare')) return await compare(twoOf(words))
+  if (flags.has('compare')) return await compare(requireTwoArguments(words))
   const print = flags.has('check') ? undefined : printing(values.get('path'), world)
   const reports: LogReport[] = []
   let last: Zxid | undefined
-  for (const file of await filesOf('transaction log', words, listLogs)) {
-    const check = new LogCheck(file, last, await snapshotsBeside(file))
+  for (const file of await expandToFiles('transaction log', words, listLogs)) {
+    const check = new LogCheck(file, last, await snapshotZxidsInSameFolder(file))
     const report = await read(file, check, print)
     reports.push(report)
-    world.terminal.print(world.wantsJson ? shownJson(report, 0) : reportText(report))
+    world.terminal.print(world.wantsJson ? escapedJson(report, 0) : formatLogReport(report))
     last = check.last
   }
   return { isPrinted: true, exitCode: reports.some(({ problems }) => problems.length > 0) ? 1 : 0 }
@@ -33,10 +39,10 @@ async function read(
   check: LogCheck,
   print: ((entry: LogEntry) => void) | undefined,
 ): Promise<LogReport> {
-  const entries = logEntries(DISK, file)
+  const entries = logEntries(LOCAL_DISK, file)
   for (;;) {
     const next = await entries.next()
-    if (next.done === true) return check.report(next.value, sizeOf(file) ?? 0)
+    if (next.done === true) return check.report(next.value, fileSizeBytes(file) ?? 0)
     check.take(next.value)
     try {
       print?.(next.value)
@@ -54,14 +60,14 @@ async function read(
  */
 function printing(
   top: string | undefined,
-  { terminal, wantsJson }: ToolWorld,
+  { terminal, wantsJson }: ToolContext,
 ): (entry: LogEntry) => void {
   return entry => {
-    const whole = txnJson(txnOf(entry))
-    const txn = top === undefined ? whole : partAt(whole, top)
+    const whole = txnJson(decodeLogEntry(entry))
+    const txn = top === undefined ? whole : txnPartInSubtree(whole, top)
     if (txn === undefined) return
     const { isDamaged } = entry
-    if (wantsJson) terminal.print(shownJson({ ...txn, ...(isDamaged && { isDamaged }) }, 0))
+    if (wantsJson) terminal.print(escapedJson({ ...txn, ...(isDamaged && { isDamaged }) }, 0))
     else terminal.print(`${isDamaged ? 'DAMAGED ' : ''}${txnText(txn)}`)
   }
 }
@@ -72,9 +78,9 @@ function printing(
  */
 async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogEntry> {
   let last: Zxid | undefined
-  for (const file of await filesOf('transaction log', [path], listLogs)) {
-    const check = new LogCheck(file, last, await snapshotsBeside(file))
-    const entries = logEntries(DISK, file)
+  for (const file of await expandToFiles('transaction log', [path], listLogs)) {
+    const check = new LogCheck(file, last, await snapshotZxidsInSameFolder(file))
+    const entries = logEntries(LOCAL_DISK, file)
     let next = await entries.next()
     for (; next.done !== true; next = await entries.next()) {
       check.take(next.value)
@@ -85,11 +91,11 @@ async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogE
   }
 }
 
-async function compare(places: readonly [string, string]): Promise<Result> {
+async function compare(places: readonly [string, string]): Promise<CommandResult> {
   const problems: string[] = []
   const [left, right] = places
   const result = await compareLogs(entriesOf(left, problems), entriesOf(right, problems))
-  const different = result.different.map(pair => pair.map(entry => txnJson(txnOf(entry))))
+  const different = result.different.map(pair => pair.map(entry => txnJson(decodeLogEntry(entry))))
   const lines = different.flatMap(([a, b]) =>
     a && b ? [`< ${txnText(a)}`, `> ${txnText(b)}`] : [],
   )

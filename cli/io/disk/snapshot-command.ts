@@ -1,11 +1,11 @@
 /** `zk snapshot`: reads the snapshots of any member. */
 import { constants, createGunzip } from 'node:zlib'
 import { printExport } from '../../../client/subtree/export-file.ts'
-import { shownJson, shownName } from '../../../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../../../lib/base/shown.ts'
 import { gunzipSource, zlibCompression } from '../../../node/io/disk/gzip.ts'
 import type { Compression } from '../../../node/storage/disk.ts'
 import { listSnapshots } from '../../../node/storage/file-names.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import {
   readSnapshotFile,
   type SnapshotRead,
@@ -15,16 +15,16 @@ import {
 import {
   compareTrees,
   differenceText,
-  exportOf,
-  storedJson,
-  storedText,
+  storedZnodeJson,
+  storedZnodeText,
   znodesBelow,
+  znodesForExport,
 } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
-import { scopeOf } from '../memory-guard.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
 import type { Terminal } from '../terminal.ts'
-import type { ToolWorld } from '../tool.ts'
-import { DISK, filesOf, sizeOf, twoOf } from './disk-files.ts'
+import type { ToolContext } from '../tool.ts'
+import { expandToFiles, fileSizeBytes, LOCAL_DISK, requireTwoArguments } from './disk-files.ts'
 
 /**
  * Decompresses as much as possible of a truncated gzip file, instead of failing at once. Damage is
@@ -37,23 +37,23 @@ const COMPRESSION: Compression = {
 
 /** Reads a snapshot, and keeps only the subtree `top`. */
 export async function readSnapshot(file: string, top: string = '/'): Promise<SnapshotRead> {
-  if (sizeOf(file) === undefined) throw new CommandError(`${file} is a folder`)
-  return await readSnapshotFile(DISK, COMPRESSION, file, scopeOf(top))
+  if (fileSizeBytes(file) === undefined) throw new CommandError(`${file} is a folder`)
+  return await readSnapshotFile(LOCAL_DISK, COMPRESSION, file, memoryGuardedScope(top))
 }
 
 /**
  * Reads a snapshot, or the newest one in a folder. Tells the user which file it read, and whether
  * it is damaged.
  */
-export async function readNewest(
+export async function readNewestSnapshot(
   path: string,
   terminal: Terminal,
   top: string = '/',
 ): Promise<SnapshotRead> {
-  // `filesOf` lists the newest snapshot of a folder first.
-  const [file = ''] = await filesOf('snapshot', [path], listSnapshots)
+  // `expandToFiles` lists the newest snapshot of a folder first.
+  const [file = ''] = await expandToFiles('snapshot', [path], listSnapshots)
   if (file !== path) {
-    terminal.printError(`The newest snapshot is ${shownName(file)}`)
+    terminal.printError(`The newest snapshot is ${escapeName(file)}`)
     terminal.printError('  later changes are only in the transaction logs, and are left out here')
   }
   const read = await readSnapshot(file, top)
@@ -61,12 +61,15 @@ export async function readNewest(
   return read
 }
 
-export async function readSnapshots(given: CommandArgs, world: ToolWorld): Promise<Result> {
+export async function readSnapshots(
+  given: CommandArgs,
+  world: ToolContext,
+): Promise<CommandResult> {
   const { words, flags, values } = given
   const top = values.get('path') ?? '/'
-  if (flags.has('compare')) return await compare(twoOf(words), top, world)
+  if (flags.has('compare')) return await compare(requireTwoArguments(words), top, world)
   const { terminal, wantsJson } = world
-  const files = await filesOf('snapshot', words, listSnapshots)
+  const files = await expandToFiles('snapshot', words, listSnapshots)
   if (flags.has('export')) {
     if (words.length > 1) throw new CommandError('--export takes one file or folder')
     return await exported(words[0] ?? '', top, world)
@@ -76,7 +79,7 @@ export async function readSnapshots(given: CommandArgs, world: ToolWorld): Promi
     const read = await readSnapshot(file)
     if (!flags.has('check') && !(await printZnodes(read, top, world))) exitCode = 1
     const report = snapshotReport(read)
-    terminal.print(wantsJson ? shownJson(report, 0) : snapshotReportText(report))
+    terminal.print(wantsJson ? escapedJson(report, 0) : snapshotReportText(report))
     if (report.problem !== undefined) exitCode = 1
   }
   return { isPrinted: true, exitCode }
@@ -86,41 +89,45 @@ export async function readSnapshots(given: CommandArgs, world: ToolWorld): Promi
 async function printZnodes(
   { file, database }: SnapshotRead,
   top: string,
-  { terminal, wantsJson }: ToolWorld,
+  { terminal, wantsJson }: ToolContext,
 ): Promise<boolean> {
   let isFound = false
   for (const each of znodesBelow(database, top)) {
     isFound = true
-    const znode = storedJson(database, each)
-    terminal.print(wantsJson ? shownJson(znode, 0) : storedText(znode))
+    const znode = storedZnodeJson(database, each)
+    terminal.print(wantsJson ? escapedJson(znode, 0) : storedZnodeText(znode))
     await terminal.drained()
   }
-  if (!isFound) terminal.printError(`${file} has no ${shownName(top)}`)
+  if (!isFound) terminal.printError(`${file} has no ${escapeName(top)}`)
   return isFound
 }
 
-async function exported(path: string, top: string, { terminal }: ToolWorld): Promise<Result> {
-  const { database, problem } = await readNewest(path, terminal, top)
-  await terminal.writeAll(printExport(top, exportOf(database, top)))
+async function exported(
+  path: string,
+  top: string,
+  { terminal }: ToolContext,
+): Promise<CommandResult> {
+  const { database, problem } = await readNewestSnapshot(path, terminal, top)
+  await terminal.writeAll(printExport(top, znodesForExport(database, top)))
   return { isPrinted: true, exitCode: problem === undefined ? 0 : 1 }
 }
 
 async function compare(
   [left, right]: readonly [string, string],
   top: string,
-  { terminal, wantsJson }: ToolWorld,
-): Promise<Result> {
+  { terminal, wantsJson }: ToolContext,
+): Promise<CommandResult> {
   const first = await readSnapshot(left)
   const second = await readSnapshot(right)
   const isThere = [first, second].some(({ database }) => database.tree.find(top) >= 0)
-  if (!isThere) throw new CommandError(`Neither snapshot has ${shownName(top)}`)
+  if (!isThere) throw new CommandError(`Neither snapshot has ${escapeName(top)}`)
   let count = 0
   for (const difference of compareTrees(first.database, second.database, top)) {
     count++
-    terminal.print(wantsJson ? shownJson(difference, 0) : differenceText(difference))
+    terminal.print(wantsJson ? escapedJson(difference, 0) : differenceText(difference))
   }
   const reports = [snapshotReport(first), snapshotReport(second)]
-  if (wantsJson) terminal.print(shownJson({ differences: count, snapshots: reports }, 0))
+  if (wantsJson) terminal.print(escapedJson({ differences: count, snapshots: reports }, 0))
   else terminal.print([...reports.map(snapshotReportText), `${count} znodes differ`].join('\n'))
   const isDamaged = reports.some(({ problem }) => problem !== undefined)
   return { isPrinted: true, exitCode: count > 0 || isDamaged ? 1 : 0 }

@@ -14,24 +14,24 @@ import {
   RECORD_HEAD_BYTES,
 } from '../../../node/storage/txn-log.ts'
 import { apacheTxnText } from '../../disk/apache-text.ts'
-import { type LogEntry, logEntries, txnOf } from '../../disk/log-entries.ts'
+import { decodeLogEntry, type LogEntry, logEntries } from '../../disk/log-entries.ts'
 import { CommandError } from '../../errors.ts'
-import { flag, type Options, valued } from '../../options.ts'
+import { type CommandOptions, flagOption, valueOption } from '../../options.ts'
 import { parseWords } from '../arguments.ts'
 import { shortDateText, type Terminal } from '../terminal.ts'
-import { DISK, sizeOf } from './disk-files.ts'
+import { fileSizeBytes, LOCAL_DISK } from './disk-files.ts'
 
 /** The long options. Each can also be given by its first letter. */
-const LONG_OPTIONS: Options = {
-  chop: flag('writes a shorter copy'),
-  dump: flag('prints all transactions'),
-  help: flag('prints the usage'),
-  recover: flag('writes a copy with correct checksums'),
-  verbose: flag('prints all transactions during a recovery'),
-  yes: flag('does not ask'),
-  zxid: valued('zxid', 'the last transaction of the copy'),
+const LONG_OPTIONS: CommandOptions = {
+  chop: flagOption('writes a shorter copy'),
+  dump: flagOption('prints all transactions'),
+  help: flagOption('prints the usage'),
+  recover: flagOption('writes a copy with correct checksums'),
+  verbose: flagOption('prints all transactions during a recovery'),
+  yes: flagOption('does not ask'),
+  zxid: valueOption('zxid', 'the last transaction of the copy'),
 }
-const OPTIONS: Options = {
+const OPTIONS: CommandOptions = {
   ...LONG_OPTIONS,
   ...Object.fromEntries(Object.entries(LONG_OPTIONS).map(([name, each]) => [name.charAt(0), each])),
 }
@@ -62,7 +62,7 @@ export async function runTxnLogToolkit(
     terminal.print(USAGE)
     return has('help') ? 0 : 1
   }
-  if (sizeOf(file) === undefined) throw new CommandError(`${file} is a folder`)
+  if (fileSizeBytes(file) === undefined) throw new CommandError(`${file} is a folder`)
   const zxid = values.get('zxid') ?? values.get('z')
   if (has('chop') && zxid !== undefined) return await chop(file, zxid, terminal)
   await printHeader(file, terminal)
@@ -76,7 +76,7 @@ export async function runTxnLogToolkit(
 }
 
 async function printHeader(file: string, terminal: Terminal): Promise<void> {
-  const head = await DISK.read(file, 0, LOG_HEADER_BYTES)
+  const head = await LOCAL_DISK.read(file, 0, LOG_HEADER_BYTES)
   const view = new DataView(head.buffer, head.byteOffset, head.length)
   if (head.length < LOG_HEADER_BYTES) {
     throw new CommandError(`${file} has ${head.length} bytes: nothing was written to it`)
@@ -90,7 +90,7 @@ async function printHeader(file: string, terminal: Terminal): Promise<void> {
 }
 
 function print(entry: LogEntry, terminal: Terminal, prefix: string = ''): void {
-  terminal.print(prefix + apacheTxnText(txnOf(entry), shortDateText))
+  terminal.print(prefix + apacheTxnText(decodeLogEntry(entry), shortDateText))
 }
 
 /** Calls `take` for every transaction, prints how the log ends, and returns the exit code. */
@@ -99,7 +99,7 @@ async function forEach(
   terminal: Terminal,
   take: (entry: LogEntry) => Promise<void> | void,
 ): Promise<number> {
-  const entries = logEntries(DISK, file)
+  const entries = logEntries(LOCAL_DISK, file)
   for (let count = 0; ; count++) {
     const next = await entries.next()
     if (next.done !== true) {
@@ -118,10 +118,10 @@ async function forEach(
 
 /** Whether the file ends inside the record at `offset`. */
 async function isCut(file: string, offset: number): Promise<boolean> {
-  const head = await DISK.read(file, offset, RECORD_HEAD_BYTES)
+  const head = await LOCAL_DISK.read(file, offset, RECORD_HEAD_BYTES)
   if (head.length < RECORD_HEAD_BYTES) return true
   const length = new DataView(head.buffer, head.byteOffset).getInt32(8)
-  return offset + RECORD_HEAD_BYTES + length >= (sizeOf(file) ?? 0)
+  return offset + RECORD_HEAD_BYTES + length >= (fileSizeBytes(file) ?? 0)
 }
 
 async function dump(file: string, terminal: Terminal): Promise<number> {
@@ -162,7 +162,7 @@ async function chop(file: string, text: string, terminal: Terminal): Promise<num
   const copy = new LogCopy(file, `${file}.chopped${last}`)
   await copy.begin()
   let count = 0
-  for await (const entry of logEntries(DISK, file)) {
+  for await (const entry of logEntries(LOCAL_DISK, file)) {
     if (entry.zxid > last) break
     await copy.add(entry, !entry.isDamaged)
     count++
@@ -189,7 +189,7 @@ class LogCopy {
 
   async begin(): Promise<void> {
     this.#descriptor = openSync(this.to, 'wx', 0o600)
-    const head = await DISK.read(this.#from, 0, LOG_HEADER_BYTES)
+    const head = await LOCAL_DISK.read(this.#from, 0, LOG_HEADER_BYTES)
     this.#writer.raw(head, 0, head.length)
   }
 
@@ -201,7 +201,7 @@ class LogCopy {
     const mark = beginRecord(this.#writer)
     this.#writer.raw(bytes, 0, bytes.length)
     endRecord(this.#writer, mark)
-    if (!isSound) this.#writer.bytes.set(await DISK.read(this.#from, offset, 8), mark)
+    if (!isSound) this.#writer.bytes.set(await LOCAL_DISK.read(this.#from, offset, 8), mark)
     if (this.#writer.length >= CHUNK_BYTES) this.#flush()
   }
 

@@ -1,5 +1,5 @@
 /** Asks members for the ports of their AdminServers, so that users needn't list them. */
-import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import {
   ADMIN_PORT_FIELD,
@@ -23,7 +23,11 @@ export async function askAdminPort(
   const name = printHostPort(place)
   const knowsWord = /-zkcluster-(?!0\.[0-5]\.)/.test(srvr)
   if (!knowsWord && (!saysNotServing(srvr) || withoutWord.has(name))) return undefined
-  const { text } = await askWord({ ...place, address: place.host, name }, ADMIN_PORT_WORD, tls)
+  const { text } = await askFourLetterWord(
+    { ...place, address: place.host, name },
+    ADMIN_PORT_WORD,
+    tls,
+  )
   if (text === '') withoutWord.add(name)
   const port = Number(srvrField(text, ADMIN_PORT_FIELD))
   return Number.isInteger(port) && port > 0 && port <= 0xffff ? port : undefined

@@ -4,12 +4,12 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { shownName } from '../../../lib/base/shown.ts'
-import { hasReason, KubeError, unless } from '../../../lib/kubernetes/errors.ts'
-import { findAccount, POD_ACCOUNT } from '../../../lib/kubernetes/io/account.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
+import { hasErrorReason, ignoreKubeError, KubeError } from '../../../lib/kubernetes/errors.ts'
+import { findAccount, SERVICE_ACCOUNT_DIR } from '../../../lib/kubernetes/io/account.ts'
 import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'
 import { API_VERSION, PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
-import type { AdminAnswers, Answer } from '../../../lib/wire/admin-answers.ts'
+import type { AdminAnswer, AdminAnswers } from '../../../lib/wire/admin-answers.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../../cluster-status.ts'
 import { CommandError } from '../../errors.ts'
 
@@ -23,7 +23,7 @@ const POLICY_ADVICE = 'if the pod runs, add the API server to spec.networkPolicy
 type Environment = Readonly<Record<string, string | undefined>>
 
 /** A ZkCluster in a Kubernetes cluster. Unless noted, its methods fail with CommandError. */
-export class Cluster {
+export class ZkClusterClient {
   readonly #kube: ApiServer
   readonly namespace: string
   readonly name: string
@@ -39,10 +39,10 @@ export class Cluster {
     name: string,
     namespace: string | undefined,
     env: Environment,
-  ): Promise<Cluster> {
+  ): Promise<ZkClusterClient> {
     for (const text of [name, namespace ?? 'default']) {
       if (!NAME.test(text))
-        throw new CommandError(`${shownName(text)} is not a valid Kubernetes name`)
+        throw new CommandError(`${escapeName(text)} is not a valid Kubernetes name`)
     }
     const { node } = process.versions
     if (!isInPod(env) && Number.parseInt(node, 10) < LIBRARY_NODE) {
@@ -51,7 +51,7 @@ export class Cluster {
     try {
       const space = namespace ?? (await currentNamespace(env))
       const account = await findAccount(env, () => performance.now())
-      return new Cluster(new ApiServer(account, TIMEOUTS), space, name)
+      return new ZkClusterClient(new ApiServer(account, TIMEOUTS), space, name)
     } catch (error) {
       throw explained(error)
     }
@@ -67,7 +67,10 @@ export class Cluster {
     const kube = this.#kube
     const { name, namespace } = this
     try {
-      const found = await unless('NotFound', kube.get(`${clustersPath(namespace)}/${name}`))
+      const found = await ignoreKubeError(
+        'NotFound',
+        kube.get(`${clustersPath(namespace)}/${name}`),
+      )
       if (found === undefined) throw await missing(kube, name, namespace)
       return found as object
     } catch (error) {
@@ -80,7 +83,7 @@ export class Cluster {
    * member can't be queried.
    */
   async ask(pod: string): Promise<AdminAnswers | string> {
-    const ask = (command: string): Promise<Answer> => this.command(pod, command)
+    const ask = (command: string): Promise<AdminAnswer> => this.command(pod, command)
     try {
       const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
       return { monitor, zabState }
@@ -88,14 +91,14 @@ export class Cluster {
       // Return the reason instead of failing. A Kubernetes account often has permission to read the
       // ZkCluster, but no permission to reach its pods.
       const { message } = error as Error
-      return hasReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
+      return hasErrorReason(error, 'Unavailable') ? `${message}; ${POLICY_ADVICE}` : message
     }
   }
 
   /**
    * Returns the member's busiest clients and paths, or undefined if the member cannot be queried.
    */
-  async top(pod: string): Promise<Answer | undefined> {
+  async top(pod: string): Promise<AdminAnswer | undefined> {
     return await this.command(pod, 'top').catch(() => undefined)
   }
 
@@ -112,9 +115,9 @@ export class Cluster {
   }
 
   /** Runs a command of a member's AdminServer. Rejects with KubeError. */
-  async command(pod: string, command: string): Promise<Answer> {
+  async command(pod: string, command: string): Promise<AdminAnswer> {
     const proxy = `/api/v1/namespaces/${this.namespace}/pods/http:${pod}:${PORTS.admin}/proxy`
-    return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as Answer
+    return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as AdminAnswer
   }
 
   /** The members' answers are added to `words`. */
@@ -151,12 +154,12 @@ async function missing(kube: ApiServer, name: string, namespace: string): Promis
 /** Whether this process runs in a pod with a service account. The members' pods have none. */
 function isInPod(env: Environment): boolean {
   const isPod = !env['KUBECONFIG'] && env['KUBERNETES_SERVICE_HOST'] !== undefined
-  return isPod && existsSync(join(POD_ACCOUNT, 'token'))
+  return isPod && existsSync(join(SERVICE_ACCOUNT_DIR, 'token'))
 }
 
 /** Returns the current namespace, from the same configuration that kubectl would use. */
 async function currentNamespace(env: Environment): Promise<string> {
-  if (isInPod(env)) return readFileSync(join(POD_ACCOUNT, 'namespace'), 'utf8').trim()
+  if (isInPod(env)) return readFileSync(join(SERVICE_ACCOUNT_DIR, 'namespace'), 'utf8').trim()
   const { KubeConfig } = await import('@kubernetes/client-node')
   const config = new KubeConfig()
   config.loadFromDefault()
@@ -177,5 +180,5 @@ function explained(error: unknown): unknown {
     Conflict: undefined,
     Invalid: undefined,
   }[error.reason]
-  return new CommandError(shownName(error.message), advice)
+  return new CommandError(escapeName(error.message), advice)
 }

@@ -8,39 +8,39 @@ import { parseAddresses } from '../../../client/addresses.ts'
 import type { ZkClient } from '../../../client/client.ts'
 import { ZkError } from '../../../client/errors.ts'
 import { openSocket, type TlsOptions } from '../../../client/io/sockets.ts'
-import { belowTop } from '../../../client/subtree/export-file.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
-import type { Answer } from '../../../lib/wire/admin-answers.ts'
+import { toRelativePath } from '../../../client/subtree/export-file.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { isWithin } from '../../../lib/wire/paths.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import {
+  type CertificateValidity,
   checkBalance,
   checkCertificate,
   checkEnsemble,
   checkMembers,
-  type Examined,
-  serversOf,
-  type Validity,
+  type ExaminedMember,
+  summarizeServerSettings,
 } from '../../doctor/members.ts'
-import { merged, type Report, reportText } from '../../doctor/report.ts'
+import { type DoctorReport, formatDoctorReport, mergeReports } from '../../doctor/report.ts'
 import { checkRoot } from '../../doctor/root.ts'
-import { reportedSizes, type Sized } from '../../doctor/sizes.ts'
+import { reportedSizes, type SizedValueOrList } from '../../doctor/sizes.ts'
 import {
   checkQuotas,
   checkReportedSizes,
   checkTree,
-  type Servers,
+  type ServerSettings,
   type SizeSources,
-  unlessDenied,
+  skipCheckIfDenied,
 } from '../../doctor/znodes.ts'
-import { type EnsembleStatus, type MemberStatus, UNLOCATED } from '../../status.ts'
+import { type EnsembleStatus, type MemberStatus, UNKNOWN_PORT_TEXT } from '../../status.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
-import type { ToolWorld } from '../tool.ts'
-import { adminPortsOf, ensembleStatus, portFor, tlsOf } from './members.ts'
-import { withUnlisted } from './unlisted-observers.ts'
+import type { ToolContext } from '../tool.ts'
+import { adminPortsOf, ensembleStatus, portForMember, tlsOptionsOf } from './members.ts'
+import { withUnlistedObservers } from './unlisted-observers.ts'
 
 /**
  * How long to wait for an answer. It is generous because a failing member may be slow, and Apache's
@@ -48,17 +48,17 @@ import { withUnlisted } from './unlisted-observers.ts'
  */
 const ANSWER_MS = 5000
 
-export async function doctor(
+export async function runDoctor(
   { words: [zooCfg], flags }: CommandArgs,
-  world: ToolWorld,
+  world: ToolContext,
   adminPorts: readonly number[] | undefined,
-): Promise<Result> {
+): Promise<CommandResult> {
   const listed = await ensembleStatus(world.settings, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await withUnlisted(listed, ports)
+  const status = await withUnlistedObservers(listed, ports)
   const report = await examineEnsemble(world, { listed, status, ports, zooCfg }, flags.has('quick'))
   const hasProblem = report.findings.some(({ level }) => level === 'problem')
-  return { text: reportText(report), json: report, exitCode: hasProblem ? 1 : 0 }
+  return { text: formatDoctorReport(report), json: report, exitCode: hasProblem ? 1 : 0 }
 }
 
 interface FoundEnsemble {
@@ -72,22 +72,22 @@ interface FoundEnsemble {
 }
 
 export async function examineEnsemble(
-  world: ToolWorld,
+  world: ToolContext,
   { listed, status, ports, zooCfg }: FoundEnsemble,
   isQuick: boolean,
-): Promise<Report> {
+): Promise<DoctorReport> {
   const { settings } = world
-  const tls = tlsOf(settings.options)
+  const tls = tlsOptionsOf(settings.options)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(
     status.members.flatMap((member, i) => {
       if (member.unlisted === undefined)
-        return [examineListed(member, portFor(ports, i), tls, configText)]
+        return [examineListed(member, portForMember(ports, i), tls, configText)]
       const { admin } = member.unlisted
       return admin === null ? [] : [examine(member, admin, undefined)]
     }),
   )
-  const servers = serversOf(members, settings.options.requestMaxBytes)
+  const servers = summarizeServerSettings(members, settings.options.requestMaxBytes)
   // Use the addresses from zoo.cfg, unless the user has also named servers with -server.
   const isFromFile = zooCfg !== undefined && settings.isNamed !== true
   // The server that the user has named may be the one that is down.
@@ -97,7 +97,7 @@ export async function examineEnsemble(
       ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
       : undefined
   const reported = members.flatMap(({ outlook }) => reportedSizes(outlook))
-  return merged([
+  return mergeReports([
     checkEnsemble(status),
     checkMembers(members, Date.now()),
     checkBalance(status),
@@ -109,24 +109,25 @@ export async function examineEnsemble(
 }
 
 async function checkZnodes(
-  world: ToolWorld,
+  world: ToolContext,
   addresses: string | undefined,
-  servers: Servers,
-  reported: readonly Sized[],
+  servers: ServerSettings,
+  reported: readonly SizedValueOrList[],
   isQuick: boolean,
-): Promise<readonly Report[]> {
-  const reports: Report[] = []
+): Promise<readonly DoctorReport[]> {
+  const reports: DoctorReport[] = []
   const sizes = 'ACLs, child lists, values and counters'
   try {
     const job = await world.job(addresses)
-    reports.push(await unlessDenied('the ACL of /', checkRoot(job.zk)))
-    reports.push(await unlessDenied('quotas', checkQuotas(job.zk, servers)))
+    reports.push(await skipCheckIfDenied('the ACL of /', checkRoot(job.zk)))
+    reports.push(await skipCheckIfDenied('quotas', checkQuotas(job.zk, servers)))
     const sources = sizeSources(world, job.zk, addresses, reported)
     if (isQuick) {
       const { findings } = checkReportedSizes(servers, sources.reported)
       const what = findings.length === 0 ? sizes : `the other ${sizes}`
       reports.push({ findings, unchecked: [`${what}, because of --quick.`] })
-    } else reports.push(await unlessDenied(sizes, checkTree(job, servers, Date.now(), sources)))
+    } else
+      reports.push(await skipCheckIfDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
     if (!(error instanceof ZkError)) throw error
     const text = `The znodes cannot be read: ${error.message}.`
@@ -140,10 +141,10 @@ async function checkZnodes(
 }
 
 function sizeSources(
-  { settings: { server, options }, signal, terminal }: ToolWorld,
+  { settings: { server, options }, signal, terminal }: ToolContext,
   zk: ZkClient,
   addresses: string | undefined,
-  reported: readonly Sized[],
+  reported: readonly SizedValueOrList[],
 ): SizeSources {
   const top = zk.chroot || '/'
   const ensemble = {
@@ -155,7 +156,7 @@ function sizeSources(
   return {
     reported: reported
       .filter(({ path }) => isWithin(path, top))
-      .map(sized => ({ ...sized, path: belowTop(sized.path, top) })),
+      .map(sized => ({ ...sized, path: toRelativePath(sized.path, top) })),
     measure: (storedBytes, enoughBytes) => measureMaxBuffer(ensemble, storedBytes, enoughBytes),
   }
 }
@@ -165,12 +166,12 @@ async function examineListed(
   adminPort: number,
   tls: TlsOptions | undefined,
   configText: string | undefined,
-): Promise<Examined> {
+): Promise<ExaminedMember> {
   const place = parseAddresses(status.server).servers[0]!
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [examined, certificate] = await Promise.all([
     examine(status, admin, configText),
-    status.role === UNLOCATED ? undefined : tls && shownCertificate(place, tls),
+    status.role === UNKNOWN_PORT_TEXT ? undefined : tls && shownCertificate(place, tls),
   ])
   return { ...examined, certificate }
 }
@@ -180,9 +181,9 @@ async function examine(
   status: MemberStatus,
   admin: string,
   configText: string | undefined,
-): Promise<Examined> {
-  const ask = async (command: string): Promise<Answer | undefined> => {
-    const answer = await askAdmin(admin, command, ANSWER_MS)
+): Promise<ExaminedMember> {
+  const ask = async (command: string): Promise<AdminAnswer | undefined> => {
+    const answer = await askAdminServer(admin, command, ANSWER_MS)
     return answer?.['error'] === null ? answer : undefined
   }
   const configuration = await ask('configuration')
@@ -210,7 +211,10 @@ function isPurgingIn(text: unknown): boolean | undefined {
  * Reads the validity period of a server's certificate. No data is sent over the connection, so the
  * certificate needn't be trusted. That way, an expired certificate can be read too.
  */
-function shownCertificate(place: HostPort, tls: TlsOptions): Promise<Validity | undefined> {
+function shownCertificate(
+  place: HostPort,
+  tls: TlsOptions,
+): Promise<CertificateValidity | undefined> {
   const server = { ...place, address: place.host, name: printHostPort(place) }
   return new Promise(resolve => {
     const options = { ...tls, objectionTo: undefined, rejectUnauthorized: false }
@@ -230,12 +234,12 @@ function shownCertificate(place: HostPort, tls: TlsOptions): Promise<Validity | 
   })
 }
 
-function checkOwnCertificate(tls: TlsOptions | undefined): Report {
+function checkOwnCertificate(tls: TlsOptions | undefined): DoctorReport {
   const own = typeof tls?.cert === 'string' ? validityOf(new X509Certificate(tls.cert)) : undefined
   const finding = own && checkCertificate('The certificate of this client', own, Date.now())
   return { findings: finding === undefined ? [] : [finding], unchecked: [] }
 }
 
-function validityOf({ validFrom, validTo }: X509Certificate): Validity {
+function validityOf({ validFrom, validTo }: X509Certificate): CertificateValidity {
   return { fromMs: Date.parse(validFrom), untilMs: Date.parse(validTo) }
 }

@@ -1,32 +1,32 @@
 /** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { expiriesText } from '../../expiries.ts'
-import { integerOf } from '../../given.ts'
-import type { ToolWorld } from '../tool.ts'
-import { adminPortsOf, ensembleStatus, portFor } from './members.ts'
+import { parseIntegerArgument } from '../../given.ts'
+import type { ToolContext } from '../tool.ts'
+import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
 
 const ROWS = '20'
 
-export async function expiries(
+export async function runExpiries(
   { values, words: [zooCfg] }: CommandArgs,
-  { settings }: ToolWorld,
+  { settings }: ToolContext,
   adminPorts: readonly number[] | undefined,
-): Promise<Result> {
-  const count = integerOf('--rows', values.get('rows') ?? ROWS, 1)
+): Promise<CommandResult> {
+  const count = parseIntegerArgument('--rows', values.get('rows') ?? ROWS, 1)
   const { members, gap } = await ensembleStatus(settings, zooCfg, adminPorts)
   const ports = adminPortsOf(members, adminPorts, zooCfg)
   const admins = members.map(({ server }, i) => {
     const { host } = parseAddresses(server).servers[0]!
-    return printHostPort({ host, port: portFor(ports, i) })
+    return printHostPort({ host, port: portForMember(ports, i) })
   })
   // Members on one machine may have led to the same AdminServer. Only one of them is checked then.
   const answers = await Promise.all(
     admins.map(async (admin, i) =>
-      admins.indexOf(admin) === i ? await askAdmin(admin, 'expiries') : undefined,
+      admins.indexOf(admin) === i ? await askAdminServer(admin, 'expiries') : undefined,
     ),
   )
   const known = answers

@@ -3,7 +3,7 @@
  * connection, instead of several requests to each member.
  */
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
-import type { Figure, Top } from '../../../lib/wire/top.ts'
+import type { LoadFigure, LoadRanking } from '../../../lib/wire/top.ts'
 
 const FIRST_MESSAGE_MS = 2000
 /**
@@ -17,7 +17,7 @@ export class LiveFeed {
   readonly #members = new Map<number, Member>()
   #heardAtMs = 0
   #lastId = 0
-  #onAnswer: (top: Top | undefined) => void = () => {}
+  #onAnswer: (top: LoadRanking | undefined) => void = () => {}
 
   private constructor(socket: WebSocket) {
     this.#socket = socket
@@ -59,7 +59,7 @@ export class LiveFeed {
    * Asks for the busiest clients and paths. Only one query may be pending at a time. Returns
    * undefined if the member doesn't support the query or doesn't answer.
    */
-  top(by: Figure, count: number): Promise<Top | undefined> {
+  top(by: LoadFigure, count: number): Promise<LoadRanking | undefined> {
     return new Promise(resolve => {
       const limit = setTimeout(() => resolve(undefined), SILENCE_MS)
       this.#onAnswer = top => {

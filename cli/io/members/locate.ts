@@ -4,10 +4,10 @@
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
-import { probe } from '../../../client/io/sockets.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { probeServer } from '../../../client/io/sockets.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
 import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
-import type { Settings } from '../settings.ts'
+import type { ConnectionSettings } from '../settings.ts'
 
 /** A member, and where its clients connect. */
 export interface MemberAddress {
@@ -39,9 +39,9 @@ interface Candidate {
  * Finds the members' client addresses. It tries the guessed addresses, the servers in `settings`,
  * and the addresses that the AdminServers report.
  */
-export async function locate(
+export async function findClientAddresses(
   members: readonly MemberAddress[],
-  settings: Settings,
+  settings: ConnectionSettings,
   adminPortOf: (index: number) => number,
 ): Promise<readonly MemberAddress[]> {
   const isShared = ({ place }: MemberAddress): boolean =>
@@ -94,14 +94,14 @@ async function reportedPlace(
   { id, place: { host } }: MemberAddress,
   port: number,
 ): Promise<HostPort[]> {
-  const answer = await askAdmin(printHostPort({ host, port }), 'configuration', ADMIN_MS)
+  const answer = await askAdminServer(printHostPort({ host, port }), 'configuration', ADMIN_MS)
   const { server_id: serverId, client_port: clientPort } = answer ?? {}
   return serverId === id && Number(clientPort) > 0 ? [{ host, port: Number(clientPort) }] : []
 }
 
 async function identifyAll(
   places: readonly HostPort[],
-  settings: Settings,
+  settings: ConnectionSettings,
 ): Promise<readonly Candidate[]> {
   const distinct = new Map(places.map(place => [printHostPort(place), place]))
   return await Promise.all([...distinct.values()].map(place => identify(place, settings)))
@@ -111,10 +111,10 @@ async function identifyAll(
  * Finds out which member answers at an address. `srvr` reports no id, so this opens a session: the
  * first byte of a session id is the id of the member that created it, in Apache ZooKeeper too.
  */
-async function identify(place: HostPort, { options }: Settings): Promise<Candidate> {
+async function identify(place: HostPort, { options }: ConnectionSettings): Promise<Candidate> {
   const name = printHostPort(place)
   const tls = typeof options.tls === 'object' ? options.tls : undefined
-  const { isServing, mode } = await probe({ ...place, address: place.host, name }, tls)
+  const { isServing, mode } = await probeServer({ ...place, address: place.host, name }, tls)
   if (!isServing || mode === 'standalone' || mode === 'read-only') return { place, isServing }
   const zk = await connect(name, { ...options, connectTimeoutMs: CONNECT_MS }).catch(
     () => undefined,

@@ -6,20 +6,26 @@
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { DEFAULT_AUTH, handOver } from '../../../node/io/process/hand-over-command.ts'
 import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
-import { environmentOf } from '../../../node/io/process/member-config.ts'
-import type { CommandArgs, Result } from '../../command.ts'
-import { integerOf } from '../../given.ts'
-import type { ToolWorld } from '../tool.ts'
-import { findAdminPorts, findEnsemble, type MemberList, namedMembers, portFor } from './members.ts'
+import { environmentAsMap } from '../../../node/io/process/member-config.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { parseIntegerArgument } from '../../given.ts'
+import type { ToolContext } from '../tool.ts'
+import {
+  findAdminPorts,
+  findEnsemble,
+  type MemberList,
+  namedMembers,
+  portForMember,
+} from './members.ts'
 
 /**
  * Runs `zk health`. It checks the member of a given zoo.cfg, or else the servers that the user
  * named, or else the member on this machine.
  */
-export async function health(
+export async function runHealth(
   { words: [zooCfg] }: CommandArgs,
-  { settings }: ToolWorld,
-): Promise<Result> {
+  { settings }: ToolContext,
+): Promise<CommandResult> {
   if (zooCfg === undefined && settings.isNamed === true) {
     const members = await namedMembers(settings)
     const reasons = members
@@ -29,10 +35,10 @@ export async function health(
     return healthResult(reason, members.length)
   }
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
-  return healthResult(await healthProblem(args, environmentOf(process.env)), 1)
+  return healthResult(await healthProblem(args, environmentAsMap(process.env)), 1)
 }
 
-function healthResult(reason: string | undefined, members: number): Result {
+function healthResult(reason: string | undefined, members: number): CommandResult {
   const isHealthy = reason === undefined
   const text = reason ?? (members === 1 ? 'The member serves.' : `All ${members} members serve.`)
   return { text, json: { isHealthy, reason }, exitCode: isHealthy ? 0 : 1 }
@@ -40,15 +46,15 @@ function healthResult(reason: string | undefined, members: number): Result {
 
 export async function handOverCommand(
   { words: [admins], values }: CommandArgs,
-  { settings }: ToolWorld,
+  { settings }: ToolContext,
   adminPorts: readonly number[] | undefined,
-): Promise<Result> {
+): Promise<CommandResult> {
   const to = values.get('to')
-  if (to !== undefined) integerOf('--to', to, 0)
+  if (to !== undefined) parseIntegerArgument('--to', to, 0)
   const lines: string[] = []
   const findAdmins = async (): Promise<readonly string[]> => {
     const ensemble = await findEnsemble(settings, undefined)
-    return adminsOf(ensemble, adminPorts ?? (await findAdminPorts(ensemble, settings)))
+    return adminAddressesOf(ensemble, adminPorts ?? (await findAdminPorts(ensemble, settings)))
   }
   const exitCode = await handOver({
     admins: admins?.split(',') ?? (await findAdmins()),
@@ -67,12 +73,12 @@ export async function handOverCommand(
   }
 }
 
-export function adminsOf(
+export function adminAddressesOf(
   { members, adminPort }: MemberList,
   adminPorts: readonly number[] | undefined,
 ): readonly string[] {
   const places = members.map(({ place: { host } }, i) => {
-    return printHostPort({ host, port: portFor(adminPorts ?? [adminPort], i) })
+    return printHostPort({ host, port: portForMember(adminPorts ?? [adminPort], i) })
   })
   return [...new Set(places)]
 }
@@ -81,7 +87,7 @@ export function adminsOf(
  * Builds the Authorization header. The AdminServer expects the scheme and the credentials,
  * separated by a space.
  */
-export function adminAuth({ options }: ToolWorld['settings']): string {
+export function adminAuth({ options }: ToolContext['settings']): string {
   const [first] = options.auth ?? []
   const given = first && `${first.scheme} ${String(first.auth)}`
   return process.env['ZK_ADMIN_AUTH'] ?? given ?? DEFAULT_AUTH

@@ -2,9 +2,9 @@
  * Collects what zkcluster members report about their disk, their memory and a split brain. Apache
  * ZooKeeper servers report none of this.
  */
-import { askWord, type TlsOptions } from '../../../client/io/sockets.ts'
-import { shownBytes } from '../../../lib/base/amounts.ts'
-import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
+import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { formatBytes } from '../../../lib/base/amounts.ts'
+import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/ask.ts'
 import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
@@ -27,7 +27,7 @@ type Reports = Pick<
  * word. It is '' if the client port hasn't answered, which can happen when the member is short of
  * memory.
  */
-export async function reportsOf(
+export async function collectProblemReports(
   place: HostPort,
   adminPort: number,
   srvr: string,
@@ -35,15 +35,15 @@ export async function reportsOf(
 ): Promise<Reports> {
   const admin = printHostPort({ host: place.host, port: adminPort })
   const isOut = saysNotServing(srvr)
-  const limitMs = isOut || srvr === '' ? ADMIN_MS : SERVING_MS
-  const answer = await askAdmin(admin, 'zabstate', limitMs)
+  const limitMs = isOut || srvr === '' ? ADMIN_TIMEOUT_MS : SERVING_MS
+  const answer = await askAdminServer(admin, 'zabstate', limitMs)
   if (answer === undefined) {
     const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
     return isOurs ? await reportsOfMntr(place, admin, tls) : {}
   }
   const state = readZabState(answer)
   const id = state.id ?? (isOut ? await idOfMember(admin) : undefined)
-  const problems = problemsOf(state, admin, id)
+  const problems = reportedProblems(state, admin, id)
   if (srvr === '') return { memory: problems.memory }
   const reason = shortened(state.refusal ?? state.decision)
   const split = shortened(state.split)
@@ -55,7 +55,7 @@ export async function reportsOf(
   }
 }
 
-export function problemsOf(
+export function reportedProblems(
   { setAside, diskProblem, memoryProblem, joinProblem }: ZabState,
   admin: string,
   id: number | undefined,
@@ -77,7 +77,7 @@ export function problemsOf(
  * command `disks`, but not in `zabstate`.
  */
 async function idOfMember(admin: string): Promise<number | undefined> {
-  const { id, voters } = readDisks((await askAdmin(admin, 'disks', SERVING_MS)) ?? {})
+  const { id, voters } = readDisks((await askAdminServer(admin, 'disks', SERVING_MS)) ?? {})
   // A standalone server has no voters, and no id.
   return voters.length === 0 ? undefined : id
 }
@@ -92,12 +92,16 @@ async function reportsOfMntr(
   tls: TlsOptions | undefined,
 ): Promise<Reports> {
   const server = printHostPort(place)
-  const { text } = await askWord({ ...place, address: place.host, name: server }, 'mntr', tls)
+  const { text } = await askFourLetterWord(
+    { ...place, address: place.host, name: server },
+    'mntr',
+    tls,
+  )
   const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
   const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
   const unchecked = { admin, what: max > 0 ? 'disk and memory for clients' : 'disk and memory' }
   if (!(max > 0 && used >= max)) return { unchecked }
-  const reason = `the tree needs ${shownBytes(used)} of ${shownBytes(max)}: writes that add data are refused`
+  const reason = `the tree needs ${formatBytes(used)} of ${formatBytes(max)}: writes that add data are refused`
   return { unchecked, memory: { admin, server, reason } }
 }
 

@@ -8,13 +8,13 @@ import {
   type TlsOptions,
   type ZkError,
 } from '../../../client/io/index.ts'
-import { askWord } from '../../../client/io/sockets.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { askFourLetterWord } from '../../../client/io/sockets.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import {
-  addLine,
+  addMembershipLine,
   completeMembership,
-  emptyDraft,
+  emptyMembershipDraft,
   type HostPort,
   isAnyHost,
   type Membership,
@@ -26,19 +26,19 @@ import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
+import { parseIntegerArgument } from '../../given.ts'
 import {
   type EnsembleStatus,
-  judge,
+  judgeEnsembleStatus,
   type MemberReplies,
   type MemberStatus,
   type StatusContext,
-  UNLOCATED,
+  UNKNOWN_PORT_TEXT,
 } from '../../status.ts'
-import type { Settings } from '../settings.ts'
+import type { ConnectionSettings } from '../settings.ts'
 import { askAdminPort } from './admin-ports.ts'
-import { locate, type MemberAddress } from './locate.ts'
-import { reportsOf } from './member-reports.ts'
+import { findClientAddresses, type MemberAddress } from './locate.ts'
+import { collectProblemReports } from './member-reports.ts'
 
 const CONNECT_MS = 3000
 const ADMIN_PORT = 8080
@@ -56,38 +56,43 @@ export interface MemberList {
  * configured servers are asked for the list.
  */
 export async function ensembleStatus(
-  settings: Settings,
+  settings: ConnectionSettings,
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
   if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), settings, adminPorts)
   const { server, options } = settings
-  const tls = tlsOf(options)
+  const tls = tlsOptionsOf(options)
   const given = namedIn(server)
   const named = await askAll(given, tls, { given: adminPorts })
   const known = named.some(isServing) ? undefined : await askKnown(named, settings, adminPorts)
   const first = known?.answers ?? named
   const serving = first.filter(isServing)
-  if (serving.length === 0) return judge(first, known?.context ?? { gap: NOT_ALL })
-  if (serving.every(({ srvr }) => isStandalone(srvr))) return judge(first)
+  if (serving.length === 0) return judgeEnsembleStatus(first, known?.context ?? { gap: NOT_ALL })
+  if (serving.every(({ srvr }) => isStandalone(srvr))) return judgeEnsembleStatus(first)
   let membership: Membership
   try {
     membership = await membershipAt(serving.map(({ server }) => server).join(','), options)
   } catch (error) {
     const gap = `these members do not list the others: ${(error as Error).message}`
-    return judge(first, { gap, isRefusing: (error as Partial<ZkError>).code === 'connectionLoss' })
+    return judgeEnsembleStatus(first, {
+      gap,
+      isRefusing: (error as Partial<ZkError>).code === 'connectionLoss',
+    })
   }
-  if (membership.members.length === 0) return judge(first)
-  const listed = membersOf(membership, given[0]?.place.port)
-  const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
+  if (membership.members.length === 0) return judgeEnsembleStatus(first)
+  const listed = memberAddressesOf(membership, given[0]?.place.port)
+  const members = await findClientAddresses(listed, settings, i =>
+    portForMember(adminPorts ?? [], i),
+  )
   const answers = await askAll(members, tls, { given: adminPorts }, first)
   // If none of the members in the ensemble's configuration can be reached, they aren't necessarily
   // down. Their names may be valid only inside the ensemble's network. So report only the servers
   // that the user named.
   if (answers.every(({ srvr }) => srvr === ''))
-    return judge(first, { gap: judge(answers).gap ?? OUTSIDE })
+    return judgeEnsembleStatus(first, { gap: judgeEnsembleStatus(answers).gap ?? OUTSIDE })
   const voterIds = votersOf(membership).map(({ id }) => id)
-  return judge(answers, { hasGroups: membership.groups.length > 0, voterIds })
+  return judgeEnsembleStatus(answers, { hasGroups: membership.groups.length > 0, voterIds })
 }
 
 function isServing({ srvr }: MemberReplies): boolean {
@@ -100,21 +105,29 @@ function isServing({ srvr }: MemberReplies): boolean {
  */
 async function askKnown(
   named: readonly MemberReplies[],
-  settings: Settings,
+  settings: ConnectionSettings,
   adminPorts: readonly number[] | undefined,
 ): Promise<{ answers: readonly MemberReplies[]; context: StatusContext } | undefined> {
   const source = named.find(({ adminPort }) => adminPort !== undefined)
   const at = source === undefined ? named.findIndex(({ srvr }) => srvr !== '') : -1
-  const port = source?.adminPort ?? (adminPorts && at >= 0 ? portFor(adminPorts, at) : undefined)
+  const port =
+    source?.adminPort ?? (adminPorts && at >= 0 ? portForMember(adminPorts, at) : undefined)
   if (port === undefined) return undefined
   const place = parseAddresses((source ?? named[at]!).server).servers[0]!
-  const answer = await askAdmin(printHostPort({ host: place.host, port }), 'diagnostics')
+  const answer = await askAdminServer(printHostPort({ host: place.host, port }), 'diagnostics')
   const text = asText(answer?.['membership'])
   if (text === undefined) return undefined
   const membership = withOwnHost(parseMembership(text, true), place.host)
-  const listed = membersOf(membership, place.port)
-  const members = await locate(listed, settings, i => portFor(adminPorts ?? [], i))
-  const answers = await askAll(members, tlsOf(settings.options), { given: adminPorts }, named)
+  const listed = memberAddressesOf(membership, place.port)
+  const members = await findClientAddresses(listed, settings, i =>
+    portForMember(adminPorts ?? [], i),
+  )
+  const answers = await askAll(
+    members,
+    tlsOptionsOf(settings.options),
+    { given: adminPorts },
+    named,
+  )
   // The addresses in the configuration may be valid only inside the ensemble's network.
   const reached = (all: readonly MemberReplies[]): number => all.filter(({ srvr }) => srvr).length
   if (reached(answers) < Math.min(reached(named), members.length)) return undefined
@@ -127,16 +140,16 @@ async function askKnown(
  */
 async function statusByFile(
   ensemble: MemberList,
-  settings: Settings,
+  settings: ConnectionSettings,
   given: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
   const { hasGroups, adminPort: usual } = ensemble
   const adminPorts = given ?? [usual]
   const { options } = settings
-  const members = await locateConfigured(ensemble.members, settings, adminPorts)
-  const tls = tlsOf(options)
+  const members = await locateConfiguredMembers(ensemble.members, settings, adminPorts)
+  const tls = tlsOptionsOf(options)
   const answers = await askAll(members, tls, { given, usual })
-  const filed = judge(answers, { hasGroups })
+  const filed = judgeEnsembleStatus(answers, { hasGroups })
   // Ask the leader if the file lists it. Otherwise ask a follower or an observer, which have the
   // same configuration.
   const [source] = ['leader', 'follower', 'observer'].flatMap(mode =>
@@ -145,17 +158,23 @@ async function statusByFile(
   if (source === undefined || filed.split !== undefined) return filed
   const stated = await membershipAt(source.server, options).catch(() => undefined)
   if (stated === undefined || stated.members.length === 0) return filed
-  const present = membersOf(stated, ensemble.members[0]?.place.port)
+  const present = memberAddressesOf(stated, ensemble.members[0]?.place.port)
   const added = present.filter(({ id }) => !members.some(member => member.id === id))
   const all =
     added.length === 0
       ? members
-      : await locateConfigured([...members, ...added], settings, adminPorts)
-  const ports = { given: given && added.map((_, i) => portFor(given, members.length + i)), usual }
-  return judge([...answers, ...(await askAll(all.slice(members.length), tls, ports))], {
-    hasGroups: stated.groups.length > 0,
-    voterIds: votersOf(stated).map(({ id }) => id),
-  })
+      : await locateConfiguredMembers([...members, ...added], settings, adminPorts)
+  const ports = {
+    given: given && added.map((_, i) => portForMember(given, members.length + i)),
+    usual,
+  }
+  return judgeEnsembleStatus(
+    [...answers, ...(await askAll(all.slice(members.length), tls, ports))],
+    {
+      hasGroups: stated.groups.length > 0,
+      voterIds: votersOf(stated).map(({ id }) => id),
+    },
+  )
 }
 
 /**
@@ -163,14 +182,16 @@ async function statusByFile(
  * that address is tried too. The default value of `-server` isn't tried, because that server may
  * belong to a different ensemble.
  */
-export async function locateConfigured(
+export async function locateConfiguredMembers(
   members: readonly MemberAddress[],
-  settings: Settings,
+  settings: ConnectionSettings,
   adminPorts: readonly number[],
 ): Promise<readonly MemberAddress[]> {
   const filed = members.map(({ place }) => printHostPort(place)).join()
   const server = settings.isNamed === true ? settings.server : filed
-  return await locate(members, { ...settings, server }, i => portFor(adminPorts, i))
+  return await findClientAddresses(members, { ...settings, server }, i =>
+    portForMember(adminPorts, i),
+  )
 }
 
 /**
@@ -192,8 +213,10 @@ function namedIn(server: string): readonly MemberAddress[] {
 export async function namedMembers({
   server,
   options,
-}: Settings): Promise<readonly MemberStatus[]> {
-  const { members } = judge(await askAll(namedIn(server), tlsOf(options), undefined))
+}: ConnectionSettings): Promise<readonly MemberStatus[]> {
+  const { members } = judgeEnsembleStatus(
+    await askAll(namedIn(server), tlsOptionsOf(options), undefined),
+  )
   return await Promise.all(
     members.map(async member => {
       if (!member.role.startsWith('serving')) return member
@@ -214,7 +237,7 @@ export async function namedMembers({
  * user named. If none of them answers, it treats those servers as the members.
  */
 export async function findEnsemble(
-  { server, options }: Settings,
+  { server, options }: ConnectionSettings,
   zooCfg: string | undefined,
 ): Promise<MemberList> {
   if (zooCfg !== undefined) return fromFile(zooCfg)
@@ -222,10 +245,10 @@ export async function findEnsemble(
   const unnamed = { members: given, hasGroups: false, adminPort: ADMIN_PORT }
   try {
     const { members, groups } = await membershipAt(server, options)
-    const named = membersOf({ members }, given[0]?.place.port)
+    const named = memberAddressesOf({ members }, given[0]?.place.port)
     const [only] = given.length === 1 && named.length > 0 ? given : []
     const isAlone =
-      only !== undefined && isStandalone((await askSrvr(only.place, tlsOf(options))).text)
+      only !== undefined && isStandalone((await askSrvr(only.place, tlsOptionsOf(options))).text)
     return named.length === 0 || isAlone
       ? unnamed
       : { ...unnamed, members: named, hasGroups: groups.length > 0 }
@@ -237,7 +260,7 @@ export async function findEnsemble(
 const NOT_ALL = 'other members may have one: name them with -server, or all with a zoo.cfg'
 const OUTSIDE = 'the addresses that members have for clients cannot be reached from here'
 
-export function tlsOf({ tls }: ConnectOptions): TlsOptions | undefined {
+export function tlsOptionsOf({ tls }: ConnectOptions): TlsOptions | undefined {
   return typeof tls === 'object' ? tls : undefined
 }
 
@@ -268,7 +291,7 @@ export function withOwnHost(membership: Membership, host: string): Membership {
  * Returns the members with their client addresses. `port` is used for `server.N` lines without a
  * client port.
  */
-export function membersOf(
+export function memberAddressesOf(
   { members }: Pick<Membership, 'members'>,
   port: number | undefined,
 ): readonly MemberAddress[] {
@@ -288,14 +311,14 @@ function fromFile(path: string): MemberList {
   const { entries } = parseProperties(readText(path))
   const dynamic = entries.get('dynamicConfigFile')
   const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
-  const draft = emptyDraft()
+  const draft = emptyMembershipDraft()
   for (const [key, value] of lines) {
-    if (/^(server|group|weight)\./.test(key)) addLine(draft, key, value, true)
+    if (/^(server|group|weight)\./.test(key)) addMembershipLine(draft, key, value, true)
   }
   const membership = completeMembership(draft)
   const numberOf = (key: string): number | undefined => {
     const text = entries.get(key)
-    return text === undefined ? undefined : integerOf(key, text, 1, 0xffff)
+    return text === undefined ? undefined : parseIntegerArgument(key, text, 1, 0xffff)
   }
   const port = numberOf('clientPort') ?? numberOf('secureClientPort')
   const host = entries.get('clientPortAddress') ?? 'localhost'
@@ -304,7 +327,7 @@ function fromFile(path: string): MemberList {
   }
   const alone = { id: undefined, place: { host, port: port ?? 0 }, isVoter: true }
   return {
-    members: membership.members.length === 0 ? [alone] : membersOf(membership, port),
+    members: membership.members.length === 0 ? [alone] : memberAddressesOf(membership, port),
     hasGroups: membership.groups.length > 0,
     adminPort: numberOf('admin.serverPort') ?? ADMIN_PORT,
   }
@@ -316,12 +339,12 @@ export async function askSrvr(
   tls: TlsOptions | undefined,
 ): Promise<{ readonly text: string; readonly reason: string }> {
   const server = { ...place, address: place.host, name: printHostPort(place) }
-  return await askWord(server, 'srvr', tls)
+  return await askFourLetterWord(server, 'srvr', tls)
 }
 
 /**
- * Returns the ports of the members' AdminServers, for `portFor`. The ports that the user has given
- * come first, then what each member has told, and then the port in `zooCfg` or the default.
+ * Returns the ports of the members' AdminServers, for `portForMember`. The ports that the user has
+ * given come first, then what each member has told, and then the port in `zooCfg` or the default.
  */
 export function adminPortsOf(
   members: readonly { readonly adminPort?: number | undefined }[],
@@ -340,9 +363,9 @@ export function adminPortsOf(
 /** Like `adminPortsOf`, for members that haven't been queried yet. */
 export async function findAdminPorts(
   { members, adminPort }: MemberList,
-  { options }: Settings,
+  { options }: ConnectionSettings,
 ): Promise<readonly number[]> {
-  const tls = tlsOf(options)
+  const tls = tlsOptionsOf(options)
   return await Promise.all(
     members.map(async ({ place }) => {
       const told = askSrvr(place, tls).then(({ text }) => askAdminPort(place, tls, text))
@@ -354,7 +377,7 @@ export async function findAdminPorts(
 /**
  * Returns a member's port from a list that has either one port for all members, or one for each.
  */
-export function portFor(ports: readonly number[], index: number): number {
+export function portForMember(ports: readonly number[], index: number): number {
   return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
 }
 
@@ -384,7 +407,7 @@ async function askAll(
           server: printHostPort(place).replace(/:\d+$/, ''),
           isVoter,
           srvr: '',
-          failure: UNLOCATED,
+          failure: UNKNOWN_PORT_TEXT,
         }
       const name = printHostPort(place)
       const silent = earlier.find(({ server, srvr }) => server === name && srvr === '')
@@ -392,8 +415,8 @@ async function askAll(
       const { text, reason } = await askSrvr(place, tls)
       const { given, usual = ADMIN_PORT } = adminPorts ?? { given: [] }
       const adminPort = given === undefined ? await askAdminPort(place, tls, text) : undefined
-      const port = portFor(given ?? [adminPort ?? usual], i)
-      const reports = adminPorts && (await reportsOf(place, port, text, tls))
+      const port = portForMember(given ?? [adminPort ?? usual], i)
+      const reports = adminPorts && (await collectProblemReports(place, port, text, tls))
       const answer = { id, server: name, isVoter, srvr: text, adminPort, ...reports }
       return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),

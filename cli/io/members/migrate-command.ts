@@ -3,15 +3,15 @@
  * ZkCluster with default settings.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { oldQuestions } from '../../../client/migration/io/questions.ts'
+import { oldMemberQueries } from '../../../client/migration/io/questions.ts'
 import { findObstacles, freeFirstId } from '../../../client/migration/obstacles.ts'
-import { surveyOld } from '../../../client/migration/survey.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { surveyOldEnsemble } from '../../../client/migration/survey.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import type { ToolWorld } from '../tool.ts'
-import { tlsOf } from './members.ts'
+import type { ToolContext } from '../tool.ts'
+import { tlsOptionsOf } from './members.ts'
 
 const DEFAULTS = {
   voters: 3,
@@ -27,22 +27,22 @@ const ONLY_IN_SHADOW = 'whether old members and pods reach each other, which the
 
 export async function checkMigration(
   { flags }: CommandArgs,
-  { settings: { server, options } }: ToolWorld,
+  { settings: { server, options } }: ToolContext,
   adminPort: number = PORTS.admin,
-): Promise<Result> {
+): Promise<CommandResult> {
   if (!flags.has('check')) {
     throw new CommandError('expected --check', 'spec.migrateFrom of a ZkCluster does the migration')
   }
   const named = parseAddresses(server).servers
-  const hasTls = tlsOf(options) !== undefined
-  const old = await surveyOld(oldQuestions(options), { named, hasTls, adminPort })
+  const hasTls = tlsOptionsOf(options) !== undefined
+  const old = await surveyOldEnsemble(oldMemberQueries(options), { named, hasTls, adminPort })
   const firstId = freeFirstId(old.membership?.members ?? [])
   const obstacles = findObstacles(old, { ...DEFAULTS, firstId })
   const unchecked = [...(old.settings ? [] : [WITHOUT_LEADER]), ONLY_IN_SHADOW]
   const count = `${obstacles.length || 'no'} obstacle${obstacles.length === 1 ? '' : 's'}`
   const text = [
     ...obstacles.map(({ name, blocks, message, remedy }) => {
-      return `${name}, before ${blocks}: ${shownName(message)}\n  ${shownName(remedy)}`
+      return `${name}, before ${blocks}: ${escapeName(message)}\n  ${escapeName(remedy)}`
     }),
     [...unchecked.map(each => `Not checked: ${each}.`), `Found ${count}.`].join('\n'),
   ].join('\n\n')

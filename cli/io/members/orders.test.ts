@@ -20,20 +20,20 @@ import { after, beforeEach, test } from 'node:test'
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
-import { printReport } from '../../../lib/wire/disk-report.ts'
+import { printDiskReport } from '../../../lib/wire/disk-report.ts'
 import { startEnsemble } from '../../../node/io/dev/testing.ts'
 import { diskOf } from '../../../node/zab/testing/disks.ts'
 import { poll, until } from '../../../test/interop/harness/wait.ts'
-import { judge } from '../../status.ts'
+import { judgeEnsembleStatus } from '../../status.ts'
 import { Terminal } from '../terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
-import { locate } from './locate.ts'
-import { adminAuth, adminsOf } from './member-commands.ts'
-import { reportsOf } from './member-reports.ts'
+import { findClientAddresses } from './locate.ts'
+import { adminAddressesOf, adminAuth } from './member-commands.ts'
+import { collectProblemReports } from './member-reports.ts'
 import { findEnsemble, withOwnHost } from './members.ts'
 import { serverStatus } from './server-status.ts'
 import { serverSource } from './top-sources.ts'
-import { withUnlisted } from './unlisted-observers.ts'
+import { withUnlistedObservers } from './unlisted-observers.ts'
 
 const SUPER = { options: { auth: [{ scheme: 'digest', auth: 'super:secret' }] } }
 let orders: { id: number; url: string; auth: string | undefined; body: string }[] = []
@@ -41,7 +41,7 @@ let orders: { id: number; url: string; auth: string | undefined; body: string }[
 let changes: Record<number, object> = {}
 
 const disksOf = (member: number, history: string, ensembleId = 0xabn) => [
-  { member, report: printReport(diskOf(history, { ensembleId })) },
+  { member, report: printDiskReport(diskOf(history, { ensembleId })) },
 ]
 
 /** One answer has the fields of all commands. Member 1 has all clients, and refuses to shed. */
@@ -181,7 +181,7 @@ test('rebalance asks the fullest member, and passes the exemption on', async () 
 test('members whose client ports were guessed are told apart by their sessions', async () => {
   const { servers } = parseAddresses(ensemble.connectString)
   const guessed = [1, 2, 3].map(id => ({ id, place: servers[0]!, isVoter: true, isGuessed: true }))
-  const found = await locate(
+  const found = await findClientAddresses(
     guessed,
     { server: ensemble.connectString, options: {} },
     i => ports[i]!,
@@ -225,7 +225,11 @@ test('a zoo.cfg gives the addresses and roles of the members, also through its d
     ],
   )
   deepEqual(
-    [found.hasGroups, adminsOf(found, undefined).join(), adminsOf(found, [7, 8]).join()],
+    [
+      found.hasGroups,
+      adminAddressesOf(found, undefined).join(),
+      adminAddressesOf(found, [7, 8]).join(),
+    ],
     [true, 'a:6,c:6,d:6', 'a:7,c:8,d:8'],
   )
 })
@@ -276,7 +280,7 @@ test('status, top and rebalance find an observer without a server line', async (
     num_alive_connections: 100,
     memory_trouble: 'full',
   }
-  const listed = judge(
+  const listed = judgeEnsembleStatus(
     ['leader', 'follower', 'observer'].map((mode, i) => ({
       id: i + 1,
       server: ensemble.members[i]!.connectString,
@@ -286,7 +290,7 @@ test('status, top and rebalance find an observer without a server line', async (
   )
   // These searches don't wait long, so a busy machine may need another attempt.
   const found = await poll('status finds it', async () => {
-    const { members } = await withUnlisted(listed, all)
+    const { members } = await withUnlistedObservers(listed, all)
     return members[3]?.unlisted?.admin ? members : undefined
   })
   partialDeepStrictEqual(found, [
@@ -324,7 +328,7 @@ test('a member reports through the port that still answers', async () => {
     await until(
       `it reports ${expected}`,
       async () =>
-        Object.keys(await reportsOf(place, port, srvr, undefined))
+        Object.keys(await collectProblemReports(place, port, srvr, undefined))
           .sort()
           .join() === expected,
     )
@@ -380,7 +384,7 @@ test('a client port is found through the AdminServer, by elimination, or not at 
   const down = await answering(NOT_SERVING)
   const find = async (port: number) =>
     (
-      await locate(
+      await findClientAddresses(
         [1, 2].map(id => ({ id, place: first!, isVoter: true })),
         { ...settings, server: `127.0.0.1:${port}` },
         i => ports[i]!,

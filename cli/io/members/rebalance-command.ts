@@ -1,16 +1,16 @@
 /** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
-import { askAdmin, askToShed } from '../../../lib/base/io/ask.ts'
+import { askAdminServer, askToShedClients } from '../../../lib/base/io/ask.ts'
 import {
-  EXEMPT_TEXT,
+  EXEMPT_SESSIONS_TEXT,
   type MemberClients,
   ROUND_PAUSE_MS,
-  shedBody,
+  shedRequestBody,
 } from '../../../lib/base/rebalance.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import {
-  type Answer,
+  type AdminAnswer,
   asNumber,
   type ConnectedObserver,
   readObservers,
@@ -18,14 +18,14 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
-import { culpritText, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import { delayFindingSummary, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
+import { parseIntegerArgument } from '../../given.ts'
 import { type RebalancePorts, rebalance } from '../../rebalance.ts'
-import type { ToolWorld } from '../tool.ts'
+import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortsOf, ensembleStatus, portFor } from './members.ts'
+import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
 
 /** `host:port` of the AdminServer, by the id of its member. */
 type Admins = ReadonlyMap<number, string>
@@ -42,12 +42,12 @@ const REACHABLE =
 
 export async function rebalanceClients(
   { words: [zooCfg], flags, values }: CommandArgs,
-  world: ToolWorld,
+  world: ToolContext,
   adminPorts: readonly number[] | undefined,
-): Promise<Result> {
+): Promise<CommandResult> {
   const { settings, signal, terminal } = world
   const named = values.get('members')?.split(',')
-  const chosen = named?.map(id => integerOf('--members', id, 0))
+  const chosen = named?.map(id => parseIntegerArgument('--members', id, 0))
   const admins = await findAdmins(world, zooCfg, adminPorts)
   const ids = [...new Set(chosen ?? admins.keys())].sort((a, b) => a - b)
   const unknown = ids.find(id => !admins.has(id))
@@ -60,17 +60,17 @@ export async function rebalanceClients(
     count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!, exemptsOwners))),
     shed: async ({ id, percentage }) => {
       signal.throwIfAborted()
-      const body = shedBody({ percentage, exemptsOwners })
-      const answer = await askToShed(admins.get(id)!, adminAuth(settings), body)
+      const body = shedRequestBody({ percentage, exemptsOwners })
+      const answer = await askToShedClients(admins.get(id)!, adminAuth(settings), body)
       if (typeof answer === 'number') return answer
-      const message = `shed_connections fails on member ${id}: ${shownName(answer)}`
+      const message = `shed_connections fails on member ${id}: ${escapeName(answer)}`
       throw new CommandError(message, adviceFor(answer))
     },
     pause: () => pause(ROUND_PAUSE_MS, undefined, { signal }),
     confirm: flags.has('yes') ? async () => {} : world.confirm,
     print: world.wantsJson ? () => {} : text => terminal.print(text),
   }
-  if (exemptsOwners) ports.print(EXEMPT_TEXT)
+  if (exemptsOwners) ports.print(EXEMPT_SESSIONS_TEXT)
   return await rebalance(ports, flags.has('dry-run'))
 }
 
@@ -83,13 +83,13 @@ function adviceFor(refusal: string): string {
 }
 
 async function findAdmins(
-  { settings, terminal }: ToolWorld,
+  { settings, terminal }: ToolContext,
   zooCfg: string | undefined,
   given: readonly number[] | undefined,
 ): Promise<Admins> {
   const { members, gap, split } = await ensembleStatus(settings, zooCfg, given)
   const ports = adminPortsOf(members, given, zooCfg)
-  if (split !== undefined) throw new CommandError(shownName(split))
+  if (split !== undefined) throw new CommandError(escapeName(split))
   if (!members.some(({ isServing }) => isServing)) {
     throw new CommandError('No member serves', '`zk status` shows the reasons')
   }
@@ -97,20 +97,20 @@ async function findAdmins(
   for (const [i, { id, server }] of members.entries()) {
     if (id === undefined) continue
     const { host } = parseAddresses(server).servers[0]!
-    const expected = printHostPort({ host, port: portFor(ports, i) })
+    const expected = printHostPort({ host, port: portForMember(ports, i) })
     admins.set(id, (await findAdmin(id, host, ports)) ?? expected)
   }
   if (admins.size === 0) {
     if (gap === undefined) throw new CommandError('A standalone server has no other members')
     const advice = 'run zk on the machine or in the pod of a member'
-    throw new CommandError(`The members were not found: ${shownName(gap)}`, advice)
+    throw new CommandError(`The members were not found: ${escapeName(gap)}`, advice)
   }
   for (const { id, host } of await connectedObservers(admins)) {
     if (admins.has(id)) continue
     const admin = await findAdmin(id, host, ports)
     if (admin !== undefined) admins.set(id, admin)
     else {
-      const reason = `it is an archiver, or its AdminServer on ${shownName(host)} does not answer`
+      const reason = `it is an archiver, or its AdminServer on ${escapeName(host)} does not answer`
       terminal.printError(`Observer ${id} is left out: ${reason}.`)
     }
   }
@@ -128,7 +128,7 @@ async function findAdmin(
   ports: readonly number[],
 ): Promise<string | undefined> {
   const admins = [...new Set(ports)].map(port => printHostPort({ host, port }))
-  const answers = await Promise.all(admins.map(admin => askAdmin(admin, 'zabstate')))
+  const answers = await Promise.all(admins.map(admin => askAdminServer(admin, 'zabstate')))
   return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
 }
 
@@ -138,7 +138,7 @@ async function findAdmin(
  */
 async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
   const answers = await Promise.all(
-    [...admins.values()].map(admin => askAdmin(admin, 'observers', ANSWER_MS)),
+    [...admins.values()].map(admin => askAdminServer(admin, 'observers', ANSWER_MS)),
   )
   return answers.flatMap(answer => readObservers(answer ?? {}))
 }
@@ -148,7 +148,7 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
  * that number. Such a member would ignore `--exempt-ephemeral-owners`, and disconnect those
  * sessions.
  */
-function ephemeralOwners(id: number, monitor: Answer): number {
+function ephemeralOwners(id: number, monitor: AdminAnswer): number {
   const count = asNumber(monitor['load_ephemeral_owners'])
   if (count !== undefined) return count
   const message = `Member ${id} does not support --exempt-ephemeral-owners`
@@ -161,13 +161,13 @@ async function countClients(
   exemptsOwners: boolean,
 ): Promise<MemberClients> {
   const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => askAdmin(admin, command, ANSWER_MS)),
+    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command, ANSWER_MS)),
   )
   const state = readZabState(zabState ?? {})
   // Check the id too, because on a machine with several members, the AdminServer at this port may
   // belong to another one.
   if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
-    const message = `The AdminServer of member ${id} does not answer at ${shownName(admin)}`
+    const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin)}`
     throw new CommandError(
       message,
       `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
@@ -175,7 +175,7 @@ async function countClients(
   }
   const slow = state.slow.find(finding => !shouldHaveClients(id, [finding]))
   if (slow !== undefined) {
-    const message = `Member ${id} should not get more clients. ${culpritText(slow).slice(0, -1)}`
+    const message = `Member ${id} should not get more clients. ${delayFindingSummary(slow).slice(0, -1)}`
     throw new CommandError(message, 'repair that first, because clients choose members at random')
   }
   const known = { id, isVoter: state.isVoting, address: null, admin }
@@ -185,6 +185,6 @@ async function countClients(
   if (connections !== null && isSynced && problem === undefined) {
     return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, monitor) : 0) }
   }
-  const message = `Member ${id} cannot take clients: ${shownName(problem ?? 'it does not serve')}`
+  const message = `Member ${id} cannot take clients: ${escapeName(problem ?? 'it does not serve')}`
   throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)
 }

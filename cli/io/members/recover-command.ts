@@ -4,43 +4,43 @@
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { askAdmin, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { askAdminServer, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
 import { type DisksAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { parseReport } from '../../../lib/wire/disk-report.ts'
+import { parseDiskReport } from '../../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import {
   apacheRefusal,
   awaitingQuorumText,
-  backupText,
-  clientsText,
-  consequencesKey,
+  consequencesFingerprint,
+  describeDataLosses,
+  describeDisks,
+  describeEffectOnClients,
+  describeVoterChange,
   diskJson,
-  disksText,
   isServing,
-  lossesOf,
+  newerBackupWarning,
   noQuorumText,
-  noticesOf,
   type ReportedDisk,
-  votersText,
+  recoveryNotices,
 } from '../../disk/recovery-text.ts'
 import {
+  describeSplit,
   noDiskAdvice,
-  type Remainder,
-  remainderOf,
+  type ReachedMembers,
   type ServerWithoutReport,
-  type Sides,
-  splitOf,
-  votersWith,
+  type StepsAfterRecovery,
+  stepsAfterRecovery,
+  suggestVoters,
 } from '../../disk/sides.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
-import type { ToolWorld } from '../tool.ts'
+import { parseIntegerArgument } from '../../given.ts'
+import type { ToolContext } from '../tool.ts'
 import type { MemberAddress } from './locate.ts'
-import { adminAuth, adminsOf } from './member-commands.ts'
-import { askSrvr, findEnsemble, tlsOf } from './members.ts'
+import { adminAddressesOf, adminAuth } from './member-commands.ts'
+import { askSrvr, findEnsemble, tlsOptionsOf } from './members.ts'
 
 const ANSWER_MS = 3000
 /** The timeout for a recovery, which waits for the member's disk writes. */
@@ -73,27 +73,27 @@ interface Answer {
 }
 
 /** The state of all members as `zk` sees it at one moment. */
-interface View extends Sides {
+interface View extends ReachedMembers {
   readonly answers: readonly Answer[]
 }
 
-export async function recover(
+export async function runRecover(
   given: CommandArgs,
-  world: ToolWorld,
+  world: ToolContext,
   adminPorts: readonly number[] | undefined,
-): Promise<Result> {
+): Promise<CommandResult> {
   const { flags } = given
   const { member, named } = choiceOf(given)
   const [where] = given.words
   const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
-  const admins = ensemble === undefined ? where!.split(',') : adminsOf(ensemble, adminPorts)
+  const admins = ensemble === undefined ? where!.split(',') : adminAddressesOf(ensemble, adminPorts)
   const readView = (): Promise<View> => viewOf(admins, ensemble?.members, world)
   const view = await readView()
   const { answers, disks, servers } = view
-  const split = splitOf(view)
+  const split = describeSplit(view)
   const exitCode = split === undefined ? 0 : 1
   const json = { disks: disks.map(diskJson), split: split ?? null }
-  const table = [disksText(disks), '', split ?? [], noticesOf(disks)].flat()
+  const table = [describeDisks(disks), '', split ?? [], recoveryNotices(disks)].flat()
   const listed = ensemble?.members.flatMap(({ id }) => id ?? []) ?? []
   if (member === undefined) {
     return { text: [...table, ...adviceOf(view, listed)].join('\n'), json, exitCode }
@@ -101,7 +101,7 @@ export async function recover(
   const chosen = chosenOf(view, member, named)
   checkRecoveryAllowed(chosen, servers)
   const voters = named ?? chosen.voters
-  const losses = lossesOf(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
+  const losses = describeDataLosses(chosen.own, disks, [...chosen.voters, ...voters, ...listed])
   const reached = [
     ...answers.map(({ own }) => own.member),
     ...servers.flatMap(({ id }) => id ?? []),
@@ -110,11 +110,13 @@ export async function recover(
     ...table,
     `The data of member ${member} becomes that of the ensemble.`,
     ...losses,
-    ...backupText(chosen.own),
-    ...votersText(voters, chosen.voters, reached, disks),
+    ...newerBackupWarning(chosen.own),
+    ...describeVoterChange(voters, chosen.voters, reached, disks),
     // If the chosen member sent no `token`, it runs version 0.2.0. In that version, a recovery
     // doesn't end any sessions, so leave out the text about the effect on clients.
-    ...(chosen.token === undefined ? [] : clientsText(chosen.own, disks, chosen.voters, voters)),
+    ...(chosen.token === undefined
+      ? []
+      : describeEffectOnClients(chosen.own, disks, chosen.voters, voters)),
   ]
   const planned = { ...json, member, voters, losses }
   if (flags.has('dry-run')) {
@@ -129,7 +131,7 @@ export async function recover(
   if (!flags.has('yes')) {
     await world.confirm(`Keep the data of member ${member}?`)
     const now = await readView()
-    if (consequencesKey(member, now.disks) !== consequencesKey(member, disks)) {
+    if (consequencesFingerprint(member, now.disks) !== consequencesFingerprint(member, disks)) {
       throw new CommandError(
         'Nothing was changed: the members are no longer as they were shown',
         RERUN_ADVICE,
@@ -159,11 +161,11 @@ function choiceOf({ values }: CommandArgs): {
   named: number[] | undefined
 } {
   const text = values.get('member')
-  const member = text === undefined ? undefined : integerOf('--member', text, 0)
+  const member = text === undefined ? undefined : parseIntegerArgument('--member', text, 0)
   const named = values
     .get('voters')
     ?.split(',')
-    .map(id => integerOf('--voters', id, 0))
+    .map(id => parseIntegerArgument('--voters', id, 0))
   if (member === undefined && named !== undefined) {
     throw new CommandError('--voters needs --member', 'name the member whose data is right')
   }
@@ -174,10 +176,10 @@ async function awaitLosers(
   chosen: ReportedDisk,
   before: View,
   readView: () => Promise<View>,
-): Promise<Remainder | undefined> {
+): Promise<StepsAfterRecovery | undefined> {
   const endMs = performance.now() + STEP_DOWN_MS
   for (;;) {
-    const left = remainderOf(chosen, before, await readView())
+    const left = stepsAfterRecovery(chosen, before, await readView())
     if (left === undefined || performance.now() >= endMs) return left
     await pause(POLL_MS)
   }
@@ -195,7 +197,7 @@ function isList(where: string | undefined): boolean {
 async function viewOf(
   admins: readonly string[],
   members: readonly MemberAddress[] | undefined,
-  world: ToolWorld,
+  world: ToolContext,
 ): Promise<View> {
   const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
   const [reported, running] = await Promise.all([
@@ -217,14 +219,14 @@ async function viewOf(
 
 async function askClientPort(
   { id, place }: MemberAddress,
-  { settings }: ToolWorld,
+  { settings }: ToolContext,
 ): Promise<ServerWithoutReport | undefined> {
-  const { text } = await askSrvr(place, tlsOf(settings.options))
+  const { text } = await askSrvr(place, tlsOptionsOf(settings.options))
   return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
 }
 
 async function askMode(url: string): Promise<ServerWithoutReport | undefined> {
-  const { server_stats: stats, version } = (await askAdmin(url, 'srvr', ANSWER_MS)) ?? {}
+  const { server_stats: stats, version } = (await askAdminServer(url, 'srvr', ANSWER_MS)) ?? {}
   const { server_state: mode } = Object(stats) as Record<string, unknown>
   return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
 }
@@ -243,9 +245,9 @@ function serverOf(
  * report, as with Apache members, standalone servers and zkcluster 0.1.0.
  */
 async function ask(url: string): Promise<Answer | undefined> {
-  const answer = readDisks((await askAdmin(url, 'disks', ANSWER_MS)) ?? {})
+  const answer = readDisks((await askAdminServer(url, 'disks', ANSWER_MS)) ?? {})
   const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): ReportedDisk[] => {
-    const report = parseReport(text)
+    const report = parseDiskReport(text)
     return report === undefined ? [] : [{ member, state: 'not reached', report }]
   })
   if (first === undefined) return undefined
@@ -288,7 +290,7 @@ function adviceOf(view: View, listed: readonly PeerId[]): readonly string[] {
   )
   const caveat = `No AdminServer shows the disk of member ${unseen.join(', ')}. If their ports differ, name them with --admin-port.`
   const caveats = unseen.length === 0 ? [] : [caveat]
-  if (!disks.every(isServing) || splitOf(view) !== undefined) {
+  if (!disks.every(isServing) || describeSplit(view) !== undefined) {
     return [
       ...caveats,
       'To see what it costs to keep the data of member N, add: --member N --dry-run',
@@ -310,7 +312,7 @@ function chosenOf(
     )
   }
   if ((named ?? chosen.voters).includes(member)) return chosen
-  const voters = votersWith(chosen.own, disks, named ?? chosen.voters).join(',')
+  const voters = suggestVoters(chosen.own, disks, named ?? chosen.voters).join(',')
   throw new CommandError(`member ${member} must lead, so it needs a vote`, `add --voters ${voters}`)
 }
 
@@ -359,7 +361,7 @@ function checkRecoveryAllowed(
 async function order(
   { url, token }: Answer,
   voters: readonly PeerId[] | undefined,
-  { settings }: ToolWorld,
+  { settings }: ToolContext,
 ): Promise<void> {
   const query = new URLSearchParams()
   if (voters !== undefined) query.set('voters', voters.join(','))

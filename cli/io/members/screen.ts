@@ -3,7 +3,7 @@
  * ends.
  */
 import type { ReadStream, WriteStream } from 'node:tty'
-import { shownText } from '../../../lib/base/shown.ts'
+import { escapeText } from '../../../lib/base/shown.ts'
 import type { TerminalSize } from '../../top.ts'
 
 const ESC = '\x1b['
@@ -65,7 +65,7 @@ export class Screen {
 
   show(page: string): void {
     this.#page = page
-    const lines = shownText(page).split('\n')
+    const lines = escapeText(page).split('\n')
     const text = lines.map(line => line + CLEAR_LINE).join('\r\n')
     this.#output.write(HOME + text + CLEAR_BELOW)
   }
@@ -78,7 +78,7 @@ export class Screen {
       this.#input.setRawMode?.(false)
       this.#input.pause()
     }
-    if (this.isFull) this.#output.write(`${CLOSE}${shownText(this.#page)}\n`)
+    if (this.isFull) this.#output.write(`${CLOSE}${escapeText(this.#page)}\n`)
   }
 
   readonly #stop = (): void => this.#end.abort()

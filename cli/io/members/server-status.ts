@@ -3,7 +3,7 @@
 import { isAnyHost } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import { memberArguments } from '../../../node/io/process/health-check.ts'
-import { environmentOf } from '../../../node/io/process/member-config.ts'
+import { environmentAsMap } from '../../../node/io/process/member-config.ts'
 import { ownPorts } from '../../../node/io/process/own-ports.ts'
 import { CommandError } from '../../errors.ts'
 import { tlsOfVariables } from '../settings.ts'
@@ -29,7 +29,7 @@ export async function serverStatus(
  */
 async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<string> {
   const args = zooCfg === undefined ? await memberArguments('main.js') : [zooCfg]
-  const { configPath, plain, secure } = ownPorts(args, environmentOf(process.env))
+  const { configPath, plain, secure } = ownPorts(args, environmentAsMap(process.env))
   if (configPath !== undefined) terminal.printError(`Using config: ${configPath}`)
   const listener = plain ?? secure
   if (listener === undefined) throw new CommandError('Client port not found in the server configs')

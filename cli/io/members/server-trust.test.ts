@@ -4,11 +4,11 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { createServer } from 'node:tls'
-import { askWord } from '../../../client/io/sockets.ts'
+import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { tlsFile } from '../../../test/interop/harness/tls-files.ts'
 import { Authority, type Certificate, LOCALHOST } from '../../../tools/certificates.ts'
-import { settingsOf } from '../settings.ts'
-import { tlsOf } from './members.ts'
+import { readConnectionSettings } from '../settings.ts'
+import { tlsOptionsOf } from './members.ts'
 
 const NAME = 'authority'
 const PLACE = { host: 'localhost', address: '127.0.0.1', name: 'server' }
@@ -19,7 +19,9 @@ async function tlsWith(flags: Readonly<Record<string, string>>) {
   const all = { 'client.secure': 'true', 'ssl.trustStore.location': trusted, ...flags }
   const words = Object.entries(all).map(([key, value]) => `-Dzookeeper.${key}=${value}`)
   const given = { values: new Map<string, string>(), flags: new Set<string>(), words: [] }
-  return tlsOf((await settingsOf(given, { CLIENT_JVMFLAGS: words.join(' ') })).options)
+  return tlsOptionsOf(
+    (await readConnectionSettings(given, { CLIENT_JVMFLAGS: words.join(' ') })).options,
+  )
 }
 
 async function ask(
@@ -35,7 +37,11 @@ async function ask(
   await once(server.listen(0, '127.0.0.1'), 'listening')
   try {
     const { port } = server.address() as AddressInfo
-    const { text, reason } = await askWord({ ...PLACE, port }, 'ruok', await tlsWith(flags))
+    const { text, reason } = await askFourLetterWord(
+      { ...PLACE, port },
+      'ruok',
+      await tlsWith(flags),
+    )
     return text === '' ? reason : text
   } finally {
     server.close()

@@ -12,8 +12,8 @@ import { WebSocketServer } from 'ws'
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import { silentMember } from '../../../lib/wire/live-member.ts'
 import { poll } from '../../../test/interop/harness/wait.ts'
-import type { ToolWorld } from '../tool.ts'
-import { top } from './top.ts'
+import type { ToolContext } from '../tool.ts'
+import { runTop } from './top.ts'
 import { serverSource } from './top-sources.ts'
 
 function member(id: number, changes: Partial<Member>): Member {
@@ -105,10 +105,10 @@ test('top --once measures over its interval, with the chosen order and rows', as
       missing: [{ member: steps.length, reason: 'old' }],
     }
   }
-  const { json } = await top(
+  const { json } = await runTop(
     { words: [], flags: new Set(['once']), values },
     { loads: async () => [], search: async () => {}, ranking },
-    {} as ToolWorld,
+    {} as ToolContext,
   )
   deepEqual(steps, ['3 by bytes', '2000 ms', '3 by bytes'])
   deepEqual(json, { members: [], clients: [], paths: [], unranked: [{ member: 3, reason: 'old' }] })

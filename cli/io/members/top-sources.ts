@@ -1,37 +1,37 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
-import { askAdmin } from '../../../lib/base/io/ask.ts'
-import { type Answer, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { type AdminAnswer, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
-import { type Figure, type Top, topOf } from '../../../lib/wire/top.ts'
-import { UNLOCATED } from '../../status.ts'
+import { type LoadFigure, type LoadRanking, rankLoad } from '../../../lib/wire/top.ts'
+import { UNKNOWN_PORT_TEXT } from '../../status.ts'
 import {
   isMeasured,
-  loadsOf,
+  loadsFromSamples,
   loadsOfMembers,
   type MemberLoad,
   type MemberSample,
 } from '../../top.ts'
-import type { Settings } from '../settings.ts'
+import type { ConnectionSettings } from '../settings.ts'
 import { LiveFeed } from './live-feed.ts'
-import { locate, type MemberAddress } from './locate.ts'
+import { findClientAddresses, type MemberAddress } from './locate.ts'
 import {
   askSrvr,
   findAdminPorts,
   findEnsemble,
-  locateConfigured,
+  locateConfiguredMembers,
   type MemberList,
-  portFor,
-  tlsOf,
+  portForMember,
+  tlsOptionsOf,
 } from './members.ts'
-import { askState, findUnlisted, type UnlistedObserver } from './unlisted-observers.ts'
+import { askState, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
 
 export interface TopSource {
   /** Returns the current load of each member. The first result has no rates yet. */
   loads(): Promise<readonly MemberLoad[]>
   /** Returns the busiest clients and paths since the previous call, which must have been recent. */
-  ranking(by: Figure, count: number): Promise<Top>
+  ranking(by: LoadFigure, count: number): Promise<LoadRanking>
   /**
    * Searches for members that have joined the ensemble. Rejects if no member can be found at all.
    */
@@ -47,17 +47,17 @@ type Located = MemberList & { readonly ports: readonly number[] }
  * figures are still incomplete, each member is queried separately.
  */
 export async function serverSource(
-  settings: Settings,
+  settings: ConnectionSettings,
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<TopSource> {
-  const find = async (settings: Settings): Promise<Located> => {
+  const find = async (settings: ConnectionSettings): Promise<Located> => {
     const found = await findEnsemble(settings, zooCfg)
     const ports = adminPorts ?? [found.adminPort]
     const members =
       zooCfg === undefined
-        ? locate(found.members, settings, i => portFor(ports, i))
-        : locateConfigured(found.members, settings, ports)
+        ? findClientAddresses(found.members, settings, i => portForMember(ports, i))
+        : locateConfiguredMembers(found.members, settings, ports)
     const located = { ...found, members: await members }
     return { ...located, ports: adminPorts ?? (await findAdminPorts(located, settings)) }
   }
@@ -67,7 +67,7 @@ export async function serverSource(
     const members = feed?.members
     return members?.every(isMeasured) === true ? members : undefined
   }
-  const portOf = (i: number): number => portFor(ensemble.ports, i)
+  const portOf = (i: number): number => portForMember(ensemble.ports, i)
   const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
     printHostPort({ host, port: portOf(i) })
   let finding: Promise<readonly UnlistedObserver[]> | undefined
@@ -78,13 +78,13 @@ export async function serverSource(
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
     const { members, ports } = ensemble
     const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
-    finding ??= findUnlisted(voters, members, ports).finally(() => {
+    finding ??= findUnlistedObservers(voters, members, ports).finally(() => {
       finding = undefined
     })
     return finding
   }
   const query = sampled(async () => {
-    const tls = tlsOf(settings.options)
+    const tls = tlsOptionsOf(settings.options)
     const listed = ensemble.members.map((member, i) => queryMember(member, portOf(i), tls))
     const observers = unlisted().then(all => Promise.all(all.map(queryUnlisted)))
     return (await Promise.all([...listed, observers])).flat()
@@ -102,7 +102,7 @@ export async function serverSource(
       if (reported !== undefined) return reported
       const answers = ensemble.members.map((each, i) => askTop(each.id ?? 0, adminOf(each, i)))
       for (const { id, admin } of await unlisted()) answers.push(askTop(id, admin))
-      return topOf(await Promise.all(answers), by, count)
+      return rankLoad(await Promise.all(answers), by, count)
     },
     search: async signal => {
       if (live() !== undefined) return
@@ -121,7 +121,7 @@ function sampled(sample: () => Promise<readonly MemberSample[]>): TopSource['loa
   let before: readonly MemberSample[] = []
   return async () => {
     const samples = await sample()
-    const loads = loadsOf(samples, before)
+    const loads = loadsFromSamples(samples, before)
     before = samples
     return loads
   }
@@ -134,9 +134,9 @@ async function queryMember(
 ): Promise<MemberSample> {
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [{ text, reason }, monitor, zabState = {}] = await Promise.all([
-    isUnlocated === true ? { text: '', reason: UNLOCATED } : askSrvr(place, tls),
-    askAdmin(admin, 'monitor'),
-    askAdmin(admin, 'zabstate'),
+    isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askSrvr(place, tls),
+    askAdminServer(admin, 'monitor'),
+    askAdminServer(admin, 'zabstate'),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
   // Use the AdminServer's answers only if they come from this member. On a machine with several
@@ -161,16 +161,16 @@ async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Mem
 async function askTop(
   id: number,
   admin: string | undefined,
-): Promise<readonly [number, Answer | undefined]> {
-  return [id, admin === undefined ? undefined : await askAdmin(admin, 'top')]
+): Promise<readonly [number, AdminAnswer | undefined]> {
+  return [id, admin === undefined ? undefined : await askAdminServer(admin, 'top')]
 }
 
 export async function clusterSource(
   name: string,
   namespace: string | undefined,
 ): Promise<TopSource> {
-  const { Cluster } = await import('./cluster.ts')
-  const cluster = await Cluster.open(name, namespace, process.env)
+  const { ZkClusterClient } = await import('./cluster.ts')
+  const cluster = await ZkClusterClient.open(name, namespace, process.env)
   let { members = [] } = await cluster.report()
   return {
     loads: sampled(async () => {
@@ -185,7 +185,7 @@ export async function clusterSource(
     }),
     ranking: async (by, count) => {
       const answers = members.map(async ({ id, pod }) => [id, await cluster.top(pod)] as const)
-      return topOf(await Promise.all(answers), by, count)
+      return rankLoad(await Promise.all(answers), by, count)
     },
     search: async () => {
       members = (await cluster.report()).members ?? []

@@ -1,18 +1,18 @@
 /** `zk top`: shows the load of members, clients and paths once a second until the user ends it. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { shownJson } from '../../../lib/base/shown.ts'
+import { escapedJson } from '../../../lib/base/shown.ts'
 import {
-  CLIENTS_MAX,
-  COUNTS_FOR_MS,
-  FIGURES,
-  type Figure,
-  type Top,
+  LOAD_FIGURES,
+  LOAD_MEASURING_MS,
+  type LoadFigure,
+  type LoadRanking,
+  RANKED_CLIENTS_MAX,
 } from '../../../lib/wire/top.ts'
-import type { CommandArgs, Result } from '../../command.ts'
-import { choiceOf, integerOf } from '../../given.ts'
-import { type MemberLoad, type TerminalSize, topText } from '../../top.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { parseIntegerArgument, readChoiceOption } from '../../given.ts'
+import { formatTopTable, type MemberLoad, type TerminalSize } from '../../top.ts'
 import { rankingLines } from '../../top-ranking.ts'
-import type { ToolWorld } from '../tool.ts'
+import type { ToolContext } from '../tool.ts'
 import { Screen } from './screen.ts'
 import type { TopSource } from './top-sources.ts'
 
@@ -24,28 +24,33 @@ const ROWS = '10'
  * The longest period over which the load per client and per path is measured. If the screen is
  * refreshed less often, each refresh shows the load of only this much time before it.
  */
-const MEASURED_MAX_MS: number = COUNTS_FOR_MS / 2
+const MEASURED_MAX_MS: number = LOAD_MEASURING_MS / 2
 const ANY_SIZE: TerminalSize = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY }
 
 interface Frame {
   readonly members: readonly MemberLoad[]
-  readonly ranking: Top
-  readonly by: Figure
+  readonly ranking: LoadRanking
+  readonly by: LoadFigure
 }
 
-export async function top(
+export async function runTop(
   { flags, values }: CommandArgs,
   source: TopSource,
-  { terminal, wantsJson, isShell }: ToolWorld,
-): Promise<Result> {
-  const seconds = integerOf('--interval', values.get('interval') ?? INTERVAL_S, 1, INTERVAL_MAX_S)
-  const rows = integerOf('--rows', values.get('rows') ?? ROWS, 0, CLIENTS_MAX)
-  let by = choiceOf('--by', values.get('by'), FIGURES)
-  const rank = async (figure: Figure): Promise<Top> =>
+  { terminal, wantsJson, isShell }: ToolContext,
+): Promise<CommandResult> {
+  const seconds = parseIntegerArgument(
+    '--interval',
+    values.get('interval') ?? INTERVAL_S,
+    1,
+    INTERVAL_MAX_S,
+  )
+  const rows = parseIntegerArgument('--rows', values.get('rows') ?? ROWS, 0, RANKED_CLIENTS_MAX)
+  let by = readChoiceOption('--by', values.get('by'), LOAD_FIGURES)
+  const rank = async (figure: LoadFigure): Promise<LoadRanking> =>
     rows === 0
       ? { isMeasured: true, clients: [], paths: [], missing: [] }
       : await source.ranking(figure, rows)
-  const readFrame = async (figure: Figure): Promise<Frame> => {
+  const readFrame = async (figure: LoadFigure): Promise<Frame> => {
     const [members, ranking] = await Promise.all([source.loads(), rank(figure)])
     return { members, ranking, by: figure }
   }
@@ -66,7 +71,7 @@ export async function top(
   }
   const screen = new Screen(process.stdin, process.stdout, !wantsJson)
   screen.onKey = key => {
-    if (key === 's') by = FIGURES[(FIGURES.indexOf(by) + 1) % FIGURES.length]!
+    if (key === 's') by = LOAD_FIGURES[(LOAD_FIGURES.indexOf(by) + 1) % LOAD_FIGURES.length]!
   }
   try {
     if (screen.isFull) screen.show(textOf(first, screen.size))
@@ -75,7 +80,7 @@ export async function top(
       if (count % FRAMES_PER_SEARCH === 0) source.search(screen.ended).catch(() => undefined)
       const found = await next(screen.ended)
       if (wantsJson)
-        terminal.print(shownJson({ time: new Date().toISOString(), ...jsonOf(found) }, 0))
+        terminal.print(escapedJson({ time: new Date().toISOString(), ...jsonOf(found) }, 0))
       else if (screen.isFull) screen.show(textOf(found, screen.size))
       else terminal.print(`${textOf(found, ANY_SIZE)}\n`)
     }
@@ -89,7 +94,7 @@ export async function top(
 }
 
 function textOf({ members, ranking, by }: Frame, size: TerminalSize): string {
-  const lines = topText(members, size).split('\n')
+  const lines = formatTopTable(members, size).split('\n')
   const more = rankingLines(ranking, by, size.columns, size.rows - lines.length)
   return [...lines, ...more.map(line => line.slice(0, size.columns))].join('\n')
 }

@@ -6,7 +6,7 @@
  * match the IP address.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { ADMIN_MS, askAdmin } from '../../../lib/base/io/ask.ts'
+import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/ask.ts'
 import {
   type AdminAnswers,
   asNumber,
@@ -15,10 +15,10 @@ import {
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { reportedRole, zxidFrom } from '../../admin-answers.ts'
+import { parseZxid, reportedRole } from '../../admin-answers.ts'
 import { type EnsembleStatus, type MemberStatus, transactionsBehind } from '../../status.ts'
-import { problemsOf } from './member-reports.ts'
-import { portFor } from './members.ts'
+import { reportedProblems } from './member-reports.ts'
+import { portForMember } from './members.ts'
 
 /**
  * A short timeout, so that a firewall in front of the AdminServers doesn't slow `zk status` much.
@@ -39,16 +39,18 @@ export interface UnlistedObserver {
  * Finds the unlisted observers by asking the voters' AdminServers. To find an observer's own
  * AdminServer, each of `ports` is tried.
  */
-export async function findUnlisted(
+export async function findUnlistedObservers(
   voterAdmins: readonly string[],
   listed: readonly { readonly id: number | undefined }[],
   ports: readonly number[],
-  limitMs: number = ADMIN_MS,
+  limitMs: number = ADMIN_TIMEOUT_MS,
 ): Promise<readonly UnlistedObserver[]> {
   // Give up if the id of any listed member is unknown. A listed observer could then be mistaken for
   // an unlisted one, and would appear twice.
   if (listed.some(({ id }) => id === undefined)) return []
-  const answers = await Promise.all(voterAdmins.map(each => askAdmin(each, 'observers', limitMs)))
+  const answers = await Promise.all(
+    voterAdmins.map(each => askAdminServer(each, 'observers', limitMs)),
+  )
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
   return await Promise.all(
     unlistedObservers(connected, listed).map(async ({ id, host }) => {
@@ -64,21 +66,24 @@ export async function findUnlisted(
  * `disk` reports its id.
  */
 async function idAt(admin: string, limitMs: number): Promise<number | undefined> {
-  const state = await askAdmin(admin, 'zabstate', limitMs)
+  const state = await askAdminServer(admin, 'zabstate', limitMs)
   if (state === undefined) return undefined
-  return readZabState(state).id ?? asNumber((await askAdmin(admin, 'disk', limitMs))?.['server_id'])
+  return (
+    readZabState(state).id ??
+    asNumber((await askAdminServer(admin, 'disk', limitMs))?.['server_id'])
+  )
 }
 
 export async function askState(admin: string | undefined): Promise<AdminAnswers | undefined> {
   if (admin === undefined) return undefined
   const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => askAdmin(admin, command)),
+    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command)),
   )
   return monitor && zabState && { monitor, zabState }
 }
 
 /** Appends the unlisted observers to the members. They have no effect on the quorum. */
-export async function withUnlisted(
+export async function withUnlistedObservers(
   status: EnsembleStatus,
   ports: readonly number[],
 ): Promise<EnsembleStatus> {
@@ -86,11 +91,11 @@ export async function withUnlisted(
   const admins = members.flatMap(({ server, isVoter, isServing }, i) => {
     if (!isVoter || !isServing) return []
     const { host } = parseAddresses(server).servers[0]!
-    return [printHostPort({ host, port: portFor(ports, i) })]
+    return [printHostPort({ host, port: portForMember(ports, i) })]
   })
   const leader = split === undefined ? members.find(({ role }) => role === 'leader') : undefined
-  const found = await findUnlisted(admins, members, ports, STATUS_MS)
-  const observers = await Promise.all(found.map(each => statusOf(each, zxidFrom(leader?.zxid))))
+  const found = await findUnlistedObservers(admins, members, ports, STATUS_MS)
+  const observers = await Promise.all(found.map(each => statusOf(each, parseZxid(leader?.zxid))))
   return { ...status, members: [...members, ...observers] }
 }
 
@@ -109,10 +114,10 @@ async function statusOf(
     role,
     isServing: role === 'observer',
     zxid: state.lastZxid,
-    behind: transactionsBehind(zxidFrom(state.lastZxid), leaderZxid),
+    behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
     refusal: undefined,
-    ...(isAnswered && problemsOf(state, admin, id)),
+    ...(isAnswered && reportedProblems(state, admin, id)),
     unlisted: { admin: isAnswered ? admin : null },
   }
 }

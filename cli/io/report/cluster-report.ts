@@ -1,23 +1,27 @@
 /** Collects the report of a ZkCluster through the Kubernetes API. */
-import { GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
+import { API_GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
 import {
+  type AdminAnswer,
   type AdminAnswers,
-  type Answer,
   asText,
   readZabState,
 } from '../../../lib/wire/admin-answers.ts'
 import { mergedFindings } from '../../../lib/wire/slow-members.ts'
 import { shownValue } from '../../../node/config/shown-settings.ts'
-import { RESUMED_EVENT, SPINNING_EVENT, STUCK_EVENT } from '../../../node/io/watchdog/shared.ts'
-import { type ClusterStatus, clusterText, conditionTexts } from '../../cluster-status.ts'
-import { checkEnsemble, checkMembers, type Examined } from '../../doctor/members.ts'
-import { merged, type Report, reportText } from '../../doctor/report.ts'
-import type { Subject } from '../../report/evidence.ts'
+import {
+  THREAD_RESUMED_EVENT,
+  THREAD_SPINNING_EVENT,
+  THREAD_STUCK_EVENT,
+} from '../../../node/io/watchdog/shared.ts'
+import { type ClusterStatus, conditionTexts, formatClusterStatus } from '../../cluster-status.ts'
+import { checkEnsemble, checkMembers, type ExaminedMember } from '../../doctor/members.ts'
+import { type DoctorReport, formatDoctorReport, mergeReports } from '../../doctor/report.ts'
+import type { ReportSubject } from '../../report/evidence.ts'
 import { redactObject } from '../../report/redact.ts'
-import { framesText, logEntry } from '../../report/summary.ts'
-import type { Cluster } from '../members/cluster.ts'
-import { problemsOf } from '../members/member-reports.ts'
-import type { Collection } from './collection.ts'
+import { formatStackFrames, logEntry } from '../../report/summary.ts'
+import type { ZkClusterClient } from '../members/cluster.ts'
+import { reportedProblems } from '../members/member-reports.ts'
+import type { EvidenceCollector } from './collection.ts'
 import { collectMember } from './member-files.ts'
 import { fileName } from './server-report.ts'
 
@@ -31,8 +35,8 @@ const RECENT_MS: number = 15 * 60_000
 interface Container {
   readonly name: string
   readonly restartCount?: number
-  readonly state?: { readonly waiting?: Answer }
-  readonly lastState?: { readonly terminated?: Answer }
+  readonly state?: { readonly waiting?: AdminAnswer }
+  readonly lastState?: { readonly terminated?: AdminAnswer }
 }
 
 interface Pod {
@@ -42,32 +46,35 @@ interface Pod {
     readonly labels?: Readonly<Record<string, string>>
     readonly deletionTimestamp?: string
   }
-  readonly spec: { readonly nodeName?: string; readonly containers: readonly Answer[] }
+  readonly spec: { readonly nodeName?: string; readonly containers: readonly AdminAnswer[] }
   readonly status?: {
     readonly phase?: string
-    readonly conditions?: readonly Answer[]
+    readonly conditions?: readonly AdminAnswer[]
     readonly containerStatuses?: readonly Container[]
     readonly initContainerStatuses?: readonly Container[]
   }
 }
 
-export async function collectCluster(collection: Collection, cluster: Cluster): Promise<void> {
+export async function collectCluster(
+  collection: EvidenceCollector,
+  cluster: ZkClusterClient,
+): Promise<void> {
   const { name, namespace } = cluster
   const object = await cluster.object()
   collection.addJson('kubernetes/zkcluster.json', redactObject(object, shownValue))
   const list = <T>(path: string): Promise<readonly T[]> => cluster.list<T>(namespace, path)
-  const labelled = `labelSelector=${encodeURIComponent(`${GROUP}/cluster=${name}`)}`
+  const labelled = `labelSelector=${encodeURIComponent(`${API_GROUP}/cluster=${name}`)}`
   const members = object.status?.members ?? []
-  const subjects = new Map<string, Subject>()
-  const subjectOf = (pod: string): Subject => {
+  const subjects = new Map<string, ReportSubject>()
+  const subjectOf = (pod: string): ReportSubject => {
     if (!subjects.has(pod)) subjects.set(pod, collection.subject(pod, `members/${fileName(pod)}`))
     return subjects.get(pod)!
   }
-  const diagnostics = new Map<string, Answer | undefined>()
+  const diagnostics = new Map<string, AdminAnswer | undefined>()
   const asked = new Map<string, Promise<void>>()
   const askOnce = (pod: string): Promise<void> => {
     const work = async (): Promise<void> => {
-      const ask = (command: string): Promise<Answer> => cluster.command(pod, command)
+      const ask = (command: string): Promise<AdminAnswer> => cluster.command(pod, command)
       diagnostics.set(pod, await collectMember(collection, subjectOf(pod), undefined, ask))
     }
     if (!asked.has(pod))
@@ -81,11 +88,11 @@ export async function collectCluster(collection: Collection, cluster: Cluster): 
         cluster.status(answers),
         ...members.map(({ pod }) => askOnce(pod)),
       ])
-      collection.status = clusterText(status)
+      collection.status = formatClusterStatus(status)
       collection.addText('status.txt', collection.status)
       collection.problems.push(...conditionTexts(status.conditions))
       collection.doctor = examineCluster(status, answers, diagnostics)
-      collection.addText('doctor.txt', reportText(collection.doctor))
+      collection.addText('doctor.txt', formatDoctorReport(collection.doctor))
     }),
     collection.step('The pods and their logs', async () => {
       // Don't rely on the ZkCluster's status, which is outdated if the operator is down.
@@ -94,7 +101,7 @@ export async function collectCluster(collection: Collection, cluster: Cluster): 
       await Promise.all(
         pods.flatMap(pod => {
           const { name: podName, labels } = pod.metadata
-          const isMember = labels?.[`${GROUP}/backup-of`] === undefined
+          const isMember = labels?.[`${API_GROUP}/backup-of`] === undefined
           const logs = collectPod(collection, cluster, subjectOf(podName), pod)
           return isMember && pod.status?.phase === 'Running' ? [logs, askOnce(podName)] : [logs]
         }),
@@ -119,9 +126,9 @@ function podFields({ metadata, spec, status }: Pod): object {
 }
 
 async function collectPod(
-  collection: Collection,
-  cluster: Cluster,
-  subject: Subject,
+  collection: EvidenceCollector,
+  cluster: ZkClusterClient,
+  subject: ReportSubject,
   { metadata: { name, namespace }, spec, status = {} }: Pod,
 ): Promise<void> {
   const { conditions = [], containerStatuses = [], initContainerStatuses = [] } = status
@@ -145,8 +152,8 @@ async function collectPod(
       const text = await cluster.text(namespace, path)
       collection.addLog(subject, file, text)
       const last = text.split('\n').map(logEntry).findLast(isAboutProgress)
-      if (query !== '' || last === undefined || last['event'] === RESUMED_EVENT) return
-      const what = `${String(last['activity'])}${framesText(last['stack'])}`
+      if (query !== '' || last === undefined || last['event'] === THREAD_RESUMED_EVENT) return
+      const what = `${String(last['activity'])}${formatStackFrames(last['stack'])}`
       collection.problems.push(`${name} is stuck since ${String(last['ts'])}. It is ${what}.`)
     })
   if (spec.nodeName === undefined) return
@@ -156,8 +163,10 @@ async function collectPod(
   ])
 }
 
-function isAboutProgress(entry: Answer | undefined): boolean {
-  return [STUCK_EVENT, SPINNING_EVENT, RESUMED_EVENT].includes(String(entry?.['event']))
+function isAboutProgress(entry: AdminAnswer | undefined): boolean {
+  return [THREAD_STUCK_EVENT, THREAD_SPINNING_EVENT, THREAD_RESUMED_EVENT].includes(
+    String(entry?.['event']),
+  )
 }
 
 function containerText({ state, lastState, restartCount }: Container): string | undefined {
@@ -170,10 +179,14 @@ function containerText({ state, lastState, restartCount }: Container): string | 
   return `is waiting (${waitsFor}). ${asText(state?.waiting?.['message']) ?? ''}`.trimEnd()
 }
 
-function addEvents(collection: Collection, cluster: string, all: readonly Answer[]): void {
+function addEvents(
+  collection: EvidenceCollector,
+  cluster: string,
+  all: readonly AdminAnswer[],
+): void {
   const events = all
     .map(event => {
-      const { kind, name } = Object(event['involvedObject']) as Answer
+      const { kind, name } = Object(event['involvedObject']) as AdminAnswer
       const { type, reason, message, count, lastTimestamp, eventTime } = event
       const time = asText(lastTimestamp) ?? asText(eventTime) ?? ''
       return { time, type, reason, kind, name: String(name), count, message }
@@ -190,7 +203,10 @@ function addEvents(collection: Collection, cluster: string, all: readonly Answer
   }
 }
 
-async function collectOperator(collection: Collection, cluster: Cluster): Promise<void> {
+async function collectOperator(
+  collection: EvidenceCollector,
+  cluster: ZkClusterClient,
+): Promise<void> {
   // Many accounts may list pods only in some namespaces.
   const pods = await cluster.list<Pod>(undefined, OPERATOR_PODS).catch(async (error: unknown) => {
     const spaces = [...new Set([cluster.namespace, OPERATOR_NAMESPACE])]
@@ -218,12 +234,12 @@ async function collectOperator(collection: Collection, cluster: Cluster): Promis
 function examineCluster(
   { members, hasQuorum, split }: ClusterStatus,
   answers: ReadonlyMap<string, AdminAnswers>,
-  diagnostics: ReadonlyMap<string, Answer | undefined>,
-): Report {
+  diagnostics: ReadonlyMap<string, AdminAnswer | undefined>,
+): DoctorReport {
   const states = new Map([...answers].map(([pod, { zabState }]) => [pod, readZabState(zabState)]))
-  const examined = members.map(({ id, pod, role, isVoter, refusal }): Examined => {
+  const examined = members.map(({ id, pod, role, isVoter, refusal }): ExaminedMember => {
     const state = states.get(pod)
-    const outlook = diagnostics.get(pod)?.['outlook'] as Answer | undefined
+    const outlook = diagnostics.get(pod)?.['outlook'] as AdminAnswer | undefined
     const status = {
       id,
       server: pod,
@@ -234,7 +250,7 @@ function examineCluster(
       isServing: ['leader', 'follower', 'observer', 'standalone'].includes(role),
       connections: undefined,
       refusal: refusal === null ? undefined : { admin: pod, id, reason: refusal },
-      ...(state && problemsOf(state, pod, id)),
+      ...(state && reportedProblems(state, pod, id)),
     }
     const isPurging = outlook && outlook['purging'] === true
     const { monitor } = answers.get(pod) ?? {}
@@ -263,7 +279,7 @@ function examineCluster(
     slow: mergedFindings([...states.values()].flatMap(({ slow }) => slow)),
     ...(split !== undefined && { split }),
   }
-  return merged([
+  return mergeReports([
     checkEnsemble(ensemble),
     checkMembers(
       examined.filter(({ monitor }) => monitor !== undefined),

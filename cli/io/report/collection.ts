@@ -1,8 +1,8 @@
 /** Runs the steps of `zk report`, so that a step that fails or hangs loses only its own part. */
-import { messageOf } from '../../../lib/base/error-message.ts'
-import { Evidence } from '../../report/evidence.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
+import { ReportEvidence } from '../../report/evidence.ts'
 
-export class Collection extends Evidence {
+export class EvidenceCollector extends ReportEvidence {
   readonly #running = new Set<{ readonly what: string }>()
 
   /** Runs a step. `what` names its result, in case that is missing in the end. */
@@ -12,7 +12,7 @@ export class Collection extends Evidence {
     try {
       await work()
     } catch (error) {
-      this.gaps.push(`${what}: ${messageOf(error)}`)
+      this.gaps.push(`${what}: ${errorMessageOf(error)}`)
     } finally {
       this.#running.delete(step)
     }

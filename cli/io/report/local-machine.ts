@@ -12,38 +12,38 @@ import { resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { readAnswer } from '../../../lib/base/io/ask.ts'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
-import { type Answer, asList, asText } from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, isAnyHost, isLoopback } from '../../../lib/wire/config-string.ts'
 import { decodeText } from '../../../node/io/disk/text-file.ts'
 import { listeningSockets } from '../../../node/io/process/socket-table.ts'
-import { SOCKET_PREFIX } from '../../../node/io/watchdog/shared.ts'
+import { WATCHDOG_SOCKET_PREFIX } from '../../../node/io/watchdog/shared.ts'
 
 const TAIL_BYTES: number = 512 << 10
 const ANSWER_MS = 4000
 
 /** What the watchdog of a stuck member tells. */
 export interface StuckMember {
-  readonly identity: Answer
+  readonly identity: AdminAnswer
   /** The fields of the log line about the stall, as they are now. */
-  readonly stall: Answer
+  readonly stall: AdminAnswer
   readonly stack: unknown
   readonly lines: readonly string[]
 }
 
 export async function stuckMembers(): Promise<readonly StuckMember[]> {
   const sockets = readSystemFile('/proc/self/net/unix')
-  const names = new Set(sockets.match(new RegExp(`(?<=@)${SOCKET_PREFIX}\\d+@*$`, 'gm')))
+  const names = new Set(sockets.match(new RegExp(`(?<=@)${WATCHDOG_SOCKET_PREFIX}\\d+@*$`, 'gm')))
   const answers = await Promise.all(
     // The kernel shows zero bytes as `@`. Some versions of Node.js pad a name with them.
     [...names].map(name => readAnswer(connect(`\0${name.replaceAll('@', '\0')}`), ANSWER_MS)),
   )
   return answers.flatMap(({ text }) => {
     try {
-      const { identity, stall, stack, lines } = JSON.parse(text) as Answer
+      const { identity, stall, stack, lines } = JSON.parse(text) as AdminAnswer
       return [
         {
-          identity: Object(identity) as Answer,
-          stall: Object(stall) as Answer,
+          identity: Object(identity) as AdminAnswer,
+          stall: Object(stall) as AdminAnswer,
           stack,
           lines: asList(lines, asText),
         },
@@ -63,7 +63,10 @@ export async function localAddresses(host: string): Promise<readonly string[]> {
 }
 
 /** The process that listens on a port, if this user may look into it. */
-export function listenerOf(addresses: readonly string[], port: number): number | undefined {
+export function findListeningProcess(
+  addresses: readonly string[],
+  port: number,
+): number | undefined {
   const links = (listeningSockets() ?? [])
     .filter(each => each.port === port)
     .filter(({ host }) => isAnyHost(host) || host.includes(':') || addresses.includes(host))
@@ -93,7 +96,7 @@ function orElse<T>(read: () => T, fallback: T): T {
 }
 
 /** Reads the end of a file, beginning with a whole line. */
-export async function tailOf(path: string): Promise<string> {
+export async function readFileTail(path: string): Promise<string> {
   // Opening a pipe could block, and reading it would take lines away from its reader.
   const found = await stat(path)
   if (!found.isFile()) throw new Error('it is not a regular file')

@@ -1,31 +1,31 @@
 /** Collects what a member's AdminServer tells about it. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
-import { largest } from '../../../lib/base/largest.ts'
-import { type Answer, asList, asText } from '../../../lib/wire/admin-answers.ts'
-import type { Subject } from '../../report/evidence.ts'
-import type { Collection } from './collection.ts'
+import { largestItems } from '../../../lib/base/largest.ts'
+import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
+import type { ReportSubject } from '../../report/evidence.ts'
+import type { EvidenceCollector } from './collection.ts'
 
 /** Runs a command of one member's AdminServer. Rejects if no answer comes. */
-export type Ask = (command: string) => Promise<Answer>
+export type AdminCommandRunner = (command: string) => Promise<AdminAnswer>
 
-export const ANSWER_MS = 5000
+export const ANSWER_TIMEOUT_MS = 5000
 const TOP_MS = 1000
 const ADDRESSES_MAX = 50
 
 /** Only these commands are copied. Others, such as Apache's `system_properties`, show passwords. */
 const COPIED = ['zabstate', 'delays', 'expiries', 'disks', 'watch_summary', 'observers']
 
-export function askerOf(admin: string): Ask {
+export function adminCommandRunner(admin: string): AdminCommandRunner {
   return async command => {
-    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_MS).catch(
+    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_TIMEOUT_MS).catch(
       (error: NodeJS.ErrnoException) => {
         const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
         const advice = error.name === 'AbortError' ? '; try zk report on that machine' : ''
         throw new Error(`no AdminServer answers at ${admin} (${reason})${advice}`)
       },
     )
-    if (status === 200 && text.startsWith('{')) return JSON.parse(text) as Answer
+    if (status === 200 && text.startsWith('{')) return JSON.parse(text) as AdminAnswer
     throw new Error(`${admin} answers with the HTTP status ${status}`)
   }
 }
@@ -35,11 +35,11 @@ export function askerOf(admin: string): Ask {
  * Rejects if the AdminServer doesn't answer, or belongs to a member other than `id`.
  */
 export async function collectMember(
-  collection: Collection,
-  subject: Subject,
+  collection: EvidenceCollector,
+  subject: ReportSubject,
   id: number | undefined,
-  ask: Ask,
-): Promise<Answer | undefined> {
+  ask: AdminCommandRunner,
+): Promise<AdminAnswer | undefined> {
   const { folder, name } = subject
   const diagnostics = await ask('diagnostics')
   const isOurs = diagnostics['error'] === null
@@ -50,7 +50,7 @@ export async function collectMember(
   }
   if (isOurs) {
     const { metrics, settings, ...state } = diagnostics
-    subject.process = state['process'] as Answer
+    subject.process = state['process'] as AdminAnswer
     for (const [file, value] of Object.entries({ state, settings, metrics })) {
       collection.addJson(`${folder}/${file}.json`, value)
     }
@@ -59,7 +59,7 @@ export async function collectMember(
     const reason = 'it is Apache ZooKeeper or an earlier release. Add its log with --log'
     collection.gaps.push(`${name}'s log and most of its settings: ${reason}`)
   }
-  const take = (command: string, use: (answer: Answer) => void): Promise<void> =>
+  const take = (command: string, use: (answer: AdminAnswer) => void): Promise<void> =>
     collection.step(`${name}'s answer to ${command}`, async () => {
       // The first `top` only starts the measurement.
       if (command === 'top') await ask(command).then(() => pause(TOP_MS))
@@ -70,8 +70,9 @@ export async function collectMember(
   const copy = (command: string, file = command): Promise<void> =>
     take(command, answer => {
       collection.addJson(`${folder}/${file}.json`, answer)
-      if (command === 'top') subject.busiest = asList(answer['clients'], each => each as Answer)[0]
-      subject.expiries.push(...asList(answer['expiries'], each => each as Answer))
+      if (command === 'top')
+        subject.busiest = asList(answer['clients'], each => each as AdminAnswer)[0]
+      subject.expiries.push(...asList(answer['expiries'], each => each as AdminAnswer))
     })
   await Promise.all([
     ...[...COPIED, 'top'].map(command => copy(command)),
@@ -86,28 +87,28 @@ export async function collectMember(
 }
 
 /** Counts the connections of the addresses that have the most. */
-function clientsOf(stats: Answer): object {
+function clientsOf(stats: AdminAnswer): object {
   const counts = new Map<string, number>()
   const all = ['connections', 'secure_connections'].flatMap(list =>
-    asList(stats[list], each => asText((each as Answer)['remote_socket_address'])),
+    asList(stats[list], each => asText((each as AdminAnswer)['remote_socket_address'])),
   )
   for (const address of all.map(each => each.replace(/:\d+$/, ''))) {
     counts.set(address, (counts.get(address) ?? 0) + 1)
   }
-  const most = largest([...counts], ADDRESSES_MAX, ([, count]) => count)
+  const most = largestItems([...counts], ADDRESSES_MAX, ([, count]) => count)
   return { connections: all.length, by_address: Object.fromEntries(most) }
 }
 
 export async function collectProfiles(
-  collection: Collection,
-  { folder }: Subject,
+  collection: EvidenceCollector,
+  { folder }: ReportSubject,
   admin: string,
   seconds: number,
   auth: string,
 ): Promise<void> {
   const url = commandUrl(admin, `profile?seconds=${seconds}`)
-  const { status, text } = await askHttp(url, seconds * 1000 + 2 * ANSWER_MS, auth)
-  const { cpu_profile: cpu, heap_profile: heap, error } = JSON.parse(text) as Answer
+  const { status, text } = await askHttp(url, seconds * 1000 + 2 * ANSWER_TIMEOUT_MS, auth)
+  const { cpu_profile: cpu, heap_profile: heap, error } = JSON.parse(text) as AdminAnswer
   if (cpu === undefined) {
     const advice = status === 401 || status === 403 ? '. Set ZK_AUTH, as for zk hand-over' : ''
     throw new Error(`${String(error)}${advice}`)

@@ -3,17 +3,17 @@ import { accessSync, constants, existsSync, writeFileSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { parseAddresses } from '../../../client/addresses.ts'
-import { shownBytes } from '../../../lib/base/amounts.ts'
-import { shownName } from '../../../lib/base/shown.ts'
-import type { CommandArgs, Result } from '../../command.ts'
+import { formatBytes } from '../../../lib/base/amounts.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { integerOf } from '../../given.ts'
+import { parseIntegerArgument } from '../../given.ts'
 import { summaryText } from '../../report/summary.ts'
-import { tarOf } from '../../report/tar.ts'
+import { packTar } from '../../report/tar.ts'
 import { findEnsemble } from '../members/members.ts'
-import type { ToolWorld } from '../tool.ts'
-import { Collection } from './collection.ts'
-import { tailOf } from './local-machine.ts'
+import type { ToolContext } from '../tool.ts'
+import { EvidenceCollector } from './collection.ts'
+import { readFileTail } from './local-machine.ts'
 import { collectServers, fileName } from './server-report.ts'
 
 const LIMIT_SECONDS = '40'
@@ -26,46 +26,47 @@ export interface ReportPlaces {
   readonly namespace: string | undefined
 }
 
-export async function report(
+export async function runReport(
   given: CommandArgs,
-  world: ToolWorld,
+  world: ToolContext,
   places: ReportPlaces,
-): Promise<Result> {
+): Promise<CommandResult> {
   const { values } = given
   const { terminal, isShell } = world
   const profile = values.get('profile')
   const profileSeconds =
-    profile === undefined ? 0 : integerOf('--profile', profile, 1, PROFILE_MAX_SECONDS)
+    profile === undefined ? 0 : parseIntegerArgument('--profile', profile, 1, PROFILE_MAX_SECONDS)
   const limitSeconds =
-    integerOf('--time-limit', values.get('time-limit') ?? LIMIT_SECONDS, 1, 3600) + profileSeconds
+    parseIntegerArgument('--time-limit', values.get('time-limit') ?? LIMIT_SECONDS, 1, 3600) +
+    profileSeconds
   const beganMs = Date.now()
   const time = new Date(beganMs).toISOString().slice(0, 19)
   const folder = `zk-report-${time.replace(/[-:]/g, '')}Z`
   const output = values.get('output') ?? `${folder}.tar.gz`
   checkOutput(output, isShell)
-  const collection = new Collection()
+  const collection = new EvidenceCollector()
   const { target, collect } = await sourceOf(given, world, places, profileSeconds)
   terminal.printError(`Collecting the report, which takes at most ${limitSeconds} seconds.`)
   const logs = (values.get('log')?.split(',') ?? []).map((path, i) =>
     collection.step(`The file ${path}`, async () => {
       const subject = collection.subject(`The file ${path}`, 'logs')
-      collection.addLog(subject, `${i + 1}-${fileName(basename(path))}`, await tailOf(path))
+      collection.addLog(subject, `${i + 1}-${fileName(basename(path))}`, await readFileTail(path))
     }),
   )
   const work = Promise.all([collect(collection), ...logs]).then(() => undefined)
   const endMs = (isShell ? beganMs : performance.timeOrigin) + limitSeconds * 1000
   const hasEnded = await collection.within(endMs - WRITING_MS - Date.now(), work)
   world.signal.throwIfAborted()
-  const title = `Report of ${shownName(target)} at ${time.replace('T', ' ')} UTC`
+  const title = `Report of ${escapeName(target)} at ${time.replace('T', ' ')} UTC`
   const summary = summaryText(collection, title, Date.now())
   const sorted = [...collection.files].sort(([a], [b]) => a.localeCompare(b))
   const files = new Map([['summary.txt', `${summary}\n`], ...sorted])
-  const archive = gzipSync(Buffer.concat(tarOf(folder, files, beganMs)))
+  const archive = gzipSync(Buffer.concat(packTar(folder, files, beganMs)))
   if (output === '-') await new Promise(done => process.stdout.write(archive, done))
   else writeFileSync(output, archive, { flag: 'wx', mode: 0o600 })
   // Requests that are still pending must not keep the program beyond its time limit.
   if (!hasEnded && !isShell) setTimeout(() => process.exit(), 200).unref()
-  const text = `${summary}\n\nWrote ${shownName(output)} (${shownBytes(archive.length)}).`
+  const text = `${summary}\n\nWrote ${escapeName(output)} (${formatBytes(archive.length)}).`
   if (output !== '-') return { text, json: { output, summary, files: [...files.keys()] } }
   terminal.printError(summary)
   return { isPrinted: true }
@@ -82,20 +83,23 @@ function checkOutput(output: string, isShell: boolean): void {
   }
   const advice =
     'choose another file with --output, or write to the standard output with --output -'
-  if (existsSync(output)) throw new CommandError(`${shownName(output)} exists already`, advice)
+  if (existsSync(output)) throw new CommandError(`${escapeName(output)} exists already`, advice)
   try {
     accessSync(dirname(output), constants.W_OK)
   } catch {
-    throw new CommandError(`${shownName(output)} cannot be written`, advice)
+    throw new CommandError(`${escapeName(output)} cannot be written`, advice)
   }
 }
 
 async function sourceOf(
   { values, words: [zooCfg] }: CommandArgs,
-  world: ToolWorld,
+  world: ToolContext,
   { adminPorts, namespace }: ReportPlaces,
   profileSeconds: number,
-): Promise<{ readonly target: string; readonly collect: (into: Collection) => Promise<void> }> {
+): Promise<{
+  readonly target: string
+  readonly collect: (into: EvidenceCollector) => Promise<void>
+}> {
   const name = values.get('cluster')
   if (name === undefined) {
     // A mistake in the arguments is an error, and not a gap in the report.
@@ -113,11 +117,11 @@ async function sourceOf(
       `run it in a pod: kubectl exec ${name}-0 -- zk report --profile 10 --output - > report.tar.gz`,
     )
   }
-  const [{ Cluster }, { collectCluster }] = await Promise.all([
+  const [{ ZkClusterClient }, { collectCluster }] = await Promise.all([
     import('../members/cluster.ts'),
     import('./cluster-report.ts'),
   ])
-  const cluster = await Cluster.open(name, namespace, process.env)
+  const cluster = await ZkClusterClient.open(name, namespace, process.env)
   return {
     target: `the ZkCluster ${cluster.namespace}/${name}`,
     collect: into => collectCluster(into, cluster),

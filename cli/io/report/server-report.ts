@@ -1,14 +1,14 @@
 /** Collects the report of an ensemble whose members this machine can reach. */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { shownDuration } from '../../../lib/base/amounts.ts'
+import { formatDuration } from '../../../lib/base/amounts.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
 import { threadWait } from '../../../node/io/watchdog/thread-state.ts'
 import { checkEnsemble } from '../../doctor/members.ts'
-import { reportText } from '../../doctor/report.ts'
-import type { Subject } from '../../report/evidence.ts'
-import { framesText, logEntry } from '../../report/summary.ts'
-import { type MemberStatus, statusText, UNLOCATED } from '../../status.ts'
+import { formatDoctorReport } from '../../doctor/report.ts'
+import type { ReportSubject } from '../../report/evidence.ts'
+import { formatStackFrames, logEntry } from '../../report/summary.ts'
+import { type MemberStatus, statusText, UNKNOWN_PORT_TEXT } from '../../status.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
 import { adminAuth } from '../members/member-commands.ts'
 import {
@@ -16,25 +16,25 @@ import {
   askSrvr,
   ensembleStatus,
   findEnsemble,
-  membersOf,
-  portFor,
-  tlsOf,
+  memberAddressesOf,
+  portForMember,
+  tlsOptionsOf,
 } from '../members/members.ts'
-import { withUnlisted } from '../members/unlisted-observers.ts'
-import type { Settings } from '../settings.ts'
-import type { ToolWorld } from '../tool.ts'
-import type { Collection } from './collection.ts'
+import { withUnlistedObservers } from '../members/unlisted-observers.ts'
+import type { ConnectionSettings } from '../settings.ts'
+import type { ToolContext } from '../tool.ts'
+import type { EvidenceCollector } from './collection.ts'
 import {
   acceptsConnections,
   configFileOf,
+  findListeningProcess,
   journalLines,
-  listenerOf,
   localAddresses,
+  readFileTail,
   type StuckMember,
   stuckMembers,
-  tailOf,
 } from './local-machine.ts'
-import { askerOf, collectMember, collectProfiles } from './member-files.ts'
+import { adminCommandRunner, collectMember, collectProfiles } from './member-files.ts'
 
 /** Where our packages and images keep zoo.cfg. */
 const USUAL_CONFIGS = ['/etc/zkcluster/zoo.cfg', '/conf/zoo.cfg']
@@ -47,8 +47,8 @@ export interface ServerRequest {
 }
 
 export async function collectServers(
-  collection: Collection,
-  world: ToolWorld,
+  collection: EvidenceCollector,
+  world: ToolContext,
   request: ServerRequest,
 ): Promise<void> {
   const { adminPorts, profileSeconds } = request
@@ -57,7 +57,7 @@ export async function collectServers(
   const zooCfg = request.zooCfg ?? (await zooCfgOfSilent({ ...world.settings, server }))
   const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await withUnlisted(listed, ports)
+  const status = await withUnlistedObservers(listed, ports)
   collection.status = statusText(status)
   collection.addText('status.txt', collection.status)
   collection.addJson('status.json', status)
@@ -70,7 +70,8 @@ export async function collectServers(
       id === undefined
         ? collection.subject(`Server ${member.server}`, `members/${fileName(member.server)}`)
         : collection.subject(`Member ${id}`, `members/${id}`)
-    const admin = unlisted?.admin ?? printHostPort({ host: place.host, port: portFor(ports, i) })
+    const admin =
+      unlisted?.admin ?? printHostPort({ host: place.host, port: portForMember(ports, i) })
     const { name } = subject
     const fromAdmin = collection.step(`${name}'s answers over HTTP`, async () => {
       // On a shared machine, the default port would belong to another member or another ensemble.
@@ -78,7 +79,8 @@ export async function collectServers(
         each => each.adminPort !== undefined && each.server.startsWith(`${place.host}:`),
       )
       if (member.role.startsWith('not reachable') && isShared) throw new Error('it does not answer')
-      const isOurs = (await collectMember(collection, subject, id, askerOf(admin))) !== undefined
+      const isOurs =
+        (await collectMember(collection, subject, id, adminCommandRunner(admin))) !== undefined
       if (profileSeconds === 0) return
       await collection.step(`${name}'s profiles`, async () => {
         if (!isOurs) throw new Error('its version cannot record them')
@@ -87,7 +89,7 @@ export async function collectServers(
         await collectProfiles(collection, subject, admin, profileSeconds, adminAuth(world.settings))
       })
     })
-    if (unlisted === undefined && member.role !== UNLOCATED) {
+    if (unlisted === undefined && member.role !== UNKNOWN_PORT_TEXT) {
       await collection.step(`${name}'s process`, () =>
         inspectProcess(collection, subject, member, place),
       )
@@ -104,7 +106,7 @@ export async function collectServers(
       text.replace('of --quick', 'reading all znodes adds load'),
     )
     collection.doctor = { findings, unchecked: explained }
-    collection.addText('doctor.txt', reportText(collection.doctor))
+    collection.addText('doctor.txt', formatDoctorReport(collection.doctor))
   })
   const journal = collection.step('The journal', async () => {
     const hosts = status.members.map(each => parseAddresses(each.server).servers[0]!.host)
@@ -127,7 +129,7 @@ async function withPeersOfStuck(server: string, stuck: readonly StuckMember[]): 
   const own = (await localAddresses(only.host)).length > 0 ? stuckAt(only, stuck) : undefined
   const text = asText(own?.identity['membership'])
   if (text === undefined) return server
-  const members = membersOf(parseMembership(text, true), only.port)
+  const members = memberAddressesOf(parseMembership(text, true), only.port)
   return members.map(({ place }) => printHostPort(place)).join()
 }
 
@@ -135,14 +137,15 @@ async function withPeersOfStuck(server: string, stuck: readonly StuckMember[]): 
  * If the only server is on this machine and is paused or down, finds its zoo.cfg, which lists the
  * other members.
  */
-async function zooCfgOfSilent(settings: Settings): Promise<string | undefined> {
+async function zooCfgOfSilent(settings: ConnectionSettings): Promise<string | undefined> {
   const [only, ...others] = parseAddresses(settings.server).servers
   if (only === undefined || others.length > 0) return undefined
   const addresses = await localAddresses(only.host)
   if (addresses.length === 0) return undefined
-  const pid = listenerOf(addresses, only.port)
+  const pid = findListeningProcess(addresses, only.port)
   const isPaused = pid !== undefined && /^t$/i.test(threadWait(pid).state)
-  if (!isPaused && (await askSrvr(only, tlsOf(settings.options))).text !== '') return undefined
+  if (!isPaused && (await askSrvr(only, tlsOptionsOf(settings.options))).text !== '')
+    return undefined
   const own = pid === undefined ? undefined : configFileOf(pid)
   for (const path of own === undefined ? USUAL_CONFIGS : [own]) {
     const { members = [] } = await findEnsemble(settings, path).catch(() => ({
@@ -167,16 +170,16 @@ function stuckAt(
 
 /** Adds what can be seen of a member from the outside. */
 async function inspectProcess(
-  collection: Collection,
-  subject: Subject,
+  collection: EvidenceCollector,
+  subject: ReportSubject,
   { id, role }: MemberStatus,
   place: HostPort,
 ): Promise<void> {
   const { name, folder } = subject
   const addresses = await localAddresses(place.host)
-  const pid = addresses.length > 0 ? listenerOf(addresses, place.port) : undefined
+  const pid = addresses.length > 0 ? findListeningProcess(addresses, place.port) : undefined
   // If the member writes its log to a file, that file also shows how its earlier runs ended.
-  const output = pid === undefined ? '' : await tailOf(`/proc/${pid}/fd/1`).catch(() => '')
+  const output = pid === undefined ? '' : await readFileTail(`/proc/${pid}/fd/1`).catch(() => '')
   const hasOutput = output.split('\n').some(logEntry)
   if (hasOutput) collection.addLog(subject, 'output.log', output)
   if (!role.startsWith('not reachable')) return
@@ -211,9 +214,11 @@ async function inspectProcess(
 
 function stuckText({ stall, stack }: StuckMember): string {
   const { activity, forMs, cpuMs, waitedForCpuMs, file, kernelFunction } = stall
-  const [lasted, used, waited] = [forMs, cpuMs, waitedForCpuMs].map(ms => shownDuration(Number(ms)))
+  const [lasted, used, waited] = [forMs, cpuMs, waitedForCpuMs].map(ms =>
+    formatDuration(Number(ms)),
+  )
   const at = asText(file) ?? asText(kernelFunction)
-  const where = framesText(stack) || (at === undefined ? '' : ` (${at})`)
+  const where = formatStackFrames(stack) || (at === undefined ? '' : ` (${at})`)
   const what = activity === 'not scheduled' ? 'getting almost no CPU' : String(activity)
   return `has been stuck for ${lasted}, in which it has run for ${used} and waited ${waited} for a CPU. Its main thread is ${what}${where}`
 }

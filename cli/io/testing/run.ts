@@ -2,7 +2,7 @@
 import { equal, match } from 'node:assert/strict'
 import { Readable, Writable } from 'node:stream'
 import type { ConnectOptions } from '../../../client/io/index.ts'
-import { Session } from '../session.ts'
+import { CliSession } from '../session.ts'
 import { runShell } from '../shell.ts'
 import { Terminal } from '../terminal.ts'
 
@@ -21,7 +21,7 @@ interface Knobs {
   readonly isNamed?: boolean
   readonly options?: ConnectOptions
   /** Answers questions in place of a user. */
-  readonly confirm?: Session['confirm']
+  readonly confirm?: CliSession['confirm']
 }
 
 /** Sends lines to a shell, and then ends its input. */
@@ -44,7 +44,7 @@ export async function typed(
   })
   const terminal = new Terminal(into('out'), into('err'))
   const settings = { server, isNamed, options: { sessionTimeoutMs: 10_000, ...options } }
-  const session = new Session({ settings, terminal, version: '1', isClassic, isJson })
+  const session = new CliSession({ settings, terminal, version: '1', isClassic, isJson })
   if (confirm !== undefined) session.confirm = confirm
   const streams = { input: Readable.from(lines.map(line => `${line}\n`)), output: new Writable() }
   try {

@@ -2,7 +2,7 @@
 import { EventEmitter, once } from 'node:events'
 import { PassThrough, Writable } from 'node:stream'
 import { stripVTControlCharacters } from 'node:util'
-import { Session } from '../session.ts'
+import { CliSession } from '../session.ts'
 import { runShell } from '../shell.ts'
 import { Terminal } from '../terminal.ts'
 
@@ -11,7 +11,7 @@ const WAIT_MS = 30_000
 export class User {
   readonly #input = Object.assign(new PassThrough(), { isTTY: true })
   readonly #printed = new EventEmitter()
-  readonly #session: Session
+  readonly #session: CliSession
   readonly #exitCode: Promise<number>
   #unread = ''
 
@@ -25,7 +25,7 @@ export class User {
     const terminal = new Terminal(output, output)
     const settings = { server, options: {} }
     const knobs = { isClassic: false, isJson: false, isInteractive: true }
-    this.#session = new Session({ settings, terminal, version: '1', ...knobs })
+    this.#session = new CliSession({ settings, terminal, version: '1', ...knobs })
     this.#exitCode = runShell(this.#session, terminal, { input: this.#input, output }, historyFile)
   }
 

@@ -15,7 +15,7 @@ import {
   Semaphore,
   type ZkClient,
 } from '../index.ts'
-import { askWord } from '../sockets.ts'
+import { askFourLetterWord } from '../sockets.ts'
 import { fails, type Scenes, type Stage } from './stage.ts'
 
 async function namesOf(zk: ZkClient, path: string): Promise<readonly string[]> {
@@ -32,7 +32,7 @@ async function watched(zk: ZkClient, root: string): Promise<readonly string[]> {
   for (let i = 0; i < 3; i++) await zk.sync()
   const [host = '', port] = (zk.server ?? '').split(':')
   const place = { host, address: host, port: Number(port), name: host }
-  const { text } = await askWord(place, 'wchp', undefined)
+  const { text } = await askFourLetterWord(place, 'wchp', undefined)
   assert.doesNotMatch(text, /whitelist/)
   return text.split('\n').filter(line => line === root || line.startsWith(`${root}/`))
 }

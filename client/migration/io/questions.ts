@@ -1,7 +1,7 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
-import { messageOf } from '../../../lib/base/error-message.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
@@ -9,10 +9,15 @@ import { saysNotServing, srvrField, srvrMode } from '../../../lib/wire/srvr.ts'
 import type { ZkClient } from '../../client.ts'
 import { ZkError } from '../../errors.ts'
 import type { ConnectOptions } from '../../io/connect.ts'
-import { inSession } from '../../io/short-session.ts'
-import { askWord, type TlsOptions } from '../../io/sockets.ts'
-import type { OldQuestions, OldSettings, OldState, QueryFailure } from '../old-ensemble.ts'
-import { fromProperties, fromZooCfg } from '../settings.ts'
+import { runInShortSession } from '../../io/short-session.ts'
+import { askFourLetterWord, type TlsOptions } from '../../io/sockets.ts'
+import type {
+  OldMemberQueries,
+  OldMemberState,
+  OldSettings,
+  QueryFailure,
+} from '../old-ensemble.ts'
+import { settingsFromProperties, settingsFromZooCfg } from '../settings.ts'
 
 /**
  * How long to wait for an answer. Opening a session with TLS and SASL takes many round trips and a
@@ -32,12 +37,12 @@ const NO_VERSION = 0x7fff_fffe
 /** The znode below which pravega's operator stores the size of the ensemble. */
 const PRAVEGA_PATH = '/zookeeper-operator'
 
-export function oldQuestions(options: ConnectOptions): OldQuestions {
+export function oldMemberQueries(options: ConnectOptions): OldMemberQueries {
   const tls = typeof options.tls === 'object' ? options.tls : undefined
   return {
     state: place => askState(place, tls).catch(failureOf),
     session: place =>
-      atOldMember(place, options, ANSWER_MS, async (zk, signal) => {
+      runInOldMemberSession(place, options, ANSWER_MS, async (zk, signal) => {
         // Before ZooKeeper 3.5, /zookeeper/config does not exist.
         const hasConfig = (await zk.exists(CONFIG_PATH, { signal })) !== undefined
         const config = hasConfig ? (await zk.getConfig({ signal })).text : ''
@@ -45,8 +50,8 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
       }).catch(failureOf),
     settings: async (place, adminPort) => {
       const [own, skipsAcl, admin, conf] = await Promise.all([
-        atOldMember(place, options, ANSWER_MS, askPermission).catch(() => ({})),
-        atOldMember(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
+        runInOldMemberSession(place, options, ANSWER_MS, askPermission).catch(() => ({})),
+        runInOldMemberSession(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
         askKeys({ host: place.host, port: adminPort }),
         word(place, 'conf', tls),
       ])
@@ -63,17 +68,21 @@ export function oldQuestions(options: ConnectOptions): OldQuestions {
 }
 
 function failureOf(error: unknown): QueryFailure {
-  return { failure: messageOf(error) }
+  return { failure: errorMessageOf(error) }
 }
 
-function word(place: HostPort, text: string, tls?: TlsOptions): ReturnType<typeof askWord> {
-  return askWord({ ...place, address: place.host, name: printHostPort(place) }, text, tls)
+function word(
+  place: HostPort,
+  text: string,
+  tls?: TlsOptions,
+): ReturnType<typeof askFourLetterWord> {
+  return askFourLetterWord({ ...place, address: place.host, name: printHostPort(place) }, text, tls)
 }
 
 async function askState(
   place: HostPort,
   tls: TlsOptions | undefined,
-): Promise<OldState | QueryFailure> {
+): Promise<OldMemberState | QueryFailure> {
   const first = await word(place, 'srvr', tls)
   // If a query over TLS got no answer, try once more, because a JVM's first TLS handshake is slow.
   const { text, reason } = first.text === '' && tls ? await word(place, 'srvr', tls) : first
@@ -95,7 +104,7 @@ async function askState(
  * Runs `work` in a session with a member of the old ensemble. Afterwards it waits until the session
  * has closed. Otherwise the session's connection would be counted among that member's clients.
  */
-export function atOldMember<T>(
+export function runInOldMemberSession<T>(
   place: HostPort,
   options: ConnectOptions,
   limitMs: number,
@@ -103,7 +112,7 @@ export function atOldMember<T>(
 ): Promise<T> {
   const times = { sessionTimeoutMs: LONG_SESSION_MS, connectTimeoutMs: ANSWER_MS }
   const limited = (zk: ZkClient): Promise<T> => work(zk, AbortSignal.timeout(limitMs))
-  return inSession(place, { ...options, ...times, readOnly: false }, limited, ANSWER_MS)
+  return runInShortSession(place, { ...options, ...times, readOnly: false }, limited, ANSWER_MS)
 }
 
 async function askPermission(zk: ZkClient, signal: AbortSignal): Promise<OldSettings> {
@@ -140,7 +149,7 @@ async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolea
 async function askKeys(admin: HostPort): Promise<OldSettings> {
   const [file, properties, configuration] = await Promise.all(
     ['initial_configuration', 'system_properties', 'configuration'].map(command =>
-      askAdmin(printHostPort(admin), command, ANSWER_MS),
+      askAdminServer(printHostPort(admin), command, ANSWER_MS),
     ),
   )
   if (!file || !properties || !configuration) return {}
@@ -149,7 +158,10 @@ async function askKeys(admin: HostPort): Promise<OldSettings> {
   const flags = Object.entries(properties).map(
     ([name, value]) => [name, String(value).trim()] as const,
   )
-  const keys = new Map([...fromZooCfg(hasAllKeys ? linesOf(text) : []), ...fromProperties(flags)])
+  const keys = new Map([
+    ...settingsFromZooCfg(hasAllKeys ? linesOf(text) : []),
+    ...settingsFromProperties(flags),
+  ])
   const limits = Object.entries(LIMITS).flatMap(([key, field]) => {
     const value = configuration[field]
     return typeof value === 'number' ? [[key, String(value)] as const] : []

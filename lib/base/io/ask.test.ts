@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { askJson, askPlainWord } from './ask.ts'
+import { askJson, askPlainFourLetterWord } from './ask.ts'
 
 const HOST = '127.0.0.1'
 const LONG_MS = 30_000
@@ -25,12 +25,12 @@ void test('the answer to a word says whether it is whole', async t => {
   })
   const port = await portOf(t, server)
   const whole = { text: 'imok', wasConnected: true, end: 'closed' }
-  assert.deepEqual(await askPlainWord(HOST, port, 'ruok', LONG_MS), whole)
-  assert.equal((await askPlainWord(HOST, port, 'dump', LONG_MS)).end, 'cut off')
-  assert.equal((await askPlainWord(HOST, port, 'mute', 1)).end, 'cut off')
+  assert.deepEqual(await askPlainFourLetterWord(HOST, port, 'ruok', LONG_MS), whole)
+  assert.equal((await askPlainFourLetterWord(HOST, port, 'dump', LONG_MS)).end, 'cut off')
+  assert.equal((await askPlainFourLetterWord(HOST, port, 'mute', 1)).end, 'cut off')
   server.close()
   const refused = { text: '', wasConnected: false, end: 'failed' }
-  assert.deepEqual(await askPlainWord(HOST, port, 'ruok', LONG_MS), refused)
+  assert.deepEqual(await askPlainFourLetterWord(HOST, port, 'ruok', LONG_MS), refused)
 })
 
 void test('only a JSON object within the limits is an answer, and no redirect is followed', async t => {

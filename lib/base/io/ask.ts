@@ -6,7 +6,7 @@
 import type { IncomingMessage } from 'node:http'
 import { connect, type Socket } from 'node:net'
 
-export const ADMIN_MS = 2000
+export const ADMIN_TIMEOUT_MS = 2000
 const ANSWER_MAX_BYTES = 4 << 20
 const SHED_MS = 10_000
 
@@ -42,10 +42,10 @@ export function readAnswer(socket: Socket, limitMs: number): Promise<Answer> {
 }
 
 /**
- * Sends a four-letter word without TLS. The client's `askWord` supports TLS, and explains failures
- * to users.
+ * Sends a four-letter word without TLS. The client's `askFourLetterWord` supports TLS, and explains
+ * failures to users.
  */
-export function askPlainWord(
+export function askPlainFourLetterWord(
   host: string,
   port: number,
   word: string,
@@ -96,10 +96,10 @@ export function commandUrl(admin: string, command: string): string {
  * Runs an AdminServer command. Returns undefined if there is no AdminServer, or it can't be reached
  * from here.
  */
-export function askAdmin(
+export function askAdminServer(
   admin: string,
   command: string,
-  limitMs: number = ADMIN_MS,
+  limitMs: number = ADMIN_TIMEOUT_MS,
 ): ReturnType<typeof askJson> {
   return askJson(commandUrl(admin, command), limitMs)
 }
@@ -125,7 +125,7 @@ export async function askJson(
  * Calls `shed_connections` of the AdminServer at `host:port`. Returns the number of closed
  * connections, or the reason of a failure. Never rejects.
  */
-export async function askToShed(
+export async function askToShedClients(
   admin: string,
   auth: string,
   body: Readonly<Record<string, unknown>>,

@@ -8,7 +8,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 
 /** A position in a script. Lines and columns count from 0. */
-export interface Position {
+export interface ScriptPosition {
   readonly url: string
   readonly line: number
   readonly column: number
@@ -18,10 +18,15 @@ export interface Position {
  * The table of a script is in a file with this suffix. It has the number of rows, the sorted rows,
  * and the names of the sources, one on each line. All numbers have 32 bits, and are little-endian.
  */
-export const TABLE_SUFFIX = '.lines'
+export const LINE_TABLE_SUFFIX = '.lines'
 
 /** A row says where in the script a piece of a source line begins. */
-export type Row = readonly [line: number, column: number, source: number, sourceLine: number]
+export type LineTableRow = readonly [
+  line: number,
+  column: number,
+  source: number,
+  sourceLine: number,
+]
 const ROW_BYTES = 16
 
 const FRAME = /((?:file:\/\/|\/)[^\n()]*?\.[cm]?js):(\d+):(\d+)/g
@@ -45,12 +50,14 @@ export function withSourceLines(stack: string): string {
  * Finds the source line of each position that has one. Its `url` is a path in the repository, such
  * as `node/zab/peer.ts`, and its column is 0.
  */
-export function sourcePositions(positions: readonly Position[]): ReadonlyMap<Position, Position> {
-  const found = new Map<Position, Position>()
+export function sourcePositions(
+  positions: readonly ScriptPosition[],
+): ReadonlyMap<ScriptPosition, ScriptPosition> {
+  const found = new Map<ScriptPosition, ScriptPosition>()
   for (const url of new Set(positions.map(each => each.url))) {
     let file: number | undefined
     try {
-      file = openSync((url.startsWith('file:') ? fileURLToPath(url) : url) + TABLE_SUFFIX, 'r')
+      file = openSync((url.startsWith('file:') ? fileURLToPath(url) : url) + LINE_TABLE_SUFFIX, 'r')
       const find = finderOf(file)
       for (const position of positions.filter(each => each.url === url)) {
         const source = find(position)
@@ -65,7 +72,7 @@ export function sourcePositions(positions: readonly Position[]): ReadonlyMap<Pos
   return found
 }
 
-function finderOf(file: number): (position: Position) => Position | undefined {
+function finderOf(file: number): (position: ScriptPosition) => ScriptPosition | undefined {
   const read = (into: Buffer, at: number): Buffer =>
     into.subarray(0, readSync(file, into, 0, into.length, at))
   const rows = read(Buffer.alloc(4), 0).readUInt32LE()
@@ -73,7 +80,7 @@ function finderOf(file: number): (position: Position) => Position | undefined {
   const sources = String(read(Buffer.alloc(fstatSync(file).size - namesAt), namesAt)).split('\n')
   const row = Buffer.alloc(ROW_BYTES)
   return ({ line, column }) => {
-    let source: Position | undefined
+    let source: ScriptPosition | undefined
     for (let [low, high] = [0, rows]; low < high; ) {
       const middle = (low + high) >>> 1
       readSync(file, row, 0, ROW_BYTES, 4 + middle * ROW_BYTES)

@@ -4,12 +4,12 @@
  */
 import { withoutKeyVersion } from '../key-version.ts'
 import {
-  type Acceptor,
+  type GssAcceptor,
   KerberosError,
   type KerberosService,
   type SecurityContext,
 } from '../ports.ts'
-import { library, type Out, type Pointer } from './library.ts'
+import { loadGssLibrary, type OutputParameter, type Pointer } from './library.ts'
 
 /**
  * The OID of the Kerberos mechanism, 1.2.840.113554.1.2.2, and that of its name type (RFC 1964).
@@ -46,12 +46,12 @@ function storeOf(store: Store): object {
 
 function withName<T>(principal: string | undefined, use: (name: Pointer) => T): T {
   if (principal === undefined) return use(null)
-  const name: Out<Pointer> = [null]
-  library().call('gss_import_name', input(Buffer.from(principal)), PRINCIPAL_NAME, name)
+  const name: OutputParameter<Pointer> = [null]
+  loadGssLibrary().call('gss_import_name', input(Buffer.from(principal)), PRINCIPAL_NAME, name)
   try {
     return use(name[0])
   } finally {
-    library().call('gss_release_name', name)
+    loadGssLibrary().call('gss_release_name', name)
   }
 }
 
@@ -59,9 +59,9 @@ function withName<T>(principal: string | undefined, use: (name: Pointer) => T): 
  * Calls `make` to let the library create a name, and returns that name as text, or '' if none was
  * created.
  */
-function nameFrom(make: (name: Out<Pointer>) => void): string {
-  const gss = library()
-  const name: Out<Pointer> = [null]
+function nameFrom(make: (name: OutputParameter<Pointer>) => void): string {
+  const gss = loadGssLibrary()
+  const name: OutputParameter<Pointer> = [null]
   try {
     make(name)
     if (name[0] === null) return ''
@@ -72,30 +72,30 @@ function nameFrom(make: (name: Out<Pointer>) => void): string {
 }
 
 /** Adds the default realm to a principal that has none. */
-export function withRealm(principal: string): string {
+export function withDefaultRealm(principal: string): string {
   return withName(principal, name => {
-    return nameFrom(full => library().call('gss_canonicalize_name', name, KERBEROS, full))
+    return nameFrom(full => loadGssLibrary().call('gss_canonicalize_name', name, KERBEROS, full))
   })
 }
 
 function acquire(usage: number, principal: string | undefined, store: Store): Pointer {
-  const credential: Out<Pointer> = [null]
+  const credential: OutputParameter<Pointer> = [null]
   withName(principal, name => {
     const rest = [ONLY_KERBEROS, usage, storeOf(store), credential, null, null]
-    library().call('gss_acquire_cred_from', name, 0, ...rest)
+    loadGssLibrary().call('gss_acquire_cred_from', name, 0, ...rest)
   })
   return credential[0]
 }
 
 /** Pointers to the objects in the Kerberos library that belong to one security context. */
 interface Handles {
-  readonly context: Out<Pointer>
-  readonly credential: Out<Pointer>
+  readonly context: OutputParameter<Pointer>
+  readonly credential: OutputParameter<Pointer>
 }
 
 function release({ context, credential }: Handles): void {
-  if (context[0] !== null) library().call('gss_delete_sec_context', context, null)
-  if (credential[0] !== null) library().call('gss_release_cred', credential)
+  if (context[0] !== null) loadGssLibrary().call('gss_delete_sec_context', context, null)
+  if (credential[0] !== null) loadGssLibrary().call('gss_release_cred', credential)
 }
 
 /**
@@ -115,12 +115,12 @@ abstract class Context implements SecurityContext {
   abstract step(token: Uint8Array): Uint8Array
 
   wrap(bytes: Uint8Array): Uint8Array {
-    const [gss, [context]] = [library(), this.handles.context]
+    const [gss, [context]] = [loadGssLibrary(), this.handles.context]
     return gss.bytesOf(token => gss.call('gss_wrap', context, 0, 0, input(bytes), null, token))
   }
 
   unwrap(token: Uint8Array): Uint8Array {
-    const [gss, [context]] = [library(), this.handles.context]
+    const [gss, [context]] = [loadGssLibrary(), this.handles.context]
     return gss.bytesOf(bytes => gss.call('gss_unwrap', context, input(token), bytes, null, null))
   }
 
@@ -161,7 +161,7 @@ class ServerContext extends Context {
   }
 
   #accept(token: Uint8Array): Uint8Array {
-    const gss = library()
+    const gss = loadGssLibrary()
     const start = [this.handles.context, this.#keys, input(token), null]
     const proof = gss.bytesOf(output => {
       this.client = nameFrom(client => {
@@ -179,14 +179,14 @@ class ServerContext extends Context {
  * Opens the keys of a service. Fails if the keytab has no key for the principal. Each log-in reads
  * the keytab again.
  */
-export function openAcceptor({ principal, keytab }: KerberosService): Acceptor {
+export function openAcceptor({ principal, keytab }: KerberosService): GssAcceptor {
   const keys = acquire(ACCEPT, principal, { keytab: `FILE:${keytab}` })
   return { defaultRealm: defaultRealm(), begin: () => new ServerContext(keys) }
 }
 
 function defaultRealm(): string {
   try {
-    return withRealm('any').slice('any@'.length)
+    return withDefaultRealm('any').slice('any@'.length)
   } catch (error) {
     if (!(error instanceof KerberosError)) throw error
     return ''
@@ -210,7 +210,7 @@ export class ClientContext extends Context {
 
   constructor(tickets: PackedTickets, service: string) {
     super()
-    const [gss, { credential }] = [library(), this.handles]
+    const [gss, { credential }] = [loadGssLibrary(), this.handles]
     this.#service = service
     gss.call('gss_import_cred', input(Buffer.from(tickets, 'base64')), credential)
     this.client = nameFrom(own =>
@@ -219,8 +219,8 @@ export class ClientContext extends Context {
   }
 
   step(token: Uint8Array): Uint8Array {
-    const [gss, { context, credential }] = [library(), this.handles]
-    const seconds: Out<number> = [0]
+    const [gss, { context, credential }] = [loadGssLibrary(), this.handles]
+    const seconds: OutputParameter<number> = [0]
     const answer = withName(this.#service, service => {
       const start = [credential[0], context, service, KERBEROS, FLAGS, 0, null, input(token), null]
       return gss.bytesOf(output =>
@@ -241,7 +241,7 @@ export class ClientContext extends Context {
 }
 
 function pack(credential: Pointer): PackedTickets {
-  const gss = library()
+  const gss = loadGssLibrary()
   return gss.bytesOf(bytes => gss.call('gss_export_cred', credential, bytes)).toString('base64')
 }
 
@@ -256,6 +256,6 @@ export function logIn(principal: string | undefined, store: Store): PackedTicket
   // include the tickets in its output.
   const ccache = 'MEMORY:copy'
   const copy = [found, INITIATE, KERBEROS, 1, 0, storeOf({ ccache }), null, null]
-  library().call('gss_store_cred_into', ...copy)
+  loadGssLibrary().call('gss_store_cred_into', ...copy)
   return pack(acquire(INITIATE, undefined, { ccache }))
 }

@@ -1,7 +1,7 @@
 /** Loads MIT's Kerberos library, and declares its C functions (decision 13; RFC 2744). */
 import nodeModule from 'node:module'
 import { join } from 'node:path'
-import { messageOf } from '../../base/error-message.ts'
+import { errorMessageOf } from '../../base/error-message.ts'
 import { KerberosError } from '../ports.ts'
 
 const LIBRARY = 'libgssapi_krb5.so.2'
@@ -9,7 +9,7 @@ const LIBRARY = 'libgssapi_krb5.so.2'
 /** An address in the library's memory. */
 export type Pointer = bigint | null
 /** An output parameter of a C function. */
-export type Out<T> = [T]
+export type OutputParameter<T> = [T]
 
 /** A gss_buffer_desc that the library fills. The caller must release it. */
 export interface OutputBuffer {
@@ -123,7 +123,7 @@ const ERROR_SHIFT = 16
 const MAJOR_STATUS = 1
 const MINOR_STATUS = 2
 
-export class Library {
+export class GssLibrary {
   readonly #koffi: Koffi
   readonly #functions: Readonly<Record<FunctionName, CFunction>>
   readonly #initContext: CFunction
@@ -152,7 +152,7 @@ export class Library {
    * message.
    */
   call(name: FunctionName, ...args: readonly unknown[]): void {
-    const minor: Out<number> = [0]
+    const minor: OutputParameter<number> = [0]
     const major = this.#functions[name](minor, ...args)
     if (major >>> ERROR_SHIFT === 0) return
     // Prefer the text of the minor status, which names the cause. The major status usually says
@@ -182,7 +182,7 @@ export class Library {
    * and leaks memory, so only ticket-process.ts may call it.
    */
   realmOfHost(host: string): string {
-    const [context, realms]: [Out<Pointer>, Out<Pointer>] = [[null], [null]]
+    const [context, realms]: [OutputParameter<Pointer>, OutputParameter<Pointer>] = [[null], [null]]
     if (this.#initContext(context) !== 0) return ''
     if (this.#hostRealm(context[0], host, realms) !== 0) return ''
     return (this.#koffi.decode(realms[0], 'str') as string | null) ?? ''
@@ -194,14 +194,14 @@ export class Library {
   }
 }
 
-let loaded: Library | undefined
+let loaded: GssLibrary | undefined
 
 /**
  * Loads the library at the first call. If a package is missing, throws a KerberosError that names
  * it.
  */
-export function library(): Library {
-  return (loaded ??= new Library())
+export function loadGssLibrary(): GssLibrary {
+  return (loaded ??= new GssLibrary())
 }
 
 /**
@@ -229,5 +229,5 @@ function loadFile(koffi: Koffi): ReturnType<Koffi['load']> {
 }
 
 function causeOf(error: unknown): string {
-  return messageOf(error).split('\n')[0] ?? ''
+  return errorMessageOf(error).split('\n')[0] ?? ''
 }

@@ -5,8 +5,8 @@
  * TicketResponse, both as JSON.
  */
 import { KerberosError, type KerberosLogin } from '../ports.ts'
-import { ClientContext, logIn, openAcceptor, type PackedTickets, withRealm } from './gss.ts'
-import { library } from './library.ts'
+import { ClientContext, logIn, openAcceptor, type PackedTickets, withDefaultRealm } from './gss.ts'
+import { loadGssLibrary } from './library.ts'
 import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts'
 
 function firstTicket({ principal, keytab, ticketCache }: KerberosLogin): PackedTickets {
@@ -25,8 +25,8 @@ function firstTicket({ principal, keytab, ticketCache }: KerberosLogin): PackedT
  */
 function fullName(service: string): string {
   const host = /^[^/@]*\/([^/@]+)$/.exec(service)?.[1]
-  const realm = host === undefined ? '' : library().realmOfHost(host)
-  return withRealm(realm === '' ? service : `${service}@${realm}`)
+  const realm = host === undefined ? '' : loadGssLibrary().realmOfHost(host)
+  return withDefaultRealm(realm === '' ? service : `${service}@${realm}`)
 }
 
 function ticketFor(first: PackedTickets, service: string): Ticket {

@@ -8,9 +8,9 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { backoffMs } from '../../base/backoff.ts'
 import { KerberosError, type KerberosLogin } from '../ports.ts'
-import { GssapiClient, type Opening } from '../sasl-gssapi.ts'
+import { GssapiClient, type GssapiClientStart } from '../sasl-gssapi.ts'
 import { ClientContext } from './gss.ts'
-import { library } from './library.ts'
+import { loadGssLibrary } from './library.ts'
 import type { Ticket, TicketRequest, TicketResponse } from './ticket-messages.ts'
 
 /**
@@ -83,14 +83,14 @@ class Entry {
  */
 export type TicketReport = (services: readonly string[], failure: string | undefined) => void
 
-export class Tickets {
+export class TicketCache {
   readonly #login: KerberosLogin
   readonly #report: TicketReport
   readonly #entries = new Map<string, Entry>()
 
   /** Throws KerberosError if the library is missing. */
   constructor(login: KerberosLogin, report: TicketReport = () => {}) {
-    library()
+    loadGssLibrary()
     this.#login = login
     this.#report = report
   }
@@ -116,7 +116,7 @@ export class Tickets {
    * Begins a log-in. Waits for the KDC only if there is no valid ticket. Rejects with
    * KerberosError.
    */
-  async open(service: string): Promise<Opening> {
+  async open(service: string): Promise<GssapiClientStart> {
     const entry = this.#entryOf(service)
     this.renew([service])
     if (entry.valid === undefined) await entry.attempt

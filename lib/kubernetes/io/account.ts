@@ -20,7 +20,7 @@ export interface KubeAccount {
   readonly credentials: () => Promise<RequestOptions>
 }
 
-export const POD_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
+export const SERVICE_ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 /**
  * Kubernetes renews a pod's token long before it expires, so reading the file this
@@ -34,7 +34,7 @@ type Environment = Readonly<Record<string, string | undefined>>
 export async function findAccount(
   env: Environment,
   nowMs: () => number,
-  folder: string = POD_ACCOUNT,
+  folder: string = SERVICE_ACCOUNT_DIR,
 ): Promise<KubeAccount> {
   return podAccount(env, nowMs, folder) ?? (await configuredAccount(env))
 }
@@ -160,7 +160,7 @@ class ProxyAgents {
   /** The agent that connects through the proxy. Undefined if there is no proxy. */
   async agentFor(options: RequestOptions): Promise<Agent | undefined> {
     if (this.#proxyUrl === undefined) return undefined
-    const identity = identityOf(options)
+    const identity = connectionIdentityOf(options)
     if (this.#agent !== undefined && identity === this.#identity) return this.#agent
     const config = new this.#library()
     const { ca, cert, key, servername, rejectUnauthorized } = options
@@ -193,7 +193,7 @@ function inBase64(pem: unknown): string {
 }
 
 /** The options that a connection depends on. When they change, new connections are made. */
-export function identityOf(options: RequestOptions): string {
+export function connectionIdentityOf(options: RequestOptions): string {
   const { ca, cert, key, servername, rejectUnauthorized } = options
   return JSON.stringify([ca, cert, key, servername, rejectUnauthorized].map(String))
 }

@@ -2,12 +2,12 @@
 import type { Agent as HttpAgent, IncomingMessage, OutgoingHttpHeaders } from 'node:http'
 import type { Agent, RequestOptions } from 'node:https'
 import { setTimeout as pause } from 'node:timers/promises'
-import { defined } from '../../base/defined.ts'
+import { omitUndefined } from '../../base/defined.ts'
 import { http, https } from '../../base/io/builtin-http.ts'
 import { withResolver } from '../../base/node-20.ts'
-import { errorOf, type KubeAnswer, KubeError } from '../errors.ts'
-import { identityOf, type KubeAccount } from './account.ts'
-import { pauseAfter, pauseAskedFor, RETRIES_MAX } from './retry.ts'
+import { type KubeAnswer, KubeError, kubeErrorOf } from '../errors.ts'
+import { connectionIdentityOf, type KubeAccount } from './account.ts'
+import { RETRIES_MAX, requestedRetryDelayMs, retryDelayMs } from './retry.ts'
 
 /**
  * The connection limit for ordinary calls. Watches don't share these connections, which they would
@@ -61,7 +61,7 @@ export class ApiServer {
   async stream(path: string, timeoutMs: number, signal: AbortSignal): Promise<IncomingMessage> {
     const response = await this.#send({ method: 'GET', path, timeoutMs, signal })
     if (response.statusCode === 200) return response
-    throw errorOf({ status: response.statusCode ?? 0, body: await textOf(response) })
+    throw kubeErrorOf({ status: response.statusCode ?? 0, body: await textOf(response) })
   }
 
   /** Rejects with KubeError unless the status is 2xx. */
@@ -78,7 +78,7 @@ export class ApiServer {
     }
     this.hasAnswered ||= answer.status < 500
     if (answer.status >= 200 && answer.status < 300) return answer
-    throw errorOf(answer)
+    throw kubeErrorOf(answer)
   }
 
   /**
@@ -122,13 +122,13 @@ export class ApiServer {
     }
     const { promise, resolve } = withResolver<Outcome>()
     const send = this.#account.server.protocol === 'http:' ? http.request : https.request
-    const request = send({ ...options, headers, ...defined({ signal }) }, response => {
+    const request = send({ ...options, headers, ...omitUndefined({ signal }) }, response => {
       const retryAfter = response.headers['retry-after']
-      resolve({ response, pauseMs: pauseAskedFor(response.statusCode ?? 0, retryAfter) })
+      resolve({ response, pauseMs: requestedRetryDelayMs(response.statusCode ?? 0, retryAfter) })
     })
     request.on('error', error => {
       const isReused = request.reusedSocket
-      resolve({ error, pauseMs: pauseAfter({ method, error, isReused }) })
+      resolve({ error, pauseMs: retryDelayMs({ method, error, isReused }) })
     })
     request.on('timeout', () => request.destroy(new Error(`no answer within ${timeoutMs} ms`)))
     request.end(text)
@@ -154,7 +154,7 @@ export class ApiServer {
 
   /** Returns the agent that all calls share, so that connections are reused. */
   #agentFor(options: RequestOptions): Agent | HttpAgent {
-    const identity = identityOf(options)
+    const identity = connectionIdentityOf(options)
     if (this.#agent === undefined || identity !== this.#identity) {
       // Calls that are using the old agent can still finish.
       this.#agent = this.#newAgent(options)
@@ -166,7 +166,7 @@ export class ApiServer {
   #newAgent({ ca, cert, key, servername, rejectUnauthorized }: RequestOptions): Agent | HttpAgent {
     const keepAlive = { keepAlive: true, maxSockets: SOCKETS_MAX }
     if (this.#account.server.protocol === 'http:') return new http.Agent(keepAlive)
-    const tls = defined({ ca, cert, key, servername, rejectUnauthorized })
+    const tls = omitUndefined({ ca, cert, key, servername, rejectUnauthorized })
     return new https.Agent({ ...keepAlive, ...tls })
   }
 }

@@ -19,13 +19,16 @@ const RESET_PAUSE_MS = 1000
 const RESETS: readonly (string | undefined)[] = ['ECONNRESET', 'EPIPE']
 
 /** Returns the pause that an overloaded API server asks for, or undefined if it asks for none. */
-export function pauseAskedFor(status: number, retryAfter: string | undefined): number | undefined {
+export function requestedRetryDelayMs(
+  status: number,
+  retryAfter: string | undefined,
+): number | undefined {
   if (status !== 429 && status < 500) return undefined
   return /^\d{1,6}$/.test(retryAfter ?? '') ? Number(retryAfter) * 1000 : undefined
 }
 
 /** Returns how long to wait before a retry, or undefined if the call must fail. */
-export function pauseAfter({ method, error, isReused }: Failure): number | undefined {
+export function retryDelayMs({ method, error, isReused }: Failure): number | undefined {
   if (!RESETS.includes(error.code)) return undefined
   if (isReused) return 0
   // Retry only reads, because any other call may already have been executed.

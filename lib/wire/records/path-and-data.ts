@@ -1,6 +1,6 @@
 import type { Reader } from '../reader.ts'
 import { decodeUtf8 } from '../utf8.ts'
-import { bytesIn } from '../views.ts'
+import { bytesInRange } from '../views.ts'
 import { RecordWriter, type Writer } from '../writer.ts'
 
 const EMPTY: Uint8Array = new Uint8Array(0)
@@ -52,7 +52,7 @@ export class PathAndData {
   get data(): Uint8Array | null {
     const { view, dataStart, dataLength } = this
     if (dataLength <= 0) return dataLength < 0 ? null : EMPTY
-    return bytesIn(view, dataStart, dataLength)
+    return bytesInRange(view, dataStart, dataLength)
   }
 
   write(writer: Writer): Writer {

@@ -83,7 +83,7 @@ export interface PingNotes {
   readonly notices?: number
   /**
    * From a learner: marks a PING that the learner sends on its own initiative, rather than as a
-   * reply. The value is a `Notice`.
+   * reply. The value is a `PingNotice`.
    */
   readonly notice?: number
   /** From a learner: the epoch of the last leader that sent it the note `other-leases`. */
@@ -112,7 +112,7 @@ export interface PingNotes {
   readonly stuck?: number
 }
 
-export const Notice = { leaseReturned: 1, observerJoined: 2 } as const
+export const PingNotice = { leaseReturned: 1, observerJoined: 2 } as const
 
 /** Whether each note is a single number or a list. A list is sent as one note per number. */
 const KINDS: Readonly<Record<string, 'number' | 'list'>> = {
@@ -157,7 +157,7 @@ export function encodePingNotes(notes: PingNotes): Id[] {
 }
 
 /** Returns the packet with these notes appended. */
-export function withNotes(packet: QuorumPacket, notes: PingNotes): QuorumPacket {
+export function withPingNotes(packet: QuorumPacket, notes: PingNotes): QuorumPacket {
   return { ...packet, authinfo: [...(packet.authinfo ?? []), ...encodePingNotes(notes)] }
 }
 

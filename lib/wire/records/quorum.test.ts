@@ -13,7 +13,7 @@ import {
   encodeLearnerInfo,
   encodeQuorumPacket,
   encodeRevalidate,
-  encodeTouches,
+  encodeSessionTouches,
   isLowOnSpace,
   LOW_DISK_SPACE,
   PacketType,
@@ -24,7 +24,7 @@ import {
   readLearnerInfo,
   readQuorumAuthPacket,
   readRevalidate,
-  readTouches,
+  readSessionTouches,
   writeQuorumAuthPacket,
   writeQuorumPacket,
 } from './quorum.ts'
@@ -232,7 +232,8 @@ test('session touches and REVALIDATE in a capture of an observer', () => {
   })
   const pings = packets.filter(packet => packetName(packet.type) === 'PING')
   assert.ok(pings.some(ping => ping.data!.length === 12))
-  for (const ping of pings) assert.deepEqual(encodeTouches(readTouches(ping.data!)), ping.data)
+  for (const ping of pings)
+    assert.deepEqual(encodeSessionTouches(readSessionTouches(ping.data!)), ping.data)
 })
 
 test('initial messages of every election capture, in any split', () => {
@@ -281,7 +282,7 @@ test('the SASL preamble of both captures', () => {
 })
 
 test('a PING reply reports a nearly full disk together with the sessions', () => {
-  const touches = encodeTouches([{ session: sessionId(7n), timeoutMs: 4000 }])
+  const touches = encodeSessionTouches([{ session: sessionId(7n), timeoutMs: 4000 }])
   for (const authinfo of [null, [], [{ scheme: 'ip', id: 'short-of-room' }], LOW_DISK_SPACE]) {
     const ping = { type: PacketType.ping, zxid: zxid(5n), data: touches, authinfo }
     const read = packetsOf(decode(encodeQuorumPacket(ping), []))[0]!

@@ -128,8 +128,8 @@ interface LearnerInfo {
   /** Version of the learner's committed configuration. */
   readonly configVersion: bigint
   /**
-   * The learner's `Feature` flags. The value is 0 if the packet lacks this field, as packets from
-   * Apache members do.
+   * The learner's `ProtocolFeature` flags. The value is 0 if the packet lacks this field, as
+   * packets from Apache members do.
    */
   readonly features: number
   /** The id of the ensemble that the learner's data belongs to, or 0 if it is unknown. */
@@ -142,7 +142,7 @@ interface LearnerInfo {
  * Flags for the protocol extensions that zkcluster adds to Apache 3.9. In LearnerInfo and
  * LEADERINFO, the flags come after the fields that Apache reads, so Apache ignores them.
  */
-export const Feature = {
+export const ProtocolFeature = {
   /** The member understands HANDOVER. */
   handOver: 1,
   /** The member can read compressed snapshots. */
@@ -245,7 +245,7 @@ interface SessionTouch {
  * Decodes the data of a PING reply, which lists the sessions that were active since the previous
  * reply. Throws JuteError.
  */
-export function readTouches(data: Uint8Array): SessionTouch[] {
+export function readSessionTouches(data: Uint8Array): SessionTouch[] {
   const reader = new Reader(data)
   const touches: SessionTouch[] = []
   while (reader.remaining > 0) {
@@ -254,7 +254,7 @@ export function readTouches(data: Uint8Array): SessionTouch[] {
   return touches
 }
 
-export function encodeTouches(touches: readonly SessionTouch[]): Uint8Array {
+export function encodeSessionTouches(touches: readonly SessionTouch[]): Uint8Array {
   const writer = new Writer(touches.length * 12)
   for (const touch of touches) writer.long(touch.session).int(touch.timeoutMs)
   return writer.copy()
@@ -374,7 +374,7 @@ export function writeQuorumAuthPacket(writer: Writer, packet: QuorumAuthPacket):
 export const InitialVersion = { oneAddress: -65536n, addressList: -65535n } as const
 
 /** An observer that has no id sends this value instead. It is Java's Long.MAX_VALUE. */
-export const NAMELESS_ID = 0x7fff_ffff_ffff_ffffn
+export const ANONYMOUS_OBSERVER_ID = 0x7fff_ffff_ffff_ffffn
 
 /** Longest address string in an initial message. */
 const INITIAL_ADDRESS_MAX_BYTES = 2048
@@ -386,7 +386,7 @@ export interface InitialMessage {
    * and send no address.
    */
   readonly version: bigint
-  /** NAMELESS_ID for an observer without an id. */
+  /** ANONYMOUS_OBSERVER_ID for an observer without an id. */
   readonly serverId: bigint
   /**
    * The sender's election address, as `host:port`. With `InitialVersion.addressList`, there may be

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import { OpCode } from '../opcodes.ts'
 import { Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
-import { Feature } from './quorum.ts'
+import { ProtocolFeature } from './quorum.ts'
 import { readTxn } from './txn.ts'
-import { ancestryChecksum, checksumOf, isSameTxn, matchesAncestry } from './txn-identity.ts'
+import { ancestryChecksum, isSameTxn, matchesAncestry, txnChecksumOf } from './txn-identity.ts'
 
 const header = (type: number) => new Writer().long(1n).int(2).long(3n).long(4n).int(type)
 const withDigest = (writer: Writer) => writer.int(2).long(77n).copy()
@@ -35,14 +35,14 @@ const FORMS = {
 for (const [name, forms] of Object.entries(FORMS)) {
   test(`${name} is one transaction in all its forms`, () => {
     for (const sent of forms) {
-      const checksum = ancestryChecksum(sent, Feature.headerChecksum)
+      const checksum = ancestryChecksum(sent, ProtocolFeature.headerChecksum)
       for (const own of forms) {
         assert.ok(isSameTxn(own, sent))
-        assert.equal(matchesAncestry(own, checksum, Feature.headerChecksum), true)
-        assert.notEqual(matchesAncestry(own, checksumOf(sent), 0), false, 'of an older leader')
+        assert.equal(matchesAncestry(own, checksum, ProtocolFeature.headerChecksum), true)
+        assert.notEqual(matchesAncestry(own, txnChecksumOf(sent), 0), false, 'of an older leader')
         const later = own.with(27, 5)
         assert.ok(!isSameTxn(later, sent))
-        assert.equal(matchesAncestry(later, checksum, Feature.headerChecksum), false)
+        assert.equal(matchesAncestry(later, checksum, ProtocolFeature.headerChecksum), false)
       }
     }
   })
@@ -50,8 +50,8 @@ for (const [name, forms] of Object.entries(FORMS)) {
 
 test('checksums of whole entries still show a real difference', () => {
   for (const entry of [DELETE, CLOSE]) {
-    assert.equal(ancestryChecksum(entry, 0), checksumOf(entry))
-    assert.equal(matchesAncestry(entry, checksumOf(entry.with(27, 5)), 0), false)
+    assert.equal(ancestryChecksum(entry, 0), txnChecksumOf(entry))
+    assert.equal(matchesAncestry(entry, txnChecksumOf(entry.with(27, 5)), 0), false)
   }
   assert.ok(!isSameTxn(DELETE, withDigest(header(OpCode.delete).string('/b'))))
 })

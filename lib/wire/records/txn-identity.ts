@@ -8,7 +8,7 @@ import { ADLER_START, adler32 } from '../../base/adler32.ts'
 import { isSameBytes } from '../../base/bytes.ts'
 import { OpCode } from '../opcodes.ts'
 import { JuteError, Reader } from '../reader.ts'
-import { Feature } from './quorum.ts'
+import { ProtocolFeature } from './quorum.ts'
 import { readTxn, type Txn } from './txn.ts'
 
 const HEADER_BYTES = 32
@@ -19,7 +19,7 @@ const DIGEST_BYTES = 12
  */
 const UNSTABLE_CHARACTER = /[\ud800-\udfff\ufffd]/
 
-export function headerOf(entry: Uint8Array): Uint8Array {
+export function txnHeaderOf(entry: Uint8Array): Uint8Array {
   return entry.subarray(0, HEADER_BYTES)
 }
 
@@ -27,13 +27,13 @@ export function headerOf(entry: Uint8Array): Uint8Array {
  * Returns the Adler-32 checksum as a signed 32-bit number, which is the form that members send to
  * each other.
  */
-export function checksumOf(bytes: Uint8Array): number {
+export function txnChecksumOf(bytes: Uint8Array): number {
   return adler32(ADLER_START, bytes, 0, bytes.length) | 0
 }
 
 export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
   if (isSameBytes(a, b)) return true
-  if (!isSameBytes(headerOf(a), headerOf(b))) return false
+  if (!isSameBytes(txnHeaderOf(a), txnHeaderOf(b))) return false
   return formsOf(a) === undefined || formsOf(b) === undefined
 }
 
@@ -43,7 +43,7 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
  * depend on its encoding. Returns undefined if `entry` itself doesn't match and we can't work out
  * its other encodings.
  */
-export function matchesAnyForm(
+export function matchesAnyTxnForm(
   entry: Uint8Array,
   matches: (form: Uint8Array) => boolean,
 ): boolean | undefined {
@@ -57,11 +57,11 @@ export function matchesAnyForm(
  */
 export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
   if (entry === undefined) return 0
-  if ((features & Feature.headerChecksum) !== 0) return checksumOf(headerOf(entry))
+  if ((features & ProtocolFeature.headerChecksum) !== 0) return txnChecksumOf(txnHeaderOf(entry))
   // Send no checksum if the transaction may have other encodings that we can't work out. A learner
   // that runs an older version might have stored the transaction in such an encoding. The checksums
   // would then differ, and the learner would wrongly conclude that it has a different history.
-  return formsOf(entry) === undefined ? 0 : checksumOf(entry)
+  return formsOf(entry) === undefined ? 0 : txnChecksumOf(entry)
 }
 
 /**
@@ -74,8 +74,9 @@ export function matchesAncestry(
   features: number,
 ): boolean | undefined {
   if (entry === undefined || checksum === 0) return undefined
-  if ((features & Feature.headerChecksum) !== 0) return checksum === checksumOf(headerOf(entry))
-  return matchesAnyForm(entry, form => checksumOf(form) === checksum)
+  if ((features & ProtocolFeature.headerChecksum) !== 0)
+    return checksum === txnChecksumOf(txnHeaderOf(entry))
+  return matchesAnyTxnForm(entry, form => txnChecksumOf(form) === checksum)
 }
 
 /**
@@ -94,7 +95,7 @@ function formsOf(entry: Uint8Array): readonly Uint8Array[] | undefined {
     // A closeSession transaction ends with a list of paths and a digest. With
     // closeSessionTxn.enabled=false, Apache doesn't expect the list. It mistakes the first bytes of
     // the list for the digest, and drops the rest.
-    return [withoutDigest, headerOf(entry), entry.subarray(0, HEADER_BYTES + DIGEST_BYTES)]
+    return [withoutDigest, txnHeaderOf(entry), entry.subarray(0, HEADER_BYTES + DIGEST_BYTES)]
   }
   const isRewritten =
     body.type === OpCode.multi

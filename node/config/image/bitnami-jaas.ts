@@ -1,5 +1,5 @@
 /** The JAAS file that Bitnami's image writes from its variables. */
-import type { Findings } from '../problems.ts'
+import type { ConfigFindings } from '../problems.ts'
 import type { BitnamiVariables } from './bitnami-variables.ts'
 
 type Option = readonly [name: string, value: string]
@@ -7,7 +7,7 @@ type Option = readonly [name: string, value: string]
 const MODULE = 'org.apache.zookeeper.server.auth.DigestLoginModule'
 
 /** Builds the JAAS file. Its section `Client` is for zkCli.sh in the container. */
-export function bitnamiJaas(variables: BitnamiVariables, findings: Findings): string {
+export function bitnamiJaas(variables: BitnamiVariables, findings: ConfigFindings): string {
   const sections: string[] = []
   if (variables.flag('ZOO_ENABLE_AUTH')) {
     sections.push(section('Server', users('ZOO_SERVER', variables, findings)))
@@ -26,7 +26,11 @@ export function bitnamiJaas(variables: BitnamiVariables, findings: Findings): st
   return sections.join('')
 }
 
-function users(prefix: string, variables: BitnamiVariables, findings: Findings): readonly Option[] {
+function users(
+  prefix: string,
+  variables: BitnamiVariables,
+  findings: ConfigFindings,
+): readonly Option[] {
   const names = variables.list(`${prefix}_USERS`)
   const passwords = variables.list(`${prefix}_PASSWORDS`)
   if (names.length === 0 || names.length !== passwords.length) {

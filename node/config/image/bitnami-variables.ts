@@ -1,6 +1,6 @@
 /** Reads variables by the rules of Bitnami's image. */
 import type { ReadFile } from '../ensemble.ts'
-import { type Findings, shown } from '../problems.ts'
+import { type ConfigFindings, formatSetting } from '../problems.ts'
 import type { Environment } from './layout.ts'
 
 const KEY_PREFIX = 'ZOO_CFG_'
@@ -18,9 +18,9 @@ export class BitnamiVariables {
    */
   readonly asked: Set<string> = new Set()
   readonly #readFile: ReadFile
-  readonly #findings: Findings
+  readonly #findings: ConfigFindings
 
-  constructor(environment: Environment, readFile: ReadFile, findings: Findings) {
+  constructor(environment: Environment, readFile: ReadFile, findings: ConfigFindings) {
     this.environment = environment
     this.#readFile = readFile
     this.#findings = findings
@@ -38,7 +38,7 @@ export class BitnamiVariables {
     if (!path) return this.environment.get(name) || otherwise
     const text = this.#readFile(path)
     if (text === undefined)
-      this.#findings.problem(`${shown(fileVariable, path)}: expected a file that exists`)
+      this.#findings.problem(`${formatSetting(fileVariable, path)}: expected a file that exists`)
     return text?.replace(/(?<![\r\n])[\r\n]+$/, '') || otherwise
   }
 
@@ -50,7 +50,7 @@ export class BitnamiVariables {
     const text = this.text(name)
     if (/^(yes|true|1)$/i.test(text)) return true
     if (/^(no|false|0|off)$/i.test(text)) return false
-    if (text !== '') this.#findings.problem(`${shown(name, text)}: expected yes or no`)
+    if (text !== '') this.#findings.problem(`${formatSetting(name, text)}: expected yes or no`)
     return undefined
   }
 

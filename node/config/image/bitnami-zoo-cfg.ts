@@ -1,6 +1,6 @@
 /** The zoo.cfg that Bitnami's image writes from its variables. */
 import { PROMETHEUS_PROVIDER } from '../keys/admin.ts'
-import { type Findings, shown } from '../problems.ts'
+import { type ConfigFindings, formatSetting } from '../problems.ts'
 import { printProperty } from '../properties.ts'
 import { fitsNewestImage } from './bitnami-generation.ts'
 import { type BitnamiVariables, keyOfVariable } from './bitnami-variables.ts'
@@ -97,7 +97,7 @@ function storeRows(variable: string, key: string): readonly Row[] {
 export function bitnamiZooCfg(
   variables: BitnamiVariables,
   dataDir: string,
-  findings: Findings,
+  findings: ConfigFindings,
 ): string {
   const entries = new Map<string, string>([
     ['dataDir', dataDir],
@@ -166,7 +166,7 @@ const SERVER = /^([^=]+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/
  * Returns the `server.N` lines for ZOO_SERVERS. A list with a single entry means a standalone
  * server, which needs no such line.
  */
-function serverLines(variables: BitnamiVariables, findings: Findings): readonly Line[] {
+function serverLines(variables: BitnamiVariables, findings: ConfigFindings): readonly Line[] {
   const port = variables.text('ZOO_PORT_NUMBER', CLIENT_PORT)
   const servers = variables.list('ZOO_SERVERS')
   if (servers.length < 2) return []
@@ -175,7 +175,9 @@ function serverLines(variables: BitnamiVariables, findings: Findings): readonly 
     const [, address, id = i + 1] = SERVER.exec(entry) ?? []
     const key = `server.${id}`
     if (address === undefined) {
-      findings.problem(`${shown('ZOO_SERVERS', entry)}: expected host:port:port[:observer][::id]`)
+      findings.problem(
+        `${formatSetting('ZOO_SERVERS', entry)}: expected host:port:port[:observer][::id]`,
+      )
     } else if (lines.has(key)) {
       findings.problem(`ZOO_SERVERS has two servers with the id ${id}; expected different ids`)
     } else {

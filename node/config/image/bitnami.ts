@@ -2,13 +2,13 @@
 import { dataDirOn } from '../adopted-disk.ts'
 import type { ReadFile } from '../ensemble.ts'
 import { systemPropertiesOf } from '../jvm-flags.ts'
-import type { Findings } from '../problems.ts'
+import type { ConfigFindings } from '../problems.ts'
 import { JAAS_KEY } from '../sasl-users.ts'
 import { hasSasl } from './bitnami-generation.ts'
 import { bitnamiJaas } from './bitnami-jaas.ts'
 import { BitnamiVariables } from './bitnami-variables.ts'
 import { bitnamiZooCfg, SASL_PROVIDER } from './bitnami-zoo-cfg.ts'
-import { confDirOf, type Environment, type Layout, type NewFile } from './layout.ts'
+import { confDirOf, type Environment, type ImageLayout, type NewFile } from './layout.ts'
 
 /**
  * Variables that Helm charts always set, but that correspond to no zoo.cfg key. ZOO_HEAP_SIZE
@@ -28,8 +28,8 @@ export function bitnamiVolumeOf(environment: Environment): string {
 export function bitnamiLayout(
   environment: Environment,
   readFile: ReadFile,
-  findings: Findings,
-): Layout {
+  findings: ConfigFindings,
+): ImageLayout {
   const variables = new BitnamiVariables(environment, readFile, findings)
   const confDir = confDirOf(environment)
   const dataDir = dataDirOn(bitnamiVolumeOf(environment), 'Bitnami')
@@ -83,7 +83,7 @@ export function bitnamiLayout(
  */
 function accessProperties(
   variables: BitnamiVariables,
-  findings: Findings,
+  findings: ConfigFindings,
 ): ReadonlyMap<string, string> {
   const properties = new Map<string, string>()
   const isFips = variables.flag('ZOO_FIPS_MODE')

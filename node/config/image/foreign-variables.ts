@@ -6,13 +6,13 @@
  */
 import type { Config } from '../config.ts'
 import { splitWords } from '../jvm-flags.ts'
-import { KEYS } from '../keys.ts'
-import type { Findings } from '../problems.ts'
+import { CONFIG_KEYS } from '../keys.ts'
+import type { ConfigFindings } from '../problems.ts'
 import { JAAS_KEY } from '../sasl-users.ts'
 import type { ListFolder } from './known-places.ts'
-import { type Environment, standsInFor } from './layout.ts'
-import { ONLY_SERVER, VARIABLES } from './official.ts'
-import { configured, protectsAccess } from './protections.ts'
+import { type Environment, imitatedImage } from './layout.ts'
+import { OFFICIAL_IMAGE_VARIABLES, SINGLE_SERVER_LINE } from './official.ts'
+import { configuredValue, protectsAccess } from './protections.ts'
 
 interface Translation {
   /** The name of the variable that was meant for another image, or a description of a volume. */
@@ -44,7 +44,7 @@ export function checkForeignVariables(
   config: Config,
   environment: Environment,
   list: ListFolder,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
   const translations = [
     ...ensembleOf(config, environment),
@@ -56,7 +56,7 @@ export function checkForeignVariables(
   const missed = new Set(translations.filter(each => each.isMissed).map(each => each.source))
   if (missed.size === 0) return
   const image =
-    standsInFor(environment) === 'bitnami' ? 'the image zkcluster-as-official with ' : ''
+    imitatedImage(environment) === 'bitnami' ? 'the image zkcluster-as-official with ' : ''
   findings.problem(
     `Refusing to start: this image would ignore ${[...missed].join(', ')}, which would change the ` +
       'ensemble, its port, its data folder or its security. Remove what is obsolete, or use ' +
@@ -82,7 +82,7 @@ function itemsOf(environment: Environment, name: string): readonly string[] {
 
 function* ensembleOf({ quorum }: Config, environment: Environment): Iterable<Translation> {
   const ids = ['ZOOKEEPER_SERVER_ID', 'ZOOKEEPER_ID']
-  if (standsInFor(environment) === 'bitnami') ids.push('ZOO_MY_ID')
+  if (imitatedImage(environment) === 'bitnami') ids.push('ZOO_MY_ID')
   for (const source of ids) {
     const value = textOf(environment, source)
     if (!/^\d+$/.test(value)) continue
@@ -98,7 +98,7 @@ function* ensembleOf({ quorum }: Config, environment: Environment): Iterable<Tra
     .map((item, i) => (item.startsWith('server.') ? item : `server.${i + 1}=${item}`))
   // If there is a TLS port, suggest setting ZOO_SERVERS even for a single server. The default value
   // of ZOO_SERVERS would open a plaintext port as well.
-  if (lines.length === 0 && hasSecurePort(environment)) lines.push(ONLY_SERVER)
+  if (lines.length === 0 && hasSecurePort(environment)) lines.push(SINGLE_SERVER_LINE)
   if (lines.length === 0) return
   const isMissed = lines.length > 1 && quorum === undefined
   yield { source, variable: 'ZOO_SERVERS', value: lines.join(' '), isMissed }
@@ -109,7 +109,7 @@ function hasSecurePort(environment: Environment): boolean {
 }
 
 function* portOf({ client }: Config, environment: Environment): Iterable<Translation> {
-  const ofOtherDropIn = standsInFor(environment) === 'bitnami' ? 'ZOO_PORT' : 'ZOO_PORT_NUMBER'
+  const ofOtherDropIn = imitatedImage(environment) === 'bitnami' ? 'ZOO_PORT' : 'ZOO_PORT_NUMBER'
   for (const source of ['ZOOKEEPER_CLIENT_PORT', ofOtherDropIn]) {
     const port = textOf(environment, source)
     // Skip a value that isn't a number. Kubernetes sets these variables to a URL if there is a
@@ -162,7 +162,7 @@ function* javaFlagsOf(config: Config, environment: Environment): Iterable<Transl
   const isMissed = names.some(name => {
     if (name === JAAS_KEY) return (users ?? service) === undefined && !config.properties.has(name)
     const [, key = ''] = /^zookeeper\.(.*)/.exec(name) ?? []
-    return protectsAccess(key) && configured(config, key) === undefined
+    return protectsAccess(key) && configuredValue(config, key) === undefined
   })
   yield { source, variable: 'SERVER_JVMFLAGS', value: `<the value of ${source}>`, isMissed }
 }
@@ -174,11 +174,11 @@ function* keysOf(config: Config, environment: Environment): Iterable<Translation
       if (['clientPort', 'dataDir', 'dataLogDir'].includes(key)) continue
       const isEssential =
         (ESSENTIAL.test(key) || protectsAccess(key)) && !/^(false|no|0\.0\.0\.0)$/i.test(text)
-      const isMissed = isEssential && configured(config, key) === undefined
+      const isMissed = isEssential && configuredValue(config, key) === undefined
       // Remove the spaces after commas, because ZOO_CFG_EXTRA treats a space as the start of a new
       // zoo.cfg line.
       const value = SECRET.test(key) ? `<the value of ${source}>` : text.replace(/,\s+/g, ',')
-      const [variable] = VARIABLES.find(([, , written]) => written === key) ?? []
+      const [variable] = OFFICIAL_IMAGE_VARIABLES.find(([, , written]) => written === key) ?? []
       yield variable === undefined
         ? { source, variable: EXTRA, value: `${key}=${value}`, isMissed }
         : { source, variable, value, isMissed }
@@ -201,6 +201,6 @@ function linesOf(
   const letters = (text: string): string => text.toLowerCase().replace(/[._-]/g, '')
   const key = name.startsWith('auth_provider_')
     ? name.replace('auth_provider_', 'authProvider.')
-    : KEYS.find(each => letters(each.name) === letters(name))?.name
+    : CONFIG_KEYS.find(each => letters(each.name) === letters(name))?.name
   return key === undefined ? [] : [[key, textOf(environment, source)]]
 }

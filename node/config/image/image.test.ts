@@ -9,7 +9,7 @@ import {
 import { test } from 'node:test'
 import { parse } from 'yaml'
 import type { Config } from '../config.ts'
-import { checkStart, configFromEnvironment } from '../env.ts'
+import { checkContainerStart, configFromEnvironment } from '../env.ts'
 
 type Texts = Record<string, string>
 
@@ -35,7 +35,7 @@ function start(variables: Texts, files: Texts = {}): Config {
       path.startsWith(`${folder}/`) ? path.slice(folder.length + 1) : [],
     )
   const setup = configFromEnvironment({ environment, javaProperties: new Map(), readFile })
-  const config = checkStart(setup.config, environment, readFile, list)
+  const config = checkContainerStart(setup.config, environment, readFile, list)
   for (const { path, text } of setup.files) files[path] = text
   return config
 }

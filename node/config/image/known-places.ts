@@ -5,7 +5,7 @@
  */
 import { dataDirOn } from '../adopted-disk.ts'
 import type { Config } from '../config.ts'
-import type { Findings } from '../problems.ts'
+import type { ConfigFindings } from '../problems.ts'
 import { bitnamiVolumeOf } from './bitnami.ts'
 import type { Environment } from './layout.ts'
 
@@ -42,7 +42,7 @@ export function checkKnownPlaces(
   own: Folders,
   environment: Environment,
   list: ListFolder,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
   const { dataDir, dataLogDir } = own
   if (holds(dataLogDir, LOG, list)) return

@@ -13,7 +13,7 @@ export interface NewFile {
   readonly isSecret?: boolean
 }
 
-export interface Layout {
+export interface ImageLayout {
   readonly dataDir: string
   /** The directories that must exist before the start. */
   readonly directories: readonly string[]
@@ -38,26 +38,26 @@ export interface Layout {
  * Returns which ZooKeeper image our image replaces, if any. The Dockerfile targets `as-bitnami` and
  * `as-official` set the variable that this function reads.
  */
-export function standsInFor(environment: Environment): 'bitnami' | 'official' | undefined {
+export function imitatedImage(environment: Environment): 'bitnami' | 'official' | undefined {
   const name = environment.get('ZK_STANDS_IN_FOR')
   return name === 'bitnami' || name === 'official' ? name : undefined
 }
 
 /** The folder of zoo.cfg. Bitnami's image ignores ZOO_CONF_DIR. */
 export function confDirOf(environment: Environment): string {
-  if (standsInFor(environment) !== 'bitnami') return environment.get('ZOO_CONF_DIR') || '/conf'
+  if (imitatedImage(environment) !== 'bitnami') return environment.get('ZOO_CONF_DIR') || '/conf'
   return `${environment.get('BITNAMI_ROOT_DIR') || '/opt/bitnami'}/zookeeper/conf`
 }
 
 /**
  * Adds the defaults that apply when our image replaces Bitnami's or the official one
- * (`standsInFor`).
+ * (`imitatedImage`).
  */
 export function withStandInDefaults(
   environment: Environment,
   properties: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
-  if (standsInFor(environment) === undefined) return properties
+  if (imitatedImage(environment) === undefined) return properties
   const defaults = new Map([['zookeeper.ruok.failsInConflict', 'true']])
   // If there is a JAAS file, default `fips-mode` to `false`. This makes members check the host
   // names in each other's certificates, which they otherwise don't. SASL logins with passwords

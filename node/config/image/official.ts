@@ -1,7 +1,7 @@
 /** The folders and variables of the official Docker image. */
 import { systemPropertiesOf } from '../jvm-flags.ts'
-import type { Findings } from '../problems.ts'
-import { confDirOf, type Environment, type Layout } from './layout.ts'
+import type { ConfigFindings } from '../problems.ts'
+import { confDirOf, type Environment, type ImageLayout } from './layout.ts'
 
 const DATA_DIR = '/data'
 const DATA_LOG_DIR = '/datalog'
@@ -10,7 +10,7 @@ const DATA_LOG_DIR = '/datalog'
  * Lists each environment variable with its default value and its zoo.cfg key, in the order of the
  * generated file.
  */
-export const VARIABLES: readonly (readonly [string, string, string])[] = [
+export const OFFICIAL_IMAGE_VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_DATA_DIR', DATA_DIR, 'dataDir'],
   ['ZOO_DATA_LOG_DIR', DATA_LOG_DIR, 'dataLogDir'],
   ['ZOO_TICK_TIME', '2000', 'tickTime'],
@@ -23,7 +23,7 @@ export const VARIABLES: readonly (readonly [string, string, string])[] = [
   ['ZOO_ADMINSERVER_ENABLED', 'true', 'admin.enableServer'],
 ]
 
-export const ONLY_SERVER = 'server.1=localhost:2888:3888'
+export const SINGLE_SERVER_LINE = 'server.1=localhost:2888:3888'
 const CLIENT_PORT = '2181'
 /** Matches the lines of zoo.cfg that set a client port, or name a file that may set one. */
 const NAMES_CLIENT_PORT = /^(server\.\d+=.*;|(clientPort|secureClientPort|dynamicConfigFile)=)/
@@ -33,7 +33,7 @@ const NAMES_CLIENT_PORT = /^(server\.\d+=.*;|(clientPort|secureClientPort|dynami
  * already exists.
  */
 const WRITTEN: readonly string[] = [
-  ...VARIABLES.map(([name]) => name).filter(name => name !== 'ZOO_DATA_DIR'),
+  ...OFFICIAL_IMAGE_VARIABLES.map(([name]) => name).filter(name => name !== 'ZOO_DATA_DIR'),
   'ZOO_SERVERS',
   'ZOO_4LW_COMMANDS_WHITELIST',
   'ZOO_CFG_EXTRA',
@@ -50,7 +50,7 @@ const READ: ReadonlySet<string> = new Set([
   'ZOO_DATADIR_AUTOCREATE_DISABLE',
 ])
 
-export function officialLayout(environment: Environment, findings: Findings): Layout {
+export function officialLayout(environment: Environment, findings: ConfigFindings): ImageLayout {
   const variable = (name: string, otherwise: string): string => environment.get(name) || otherwise
   const confDir = confDirOf(environment)
   const dataDir = variable('ZOO_DATA_DIR', DATA_DIR)
@@ -74,8 +74,10 @@ export function officialLayout(environment: Environment, findings: Findings): La
 }
 
 function generate(variable: (name: string, otherwise: string) => string, port: string): string {
-  const lines = VARIABLES.map(([name, otherwise, key]) => `${key}=${variable(name, otherwise)}`)
-  lines.push(...serverLines(variable('ZOO_SERVERS', `${ONLY_SERVER};${port}`), port))
+  const lines = OFFICIAL_IMAGE_VARIABLES.map(
+    ([name, otherwise, key]) => `${key}=${variable(name, otherwise)}`,
+  )
+  lines.push(...serverLines(variable('ZOO_SERVERS', `${SINGLE_SERVER_LINE};${port}`), port))
   const words = variable('ZOO_4LW_COMMANDS_WHITELIST', '')
   if (words !== '') lines.push(`4lw.commands.whitelist=${words}`)
   lines.push(...variable('ZOO_CFG_EXTRA', '').split(/\s+/).filter(Boolean))

@@ -3,12 +3,12 @@
  * That happens if the variable is meant for another image, or if a mounted zoo.cfg overrides it.
  */
 import type { Config } from '../config.ts'
-import { keysOf } from '../key.ts'
-import { findKey, TABLES } from '../keys.ts'
-import type { Findings } from '../problems.ts'
+import { keysInTable } from '../key.ts'
+import { findKey, KEY_TABLES } from '../keys.ts'
+import type { ConfigFindings } from '../problems.ts'
 import { parseProperties } from '../properties.ts'
 import { type BitnamiVariables, keyOfVariable } from './bitnami-variables.ts'
-import { standsInFor } from './layout.ts'
+import { imitatedImage } from './layout.ts'
 
 type Protection = readonly [variable: string, needs: string, isInForce: (config: Config) => boolean]
 
@@ -30,7 +30,7 @@ const PROTECTIONS: readonly Protection[] = [
     config =>
       config.quorum === undefined ||
       (config.quorum.sasl.enabled &&
-        QUORUM_SASL_STEPS.every(key => configured(config, key) !== undefined)),
+        QUORUM_SASL_STEPS.every(key => configuredValue(config, key) !== undefined)),
   ],
   [
     'ZOO_TLS_CLIENT_ENABLE',
@@ -49,9 +49,9 @@ const PROTECTIONS: readonly Protection[] = [
 export function checkProtections(
   config: Config,
   variables: BitnamiVariables,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
-  const isBitnami = standsInFor(variables.environment) === 'bitnami'
+  const isBitnami = imitatedImage(variables.environment) === 'bitnami'
   const otherWay = (variable: string): string =>
     isBitnami || variable === 'ZOO_CFG_EXTRA'
       ? 'no such variable'
@@ -74,7 +74,7 @@ export function checkProtections(
   for (const [variable, value] of variables.environment) {
     for (const [key = '', wanted] of linesOf(variable, value)) {
       if (!protectsAccess(key)) continue
-      const found = configured(config, key)
+      const found = configuredValue(config, key)
       if (found === undefined) refuse(variable, `${key} in zoo.cfg`)
       else if (ON.test(wanted ?? '') && !ON.test(found))
         refuse(variable, `${key}=${wanted} in zoo.cfg`)
@@ -98,7 +98,7 @@ function linesOf(variable: string, value: string): readonly (readonly string[])[
 export function warnOfAnonymous(
   { auth }: Config,
   variables: BitnamiVariables,
-  findings: Findings,
+  findings: ConfigFindings,
 ): void {
   if (!variables.flag('ZOO_ENABLE_AUTH') || auth.enforce.enabled) return
   findings.warn(
@@ -108,14 +108,17 @@ export function warnOfAnonymous(
 }
 
 export function protectsAccess(name: string): boolean {
-  const { auth, audit, tls, memberTls, quorumTls, quorumSasl, client, admin } = TABLES
+  const { auth, audit, tls, memberTls, quorumTls, quorumSasl, client, admin } = KEY_TABLES
   const single = [client.tlsRequired, admin.forceHttps, admin.needClientAuth]
   const key = findKey(name)
-  return keysOf([auth, audit, tls, memberTls, quorumTls, quorumSasl, single]).some(
+  return keysInTable([auth, audit, tls, memberTls, quorumTls, quorumSasl, single]).some(
     each => each === key,
   )
 }
 
-export function configured({ configText, properties }: Config, key: string): string | undefined {
+export function configuredValue(
+  { configText, properties }: Config,
+  key: string,
+): string | undefined {
   return parseProperties(configText).entries.get(key) ?? properties.get(`zookeeper.${key}`)
 }

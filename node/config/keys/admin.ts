@@ -1,23 +1,23 @@
 import {
   booleanValue,
-  choice,
-  host,
+  choiceValue,
+  hostValue,
   integerValue,
   type Key,
-  list,
-  optional,
+  listValue,
   optionalInteger,
-  PORTS,
+  optionalValue,
+  PORT_RANGE,
   property,
-  text,
+  textValue,
   zooCfg,
 } from '../key.ts'
 
 class AdminAddressKeys {
   /** Address of the AdminServer. */
-  host: Key<string> = property('admin.serverAddress', host('0.0.0.0'))
+  host: Key<string> = property('admin.serverAddress', hostValue('0.0.0.0'))
   /** Port of the AdminServer. */
-  port: Key<number> = property('admin.serverPort', integerValue(8080, '', PORTS))
+  port: Key<number> = property('admin.serverPort', integerValue(8080, '', PORT_RANGE))
 }
 
 export class AdminKeys {
@@ -26,7 +26,7 @@ export class AdminKeys {
   enabled: Key<boolean> = property('admin.enableServer', booleanValue(true, true))
   address: AdminAddressKeys = new AdminAddressKeys()
   /** URL path of the commands. */
-  commandUrl: Key<string> = property('admin.commandURL', text('/commands'))
+  commandUrl: Key<string> = property('admin.commandURL', textValue('/commands'))
   /**
    * How long a connection may be idle before the AdminServer closes it. A connection that is
    * waiting for a response stays open.
@@ -64,24 +64,24 @@ export class DashboardKeys {
   /**
    * Directory with the files `username` and `password`, which protect the dashboard with a login.
    */
-  credentials: Key<string | undefined> = property('dashboard.credentials', optional('path'))
+  credentials: Key<string | undefined> = property('dashboard.credentials', optionalValue('path'))
   /**
    * A separate port for the dashboard, which is used instead of the AdminServer's port. This needs
    * `dashboard.credentials`.
    */
-  port: Key<number | undefined> = property('dashboard.port', optionalInteger('', PORTS))
+  port: Key<number | undefined> = property('dashboard.port', optionalInteger('', PORT_RANGE))
   /** Additional host names under which browsers may open the dashboard. */
-  hostNames: Key<readonly string[]> = property('dashboard.hosts', list())
+  hostNames: Key<readonly string[]> = property('dashboard.hosts', listValue())
   /**
    * URLs of the other members' AdminServers, such as `2=http://host:port`. You need this key if
    * their AdminServers use a different port than this member's.
    */
-  memberUrls: Key<readonly string[]> = property('dashboard.members', list())
+  memberUrls: Key<readonly string[]> = property('dashboard.members', listValue())
   /**
    * URLs at which browsers can reach the other members, such as `2=http://localhost:8082`. You need
    * them if browsers can't use the members' own addresses, as with Docker's published ports.
    */
-  linkUrls: Key<readonly string[]> = property('dashboard.links', list())
+  linkUrls: Key<readonly string[]> = property('dashboard.links', listValue())
   /**
    * Whether WebSockets may use compression (permessage-deflate). Compression helps on slow networks
    * but costs CPU.
@@ -96,9 +96,9 @@ const NULL_PROVIDER = 'org.apache.zookeeper.metrics.impl.NullMetricsProvider'
 
 class MetricsAddressKeys {
   /** Address of the Prometheus endpoint. */
-  host: Key<string> = zooCfg('metricsProvider.httpHost', host('0.0.0.0'))
+  host: Key<string> = zooCfg('metricsProvider.httpHost', hostValue('0.0.0.0'))
   /** Port of the Prometheus endpoint. */
-  port: Key<number> = zooCfg('metricsProvider.httpPort', integerValue(7000, '', PORTS))
+  port: Key<number> = zooCfg('metricsProvider.httpPort', integerValue(7000, '', PORT_RANGE))
 }
 
 export class MetricsKeys {
@@ -108,7 +108,7 @@ export class MetricsKeys {
    */
   provider: Key<string> = zooCfg(
     'metricsProvider.className',
-    choice(DEFAULT_PROVIDER, [DEFAULT_PROVIDER, NULL_PROVIDER, PROMETHEUS_PROVIDER]),
+    choiceValue(DEFAULT_PROVIDER, [DEFAULT_PROVIDER, NULL_PROVIDER, PROMETHEUS_PROVIDER]),
   )
   address: MetricsAddressKeys = new MetricsAddressKeys()
   /**
@@ -118,7 +118,7 @@ export class MetricsKeys {
    */
   httpsPort: Key<number> = zooCfg(
     'metricsProvider.httpsPort',
-    integerValue(-1, '', { ...PORTS, min: -1 }),
+    integerValue(-1, '', { ...PORT_RANGE, min: -1 }),
   )
   /** Whether `/metrics` includes metrics about the process and Node.js. */
   exportRuntimeInfo: Key<boolean> = zooCfg('metricsProvider.exportJvmInfo', booleanValue(true))

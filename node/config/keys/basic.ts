@@ -1,13 +1,13 @@
 import {
   booleanValue,
-  choice,
+  choiceValue,
   integerValue,
-  jvm,
+  jvmProperty,
   type Key,
-  list,
-  optional,
+  listValue,
   optionalInteger,
-  PORTS,
+  optionalValue,
+  PORT_RANGE,
   property,
   signedInteger,
   yesNo,
@@ -16,9 +16,9 @@ import {
 
 export class BasicKeys {
   /** Directory for snapshots, epoch files and `myid`. This key is required. */
-  dataDir: Key<string | undefined> = zooCfg('dataDir', optional('path'))
+  dataDir: Key<string | undefined> = zooCfg('dataDir', optionalValue('path'))
   /** Directory for transaction logs. Defaults to `dataDir`. */
-  dataLogDir: Key<string | undefined> = zooCfg('dataLogDir', optional('path'))
+  dataLogDir: Key<string | undefined> = zooCfg('dataLogDir', optionalValue('path'))
   /** Length of a tick, the time unit for heartbeats, initLimit, syncLimit and session timeouts. */
   tickTimeMs: Key<number> = zooCfg('tickTime', integerValue(3000, 'ms', { min: 1 }))
 }
@@ -29,20 +29,20 @@ const NETTY_FACTORY = 'org.apache.zookeeper.server.NettyServerCnxnFactory'
 /** Where clients connect. */
 export class ClientPortKeys {
   /** Port for plaintext client connections. If it is unset or 0, there is no plaintext port. */
-  port: Key<number | undefined> = zooCfg('clientPort', optionalInteger('', PORTS))
+  port: Key<number | undefined> = zooCfg('clientPort', optionalInteger('', PORT_RANGE))
   /** Address that clientPort listens on. Defaults to all addresses. */
-  host: Key<string | undefined> = zooCfg('clientPortAddress', optional('host'))
+  host: Key<string | undefined> = zooCfg('clientPortAddress', optionalValue('host'))
   /** Port for TLS client connections. If it is unset or 0, there is no TLS port. */
-  securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORTS))
+  securePort: Key<number | undefined> = zooCfg('secureClientPort', optionalInteger('', PORT_RANGE))
   /** Address that secureClientPort listens on. */
-  secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optional('host'))
+  secureHost: Key<string | undefined> = zooCfg('secureClientPortAddress', optionalValue('host'))
   /**
    * This key is accepted only for compatibility with Apache. It makes no difference whether you
    * choose the NIO or the Netty factory.
    */
   factory: Key<string> = property(
     'serverCnxnFactory',
-    choice(NIO_FACTORY, [NIO_FACTORY, NETTY_FACTORY]),
+    choiceValue(NIO_FACTORY, [NIO_FACTORY, NETTY_FACTORY]),
   )
 }
 
@@ -66,7 +66,7 @@ export class ClientKeys {
     integerValue(10000, 'ms', { min: 1 }),
   )
   /** The four-letter words to allow, or `*` for all. `srvr` is always allowed. */
-  fourLetterWords: Key<readonly string[]> = property('4lw.commands.whitelist', list('srvr'))
+  fourLetterWords: Key<readonly string[]> = property('4lw.commands.whitelist', listValue('srvr'))
   /**
    * Whether `ruok` fails while this member's data conflicts with the data of the other members. The
    * reply is then an explanation instead of `imok`. Specific to zkcluster.
@@ -122,12 +122,12 @@ export class FeatureKeys {
   /** Whether the member supports TTL znodes in the format of ZooKeeper 3.5.3. */
   emulate353TtlNodes: Key<boolean> = property('emulate353TTLNodes', booleanValue(false))
   /** Whether the member serves reads while there is no quorum. */
-  readOnlyMode: Key<boolean> = jvm('readonlymode.enabled', booleanValue(false))
+  readOnlyMode: Key<boolean> = jvmProperty('readonlymode.enabled', booleanValue(false))
   /**
    * Whether the member uses only IPv4, both for listening and for resolving the host names of other
    * members.
    */
-  isIpv4Only: Key<boolean> = jvm('java.net.preferIPv4Stack', booleanValue(false))
+  isIpv4Only: Key<boolean> = jvmProperty('java.net.preferIPv4Stack', booleanValue(false))
   /**
    * How long the member's main thread may make no progress before its stack is logged. 0 turns the
    * watchdog off, which saves its memory. Values below 1000 count as 1000.

@@ -1,8 +1,8 @@
 import {
   booleanValue,
-  fraction,
+  fractionValue,
   integerValue,
-  jvm,
+  jvmProperty,
   type Key,
   optionalInteger,
   property,
@@ -12,17 +12,20 @@ import {
 
 class ContainerKeys {
   /** How often to look for expired container and TTL znodes. */
-  checkIntervalMs: Key<number> = jvm(
+  checkIntervalMs: Key<number> = jvmProperty(
     'znode.container.checkIntervalMs',
     integerValue(60000, 'ms', { min: 1 }),
   )
   /** Maximum number of expired znodes to delete per minute. */
-  maxPerMinute: Key<number> = jvm(
+  maxPerMinute: Key<number> = jvmProperty(
     'znode.container.maxPerMinute',
     integerValue(10000, '', { min: 1 }),
   )
   /** How long a container znode that has never had a child is kept. With 0, it is kept forever. */
-  maxNeverUsedMs: Key<number> = jvm('znode.container.maxNeverUsedIntervalMs', integerValue(0, 'ms'))
+  maxNeverUsedMs: Key<number> = jvmProperty(
+    'znode.container.maxNeverUsedIntervalMs',
+    integerValue(0, 'ms'),
+  )
 }
 
 class SessionLimitKeys {
@@ -60,7 +63,10 @@ export class LimitKeys {
    * Maximum size of a request, which also limits the size of a znode's data. You can write it in
    * decimal, hexadecimal (`0x`) or octal.
    */
-  maxBufferBytes: Key<number> = jvm('jute.maxbuffer', integerValue(1048575, 'bytes', { min: 1 }))
+  maxBufferBytes: Key<number> = jvmProperty(
+    'jute.maxbuffer',
+    integerValue(1048575, 'bytes', { min: 1 }),
+  )
   /**
    * Extra bytes that are allowed on top of `jute.maxbuffer` for records on disk and messages
    * between servers. Defaults to the value of `jute.maxbuffer`.
@@ -153,14 +159,14 @@ class ConnectionThrottleKeys {
   /** How often to adjust the probability of dropping a new connection. -1 disables random drops. */
   freezeTimeMs: Key<number> = property('connection_throttle_freeze_time', signedInteger(-1, 'ms'))
   /** How much the probability of dropping a new connection rises at each adjustment. */
-  dropIncrease: Key<number> = property('connection_throttle_drop_increase', fraction(0.02))
+  dropIncrease: Key<number> = property('connection_throttle_drop_increase', fractionValue(0.02))
   /** How much the probability of dropping a new connection falls at each adjustment. */
-  dropDecrease: Key<number> = property('connection_throttle_drop_decrease', fraction(0.002))
+  dropDecrease: Key<number> = property('connection_throttle_drop_decrease', fractionValue(0.002))
   /**
    * How full the token bucket must be, as a fraction, before the member lowers the probability of
    * dropping a new connection.
    */
-  decreaseRatio: Key<number> = property('connection_throttle_decrease_ratio', fraction(0))
+  decreaseRatio: Key<number> = property('connection_throttle_decrease_ratio', fractionValue(0))
   /** Whether global, local and reconnecting sessions cost different numbers of tokens. */
   weightEnabled: Key<boolean> = property('connection_throttle_weight_enabled', booleanValue(false))
   /** Token cost of a new global session. */

@@ -1,17 +1,17 @@
 import type { MemberRole } from '../../../lib/wire/config-string.ts'
 import {
   booleanValue,
-  both,
-  choice,
+  choiceValue,
   integerValue,
   type Key,
   membershipLine,
-  optional,
-  PORTS,
+  optionalValue,
+  PORT_RANGE,
   property,
   signedInteger,
-  text,
+  textValue,
   zooCfg,
+  zooCfgOrProperty,
 } from '../key.ts'
 
 export class MembershipKeys {
@@ -28,23 +28,26 @@ export class MembershipKeys {
   /** Version of the dynamic configuration, in hexadecimal. */
   version: Key = zooCfg('version', membershipLine())
   /** Role of this member. If its `server.N` line gives a different role, that role applies. */
-  peerType: Key<MemberRole> = zooCfg('peerType', choice('participant', ['participant', 'observer']))
+  peerType: Key<MemberRole> = zooCfg(
+    'peerType',
+    choiceValue('participant', ['participant', 'observer']),
+  )
   /** The election algorithm. Only fast leader election (3) is supported. */
-  electionAlg: Key<string> = zooCfg('electionAlg', choice('3', ['3']))
+  electionAlg: Key<string> = zooCfg('electionAlg', choiceValue('3', ['3']))
 }
 
 class MultiAddressKeys {
   /** Whether a `server.N` line may have several addresses, separated by `|`. */
-  enabled: Key<boolean> = both('multiAddress.enabled', booleanValue(false))
+  enabled: Key<boolean> = zooCfgOrProperty('multiAddress.enabled', booleanValue(false))
   /** How long to wait for a response when probing one of a member's addresses. */
-  reachabilityCheckTimeoutMs: Key<number> = both(
+  reachabilityCheckTimeoutMs: Key<number> = zooCfgOrProperty(
     'multiAddress.reachabilityCheckTimeoutMs',
     integerValue(1000, 'ms', { min: 1 }),
   )
   /**
    * Whether this member tries a peer's other addresses when the current address stops responding.
    */
-  reachabilityCheckEnabled: Key<boolean> = both(
+  reachabilityCheckEnabled: Key<boolean> = zooCfgOrProperty(
     'multiAddress.reachabilityCheckEnabled',
     booleanValue(true),
   )
@@ -86,13 +89,13 @@ class LeaderKeys {
    * `initLimit` and `syncLimit` as Apache does, and may elect the same broken member repeatedly.
    * Specific to zkcluster.
    */
-  timeoutMs: Key<number> = both('leader.timeoutMs', integerValue(-1, 'ms', { min: -1 }))
+  timeoutMs: Key<number> = zooCfgOrProperty('leader.timeoutMs', integerValue(-1, 'ms', { min: -1 }))
   /**
    * Whether the leader hands over to a faster voter when its own network is slow or its process
    * keeps pausing. This has no effect while a voter runs Apache or a release before 0.5. Specific
    * to zkcluster.
    */
-  autoHandOver: Key<boolean> = both('leader.autoHandOver', booleanValue(true))
+  autoHandOver: Key<boolean> = zooCfgOrProperty('leader.autoHandOver', booleanValue(true))
   /**
    * How long a newly elected leader waits for a quorum of followers before it gives up. This limit
    * only applies while other voters are still looking for a leader. With -1, it waits one or two
@@ -172,12 +175,12 @@ export class QuorumKeys {
   /** Whether the member listens on all local addresses for quorum and election connections. */
   listenOnAllIps: Key<boolean> = zooCfg('quorumListenOnAllIPs', booleanValue(false))
   /** File that holds the server, group and weight lines instead of zoo.cfg. */
-  dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optional('path'))
+  dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optionalValue('path'))
   /**
    * Path of a file that can allow one of exactly two voters to continue without the other. This can
    * lose acknowledged writes, so read about [oracles](ensemble.md#two-voters-and-an-oracle) first.
    */
-  oraclePath: Key<string | undefined> = zooCfg('oraclePath', optional('path'))
+  oraclePath: Key<string | undefined> = zooCfg('oraclePath', optionalValue('path'))
   multiAddress: MultiAddressKeys = new MultiAddressKeys()
   election: ElectionKeys = new ElectionKeys()
   leader: LeaderKeys = new LeaderKeys()
@@ -188,18 +191,18 @@ export class QuorumKeys {
    */
   compression: Key<'auto' | 'always' | 'never'> = property(
     'quorum.compression',
-    choice('auto', ['auto', 'always', 'never']),
+    choiceValue('auto', ['auto', 'always', 'never']),
   )
   /**
    * Which clients a follower or observer [disconnects](../operate/rebalance.md#a-slow-member) when
    * its process has kept pausing for a while. Specific to zkcluster.
    */
-  moveClientsWhenSlow: Key<'withoutEphemerals' | 'all' | 'none'> = both(
+  moveClientsWhenSlow: Key<'withoutEphemerals' | 'all' | 'none'> = zooCfgOrProperty(
     'moveClientsWhenSlow',
-    choice('withoutEphemerals', ['withoutEphemerals', 'all', 'none']),
+    choiceValue('withoutEphemerals', ['withoutEphemerals', 'all', 'none']),
   )
   /** Port on which followers accept observers. 0 disables it. */
-  observerMasterPort: Key<number> = zooCfg('observerMasterPort', integerValue(0, '', PORTS))
+  observerMasterPort: Key<number> = zooCfg('observerMasterPort', integerValue(0, '', PORT_RANGE))
   observer: ObserverKeys = new ObserverKeys()
 }
 
@@ -229,7 +232,7 @@ export class QuorumSaslKeys {
    */
   servicePrincipal: Key<string> = zooCfg(
     'quorum.auth.kerberos.servicePrincipal',
-    text('zkquorum/localhost'),
+    textValue('zkquorum/localhost'),
   )
   /** Whether the members' Kerberos principals use canonical host names from reverse DNS. */
   canonicalizesHosts: Key<boolean> = property('kerberos.canonicalizeHostNames', booleanValue(false))
@@ -238,7 +241,7 @@ export class QuorumSaslKeys {
 /** Sections of the JAAS file. */
 export class QuorumSectionKeys {
   /** JAAS section for accepting connections from other members. */
-  server: Key<string> = zooCfg('quorum.auth.server.saslLoginContext', text('QuorumServer'))
+  server: Key<string> = zooCfg('quorum.auth.server.saslLoginContext', textValue('QuorumServer'))
   /** JAAS section for connecting to other members. */
-  learner: Key<string> = zooCfg('quorum.auth.learner.saslLoginContext', text('QuorumLearner'))
+  learner: Key<string> = zooCfg('quorum.auth.learner.saslLoginContext', textValue('QuorumLearner'))
 }

@@ -1,17 +1,17 @@
 import type { DigestAlgorithm } from '../../../lib/base/ports.ts'
 import {
   booleanValue,
-  choice,
-  family,
+  choiceValue,
+  familyValues,
   integerValue,
-  jvm,
+  jvmProperty,
   type Key,
-  list,
-  optional,
-  prefixed,
+  listValue,
+  optionalValue,
   property,
-  secret,
-  text,
+  secretValue,
+  textValue,
+  withKeyPrefix,
   yesNo,
   zooCfg,
 } from '../key.ts'
@@ -58,12 +58,12 @@ class DigestKeys {
   /** Digest of the super user's password, written as `super:<digest>`. */
   superDigest: Key<Secret | undefined> = property(
     'DigestAuthenticationProvider.superDigest',
-    secret(),
+    secretValue(),
   )
   /** Hash algorithm of the `digest` scheme. It must be the same on all members. */
   algorithm: Key<string> = property(
     'DigestAuthenticationProvider.digestAlg',
-    choice('SHA1', Object.keys(DIGEST_NAMES)),
+    choiceValue('SHA1', Object.keys(DIGEST_NAMES)),
   )
 }
 
@@ -71,29 +71,32 @@ class X509Keys {
   /** Distinguished name of the super user. */
   superUser: Key<string | undefined> = property(
     'X509AuthenticationProvider.superUser',
-    optional('text'),
+    optionalValue('text'),
   )
 }
 
 class ClientSaslKeys {
   /** SASL name of the super user. */
-  superUser: Key<string | undefined> = property('superUser', optional('text'))
+  superUser: Key<string | undefined> = property('superUser', optionalValue('text'))
   /** Additional super users. `N` can be any suffix. */
-  superUsers: Key<readonly string[]> = property('superUser.N', family(text('')))
+  superUsers: Key<readonly string[]> = property('superUser.N', familyValues(textValue('')))
   /** Password of the SASL user `super`. */
   superPassword: Key<Secret | undefined> = property(
     'SASLAuthenticationProvider.superPassword',
-    secret(),
+    secretValue(),
   )
   /**
    * A wildcard user name for ACLs. An entry for this name applies to every user that has logged in
    * with SASL.
    */
-  letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optional('text'))
+  letAnySaslUserDoX: Key<string | undefined> = property('letAnySaslUserDoX', optionalValue('text'))
   /** JAAS section for authenticating clients. */
-  section: Key<string> = property('sasl.serverconfig', text('Server'))
+  section: Key<string> = property('sasl.serverconfig', textValue('Server'))
   /** JAAS file with SASL users or a Kerberos keytab. Without it, SASL is off. */
-  path: Key<string | undefined> = jvm('java.security.auth.login.config', optional('path'))
+  path: Key<string | undefined> = jvmProperty(
+    'java.security.auth.login.config',
+    optionalValue('path'),
+  )
   /** Whether a client whose SASL authentication fails may continue as an anonymous client. */
   allowFailedClients: Key<boolean> = property('allowSaslFailedClients', booleanValue(false))
   /** Whether the member rejects clients that don't authenticate with SASL. */
@@ -103,7 +106,7 @@ class ClientSaslKeys {
    * This only applies to a new ensemble, in which no znode has been created yet. Specific to
    * zkcluster.
    */
-  rootUsers: Key<readonly string[]> = property('sasl.rootUsers', list())
+  rootUsers: Key<readonly string[]> = property('sasl.rootUsers', listValue())
   /**
    * Whether the member closes a user's connections when you remove that user from the JAAS file.
    * Specific to zkcluster.
@@ -116,9 +119,12 @@ class KerberosKeys {
    * Path of the Kerberos configuration file. Defaults to the variable `KRB5_CONFIG`, or to
    * /etc/krb5.conf.
    */
-  configPath: Key<string | undefined> = jvm('java.security.krb5.conf', optional('path'))
+  configPath: Key<string | undefined> = jvmProperty(
+    'java.security.krb5.conf',
+    optionalValue('path'),
+  )
   /** Rules that map Kerberos principals to user names. */
-  ruleText: Key<string> = property('security.auth_to_local', text('DEFAULT'))
+  ruleText: Key<string> = property('security.auth_to_local', textValue('DEFAULT'))
   /** Whether `/host` is removed from a Kerberos principal to form the user's ID in ACLs. */
   removesHost: Key<boolean> = property('kerberos.removeHostFromPrincipal', booleanValue(false))
   /** Whether `@REALM` is removed from a Kerberos principal to form the user's ID in ACLs. */
@@ -135,12 +141,15 @@ class EnforceKeys {
    * The authentication schemes that a client may use when `enforce.auth.enabled` is set. The scheme
    * `super` stands for any super user.
    */
-  schemes: Key<readonly string[]> = property('enforce.auth.schemes', list())
+  schemes: Key<readonly string[]> = property('enforce.auth.schemes', listValue())
 }
 
 export class AuthKeys {
   /** Class name of an authentication provider. `N` can be any suffix. */
-  providers: Key<readonly string[]> = property('authProvider.N', family(choice('', AUTH_PROVIDERS)))
+  providers: Key<readonly string[]> = property(
+    'authProvider.N',
+    familyValues(choiceValue('', AUTH_PROVIDERS)),
+  )
   digest: DigestKeys = new DigestKeys()
   x509: X509Keys = new X509Keys()
   sasl: ClientSaslKeys = new ClientSaslKeys()
@@ -150,7 +159,7 @@ export class AuthKeys {
    * Names of this ensemble. A client can use the `ensemble` scheme to check that it has connected
    * to the right ensemble.
    */
-  ensembleNames: Key<readonly string[]> = property('ensembleAuthName', list())
+  ensembleNames: Key<readonly string[]> = property('ensembleAuthName', listValue())
   /**
    * Whether the AdminServer takes the client's address from `X-Forwarded-For` when it checks `ip`
    * ACLs.
@@ -181,7 +190,7 @@ export class AuditKeys {
    * File for the audit log. By default, audit entries go to the member's normal log. The file is
    * rotated at 10 MB, and ten files are kept. Specific to zkcluster.
    */
-  path: Key<string | undefined> = property('audit.file', optional('path'))
+  path: Key<string | undefined> = property('audit.file', optionalValue('path'))
 }
 
 const STORE_TYPES = ['', 'JKS', 'PEM', 'PKCS12', 'BCFKS'] as const
@@ -192,33 +201,33 @@ export class StoreKeys {
    * Path of the store. A key store holds this member's private key and certificate, and a trust
    * store holds the CA certificates that it trusts.
    */
-  path: Key<string | undefined> = property('location', optional('path'))
+  path: Key<string | undefined> = property('location', optionalValue('path'))
   /** Password of this key store or trust store. */
-  password: Key<Secret | undefined> = property('password', secret())
+  password: Key<Secret | undefined> = property('password', secretValue())
   /** File that contains the password of the store. It takes precedence over `password`. */
-  passwordPath: Key<string | undefined> = property('passwordPath', optional('path'))
+  passwordPath: Key<string | undefined> = property('passwordPath', optionalValue('path'))
   /**
    * Format of the store. By default, the file extension (.jks, .pem, .p12 or .pfx) determines the
    * format. BCFKS isn't supported.
    */
-  type: Key<(typeof STORE_TYPES)[number]> = property('type', choice('', STORE_TYPES))
+  type: Key<(typeof STORE_TYPES)[number]> = property('type', choiceValue('', STORE_TYPES))
 }
 
 /** The TLS keys. Their full names start with `ssl.` or `ssl.quorum.`. */
 export class TlsKeys {
-  keyStore: StoreKeys = prefixed('keyStore.', new StoreKeys())
-  trustStore: StoreKeys = prefixed('trustStore.', new StoreKeys())
+  keyStore: StoreKeys = withKeyPrefix('keyStore.', new StoreKeys())
+  trustStore: StoreKeys = withKeyPrefix('trustStore.', new StoreKeys())
   /** Whether the connecting side must present a certificate. */
   clientAuth: Key<'need' | 'want' | 'none'> = property(
     'clientAuth',
-    choice('need', ['need', 'want', 'none']),
+    choiceValue('need', ['need', 'want', 'none']),
   )
   /** The TLS version to use. By default, TLS 1.2 and 1.3 are both allowed. */
-  protocol: Key<string | undefined> = property('protocol', optional('text'))
+  protocol: Key<string | undefined> = property('protocol', optionalValue('text'))
   /** The TLS versions to accept. */
-  enabledProtocols: Key<readonly string[]> = property('enabledProtocols', list())
+  enabledProtocols: Key<readonly string[]> = property('enabledProtocols', listValue())
   /** The cipher suites to allow. You can use either their Java or their OpenSSL names. */
-  cipherSuites: Key<readonly string[]> = property('ciphersuites', list())
+  cipherSuites: Key<readonly string[]> = property('ciphersuites', listValue())
   /**
    * Whether certificates may have SHA-1 signatures, or RSA keys as short as 1024 bits. Specific to
    * zkcluster.

@@ -1,7 +1,7 @@
 import {
   booleanValue,
-  choice,
-  fraction,
+  choiceValue,
+  fractionValue,
   integerValue,
   type Key,
   property,
@@ -40,7 +40,7 @@ export class StorageKeys {
    * size of a snapshot. This keeps a member with a lot of data from writing snapshots too often.
    * With 0, snapshots aren't postponed, as in Apache.
    */
-  snapshotLogSizeFactor: Key<number> = property('snapshot.logSizeFactor', fraction(1, 0, 1e9))
+  snapshotLogSizeFactor: Key<number> = property('snapshot.logSizeFactor', fractionValue(1, 0, 1e9))
   /**
    * Size at which the member starts a new transaction log file. With 0 or less, it only starts a
    * new file when it takes a snapshot.
@@ -60,7 +60,7 @@ export class StorageKeys {
    * Otherwise, the leader sends a snapshot. With a negative value, the leader never sends
    * transactions from disk.
    */
-  snapshotSizeFactor: Key<number> = property('snapshotSizeFactor', fraction(0.33, -1e9, 1e9))
+  snapshotSizeFactor: Key<number> = property('snapshotSizeFactor', fractionValue(0.33, -1e9, 1e9))
   /**
    * Whether the member syncs writes to disk before it acknowledges them. With `no`, data can be
    * lost.
@@ -76,7 +76,7 @@ export class StorageKeys {
    * member writes a transaction to disk on its main thread when no other transaction is waiting.
    * This reduces CPU usage and latency. Use 0 to turn this off.
    */
-  fsyncQuickMs: Key<number> = property('fsync.quickms', fraction(0.5, 0, 20))
+  fsyncQuickMs: Key<number> = property('fsync.quickms', fractionValue(0.5, 0, 20))
   /**
    * Whether the member writes the transaction log with direct I/O (O_DIRECT) on Linux, if the file
    * system supports it. This saves CPU time, but after a restart the member has to read the log
@@ -86,7 +86,7 @@ export class StorageKeys {
   /** Compression method for new snapshots. Members can read snapshots in any of the formats. */
   snapshotCompression: Key<'' | 'gz' | 'snappy'> = property(
     'snapshot.compression.method',
-    choice('', ['', 'gz', 'snappy']),
+    choiceValue('', ['', 'gz', 'snappy']),
   )
   /**
    * Whether the member may start when it has transaction logs but no snapshot. You only need this

@@ -1,7 +1,7 @@
 /**
  * Apache's keys that have no effect in zkcluster, each with the reason and its default in Apache.
  */
-import { type Key, type KeySource, type KeyUse, keyFrom, text } from '../key.ts'
+import { declareKey, type Key, type KeySource, type KeyUse, textValue } from '../key.ts'
 
 /** Keys that are ignored. Any value other than the default causes a warning. */
 const WITHOUT_EFFECT = `
@@ -90,7 +90,7 @@ function parse(list: string, use: KeyUse): readonly Key[] {
     const [source, ...settings] = line.trim().split(' ')
     for (const setting of settings) {
       const [name = '', value = ''] = setting.split('=')
-      keys.push({ ...keyFrom(source as KeySource, name, text(value)), use, reason })
+      keys.push({ ...declareKey(source as KeySource, name, textValue(value)), use, reason })
     }
   }
   return keys

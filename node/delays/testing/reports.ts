@@ -1,6 +1,6 @@
 /** What three voters report about their delays. */
 import type { DelayReport } from '../../../lib/wire/delay-frame.ts'
-import type { IsQuorum, Reports } from '../estimate.ts'
+import type { DelayReports, IsQuorum } from '../estimate.ts'
 
 export const VOTERS: readonly number[] = [1, 2, 3]
 
@@ -8,7 +8,7 @@ export const VOTERS: readonly number[] = [1, 2, 3]
 export function reportsOf(
   links: Record<string, readonly [number, number]>,
   members: Record<number, Partial<DelayReport>> = {},
-): Reports {
+): DelayReports {
   const reportOf = (id: number): DelayReport => ({
     cpuMs: 0,
     diskMs: 2,

@@ -5,9 +5,9 @@
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import type { Config } from '../../config/config.ts'
-import { Findings } from '../../config/problems.ts'
+import { ConfigFindings } from '../../config/problems.ts'
 import { dataDirs } from '../../storage/file-names.ts'
 import { readLastLogged } from '../../storage/last-logged.ts'
 import { findLostLog, isLossAccepted } from '../../storage/lost-log.ts'
@@ -21,7 +21,7 @@ import { describePorts } from './ports.ts'
 import { compareWithApache } from './running-apache.ts'
 
 export async function checkConfig(config: Config): Promise<{ text: string; isValid: boolean }> {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const log = logInto(findings)
   IP_STACK.isIpv4Only = config.features.isIpv4Only
   for (const warning of config.warnings) findings.warn(warning)
@@ -43,11 +43,11 @@ export async function checkConfig(config: Config): Promise<{ text: string; isVal
     ...ports.map(line => `  ${line}`),
     `${config.configPath} ${isValid ? 'is valid' : 'cannot be used'} for the user ${userName()}.`,
   ]
-  return { text: lines.map(line => `${shownName(line)}\n`).join(''), isValid }
+  return { text: lines.map(line => `${escapeName(line)}\n`).join(''), isValid }
 }
 
 /** Collects the warnings that the start would log. */
-function logInto(findings: Findings): Log {
+function logInto(findings: ConfigFindings): Log {
   const ignore = (): void => {}
   const warn: Log['warn'] = (event, facts = {}) => {
     const details = Object.entries(facts).flatMap(([name, value]) =>
@@ -58,7 +58,7 @@ function logInto(findings: Findings): Log {
   return { trace: ignore, debug: ignore, info: ignore, warn, error: warn }
 }
 
-function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Findings): void {
+function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: ConfigFindings): void {
   const { snapshots, logs } = dataDirs(dataDir, dataLogDir)
   for (const folder of new Set([snapshots, logs])) {
     // Warn about data in /tmp. This is common, because Apache's sample zoo.cfg and that of Debian
@@ -80,7 +80,7 @@ function checkDataAccess({ dataDir, dataLogDir, storage }: Config, findings: Fin
 }
 
 /** Checks whether the start would refuse because the transaction log isn't in `dataLogDir`. */
-async function checkLostLog(config: Config, findings: Findings, log: Log): Promise<void> {
+async function checkLostLog(config: Config, findings: ConfigFindings, log: Log): Promise<void> {
   const dirs = dataDirs(config.dataDir, config.dataLogDir)
   const options = { disk: new FileDisk(), dirs, log, createDirs: config.storage.createDataDir }
   try {
@@ -103,7 +103,7 @@ function nearestExisting(path: string): string {
  * Checks that the files in `folder` are accessible. A server that was once started as root leaves
  * files that its usual user can't open.
  */
-function checkFiles(folder: string, findings: Findings): void {
+function checkFiles(folder: string, findings: ConfigFindings): void {
   const names = readdirSync(folder)
   const logs = names.filter(name => /^log\.[0-9a-f]+$/.test(name))
   const newestLog = logs.sort((a, b) => a.length - b.length || (a < b ? -1 : 1)).at(-1)

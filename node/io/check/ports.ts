@@ -4,14 +4,14 @@ import { isIPv6 } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import {
   ANY_HOST,
+  findMember,
   type HostPort,
   isAnyHost,
   isLoopback,
-  memberOf,
 } from '../../../lib/wire/config-string.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
-import type { Findings } from '../../config/problems.ts'
+import type { ConfigFindings } from '../../config/problems.ts'
 import { linkHost, listenAddresses } from '../links/link-listener.ts'
 import { listeningSockets } from '../process/socket-table.ts'
 import { portHolders } from './port-holders.ts'
@@ -31,7 +31,7 @@ const ELECTIONS = 'elections'
 /** Checks the member's ports, and returns one line of text for each. Problems go to `findings`. */
 export async function describePorts(
   config: Config,
-  findings: Findings,
+  findings: ConfigFindings,
   log: Log,
 ): Promise<string[]> {
   const sockets = listeningSockets()
@@ -123,7 +123,7 @@ function portsOf({ client, admin, metrics, quorum }: Config): readonly Port[] {
 
 function portsForMembers(quorum: QuorumConfig): readonly Port[] {
   const { membership, serverId, observerMasterPort, listenOnAllIps } = quorum
-  const addresses = memberOf(membership, serverId)?.addresses ?? []
+  const addresses = findMember(membership, serverId)?.addresses ?? []
   return addresses.flatMap(own =>
     Object.entries({
       'members, while leading': own.quorumPort,

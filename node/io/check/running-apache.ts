@@ -3,11 +3,11 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { Config } from '../../config/config.ts'
-import { gather } from '../../config/gather.ts'
+import { mergeConfigSources } from '../../config/gather.ts'
 import { findKey } from '../../config/keys.ts'
-import { Findings } from '../../config/problems.ts'
+import { ConfigFindings } from '../../config/problems.ts'
 import { parseProperties } from '../../config/properties.ts'
-import { judgeUse } from '../../config/settings.ts'
+import { checkUnusedKeys } from '../../config/settings.ts'
 import { PROPERTY_PREFIX } from '../../config/unread-keys.ts'
 
 const MAIN_CLASS = /^org\.apache\.zookeeper\.server\.(quorum\.QuorumPeer|ZooKeeperServer)Main$/
@@ -24,12 +24,12 @@ interface Apache {
  * Warns about -D flags that the running Apache server has, but that this member wouldn't have.
  * Secrets are neither shown nor compared.
  */
-export function compareWithApache(config: Config, findings: Findings): void {
+export function compareWithApache(config: Config, findings: ConfigFindings): void {
   const flags = runningApaches(config).find(({ hasSameConfig }) => hasSameConfig)?.flags
   if (flags === undefined) return
-  const { given, properties } = gather(new Map(), flags, new Findings())
-  const unused = new Findings()
-  judgeUse(given, unused)
+  const { given, properties } = mergeConfigSources(new Map(), flags, new ConfigFindings())
+  const unused = new ConfigFindings()
+  checkUnusedKeys(given, unused)
   for (const text of unused.problems) findings.warn(`The running Apache server has ${text}`)
   const inZooCfg = parseProperties(config.configText).entries
   for (const name of given.keys()) {

@@ -1,7 +1,7 @@
 /** Finds free ports on the loopback address. Each test process reserves its own blocks of ports. */
 import { randomInt } from 'node:crypto'
 import { createServer, type Server } from 'node:net'
-import { bind } from '../net/bind-host.ts'
+import { bindPort } from '../net/bind-host.ts'
 
 /**
  * The lowest port to use. All our ports are below the ephemeral port range, because a client that
@@ -60,7 +60,7 @@ export async function isFree(port: number): Promise<boolean> {
 
 function listen(port: number): Promise<Server | undefined> {
   const server = createServer(socket => socket.destroy())
-  return bind(server, { port, host: '127.0.0.1' }).then(
+  return bindPort(server, { port, host: '127.0.0.1' }).then(
     () => server,
     () => undefined,
   )

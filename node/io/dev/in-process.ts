@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { NO_AUDIT } from '../../../lib/base/audit.ts'
 import type { Log } from '../../../lib/base/ports.ts'
-import { printLines } from '../../../lib/wire/config-string.ts'
+import { printMembershipLines } from '../../../lib/wire/config-string.ts'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { Config } from '../../config/config.ts'
 import { dynamicConfigPath, rewriteZooCfg } from '../../config/dynamic-files.ts'
@@ -22,7 +22,7 @@ import { systemCrc32, systemHash } from '../hash.ts'
 import { PLAINTEXT } from '../links/link-security.ts'
 import { MemberNetwork } from '../links/member-network.ts'
 import { ClientListener } from '../net/client-listener.ts'
-import { fitToNode } from '../process/older-node.ts'
+import { adaptConfigToOlderNode } from '../process/older-node.ts'
 import { maxMemoryBytes } from '../process/process-memory.ts'
 import { systemInfo } from '../process/system-info.ts'
 
@@ -102,7 +102,7 @@ export class InProcessMember {
   async start(): Promise<void> {
     if (this.#running !== undefined) return
     const { log } = this.#plan
-    const config = fitToNode(this.#config())
+    const config = adaptConfigToOlderNode(this.#config())
     const server = await Server.open(config, {
       disk: this.#disk,
       compression: zlibCompression,
@@ -176,7 +176,7 @@ export class InProcessMember {
       writeNext: async () => {},
       activate: async membership => {
         const path = dynamicConfigPath(CONFIG_PATH, membership.version)
-        this.#files.set(path, printLines(membership).join('\n'))
+        this.#files.set(path, printMembershipLines(membership).join('\n'))
         const text = this.#files.get(CONFIG_PATH) ?? ''
         this.#files.set(CONFIG_PATH, rewriteZooCfg(text, path, false))
       },

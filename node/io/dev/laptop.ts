@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { askPlainWord } from '../../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { DirectoryLocks } from '../disk/directory-lock.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
@@ -223,7 +223,7 @@ async function stateOf(member: LaptopMember): Promise<string> {
  * closed.
  */
 async function modeOf(port: number): Promise<string | undefined> {
-  const { text, end } = await askPlainWord('127.0.0.1', port, 'srvr', ANSWER_MS)
+  const { text, end } = await askPlainFourLetterWord('127.0.0.1', port, 'srvr', ANSWER_MS)
   if (end === 'failed') return undefined
   return MODES[srvrMode(text) ?? ''] ?? (saysNotServing(text) ? 'is looking' : 'does not answer')
 }

@@ -9,8 +9,8 @@ import type { Log } from '../../../lib/base/ports.ts'
 import {
   type Member,
   type Membership,
-  printLines,
   printMembership,
+  printMembershipLines,
   votersOf,
 } from '../../../lib/wire/config-string.ts'
 import { counterOf, zxid } from '../../../lib/wire/ids.ts'
@@ -21,7 +21,7 @@ import {
   nextConfigPath,
   rewriteZooCfg,
 } from '../../config/dynamic-files.ts'
-import { type KeptPaths, keptPaths } from '../../config/kept-members.ts'
+import { type KeptMembersPaths, keptMembersPaths } from '../../config/kept-members.ts'
 import type { ConfigFiles } from '../../member/ports.ts'
 import { syncDir } from './sync-dir.ts'
 import { readText } from './text-file.ts'
@@ -39,7 +39,7 @@ const NO_CONFIG_FILES: ConfigFiles = {
 export function configFilesOf(config: Config, log: Log): ConfigFiles {
   const { quorum, configPath, dataDir, features } = config
   if (configPath === undefined) return NO_CONFIG_FILES
-  const kept = keptPaths(configPath, dataDir)
+  const kept = keptMembersPaths(configPath, dataDir)
   if (!features.reconfigEnabled) {
     if (kept !== undefined) forget(kept, log)
     return NO_CONFIG_FILES
@@ -53,7 +53,7 @@ export function configFilesOf(config: Config, log: Log): ConfigFiles {
  * off, because the `server.N` lines in zoo.cfg then apply. An administrator may edit those lines.
  * If we kept the stored membership, it could be outdated by the time reconfig is enabled again.
  */
-function forget({ committed, next }: KeptPaths, log: Log): void {
+function forget({ committed, next }: KeptMembersPaths, log: Log): void {
   for (const path of [committed, next]) {
     if (!existsSync(path)) continue
     rmSync(path)
@@ -64,7 +64,7 @@ function forget({ committed, next }: KeptPaths, log: Log): void {
 export class DynamicConfigFiles implements ConfigFiles {
   readonly #configPath: string
   readonly #quorum: QuorumConfig
-  readonly #kept: KeptPaths | undefined
+  readonly #kept: KeptMembersPaths | undefined
   readonly #log: Log
   /**
    * The most recent write. Each write waits for the previous one, because they all use the same
@@ -77,7 +77,12 @@ export class DynamicConfigFiles implements ConfigFiles {
    * is undefined, the only copy is in the folder of zoo.cfg, so that folder must be as durable as
    * the data.
    */
-  constructor(configPath: string, quorum: QuorumConfig, kept: KeptPaths | undefined, log: Log) {
+  constructor(
+    configPath: string,
+    quorum: QuorumConfig,
+    kept: KeptMembersPaths | undefined,
+    log: Log,
+  ) {
     this.#configPath = configPath
     this.#quorum = quorum
     this.#kept = kept
@@ -144,7 +149,7 @@ export class DynamicConfigFiles implements ConfigFiles {
 
   async #replaceMembers(membership: Membership, own: Member | undefined): Promise<void> {
     const path = dynamicConfigPath(this.#configPath, membership.version)
-    const lines = printLines(membership).sort()
+    const lines = printMembershipLines(membership).sort()
     await writeDurably(path, lines.join('\n'))
     const backup = backupConfigPath(this.#configPath)
     const isFirst = this.#quorum.membershipIsStatic && !existsSync(backup)
@@ -171,7 +176,7 @@ function isOfReconfig({ version }: Membership): boolean {
   return counterOf(zxid(version)) !== 0
 }
 
-async function keepNext({ next }: KeptPaths, membership: Membership): Promise<void> {
+async function keepNext({ next }: KeptMembersPaths, membership: Membership): Promise<void> {
   if (isOfReconfig(membership)) await writeDurably(next, printMembership(membership))
   else await rm(next, { force: true })
 }
@@ -181,7 +186,7 @@ async function keepNext({ next }: KeptPaths, membership: Membership): Promise<vo
  * parameter `filed` is the configuration that the member started with.
  */
 async function keep(
-  { committed, next }: KeptPaths,
+  { committed, next }: KeptMembersPaths,
   membership: Membership,
   filed: Membership,
 ): Promise<void> {

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { diskSpace, spaceOf } from './disk-space.ts'
+import { diskSpace, diskSpaceFromStatfs } from './disk-space.ts'
 
 test('the report contains the free space and the size of the largest snapshot', t => {
   const directory = mkdtempSync(join(tmpdir(), 'space-'))
@@ -26,6 +26,6 @@ test('the report contains the free space and the size of the largest snapshot', 
 test('blocks count in frsize, which on virtiofs is far below bsize', () => {
   const counts = { blocks: 1000, bavail: 10 }
   const space = { sizeBytes: 4_096_000, freeBytes: 40_960 }
-  deepEqual(spaceOf({ ...counts, bsize: 1 << 20, frsize: 4096 }), space)
-  deepEqual(spaceOf({ ...counts, bsize: 4096 }), space)
+  deepEqual(diskSpaceFromStatfs({ ...counts, bsize: 1 << 20, frsize: 4096 }), space)
+  deepEqual(diskSpaceFromStatfs({ ...counts, bsize: 4096 }), space)
 })

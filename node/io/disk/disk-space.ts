@@ -35,7 +35,7 @@ export function diskSpace(snapshots: string, logs: string): DiskSpace | undefine
 }
 
 function freeBytes(directory: string): number {
-  return spaceOf(statfsSync(directory)).freeBytes
+  return diskSpaceFromStatfs(statfsSync(directory)).freeBytes
 }
 
 type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsFs, 'frsize'>>
@@ -45,7 +45,7 @@ type Blocks = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & Partial<Pick<StatsF
  * of a write, which on virtiofs is 256 times as large. Older versions of Node.js report only
  * `bsize`.
  */
-export function spaceOf({ bavail, blocks, bsize, frsize }: Blocks): VolumeSpace {
+export function diskSpaceFromStatfs({ bavail, blocks, bsize, frsize }: Blocks): VolumeSpace {
   const blockBytes = frsize || bsize
   return { sizeBytes: blocks * blockBytes, freeBytes: bavail * blockBytes }
 }

@@ -7,7 +7,7 @@ import { zxid } from '../../../lib/wire/ids.ts'
 import { fileSource, writeAtomically } from '../../storage/disk.ts'
 import { dataDirs, listSnapshots } from '../../storage/file-names.ts'
 import { LogWriter } from '../../storage/log-writer.ts'
-import { recover } from '../../storage/recovery.ts'
+import { recoverDatabase } from '../../storage/recovery.ts'
 import {
   borrowedSnapshotSource,
   checkSnapshot,
@@ -16,7 +16,7 @@ import {
 } from '../../storage/snapshot.ts'
 import type { StorageError } from '../../storage/storage-error.ts'
 import { createTxn, newDatabase, RecordingLog } from '../../storage/testing/world.ts'
-import { truncate } from '../../storage/truncate.ts'
+import { truncateHistory } from '../../storage/truncate.ts'
 import { FileDisk } from './file-disk.ts'
 import { zlibCompression } from './gzip.ts'
 
@@ -182,7 +182,7 @@ for (const forceSync of [true, false]) {
     assert.equal(durable, 0x1000001f4n)
     assert.ok(writes > 0 && writes < 100, `${writes} writes for 500 transactions`)
     assert.deepEqual((await disk.list(dirs.logs)).sort(), ['log.100000001', 'log.1000000fb'])
-    const recovered = await recover({
+    const recovered = await recoverDatabase({
       disk,
       dirs,
       compression: zlibCompression,
@@ -195,7 +195,7 @@ for (const forceSync of [true, false]) {
       snapshotMethod: 'plain',
     })
     assert.equal(recovered.database.tree.nodeCount, 504)
-    const cut = await truncate(
+    const cut = await truncateHistory(
       {
         disk,
         dirs,

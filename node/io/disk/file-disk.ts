@@ -4,7 +4,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { ByteSink, Disk, LogFile } from '../../storage/disk.ts'
 import { snapshotReserve, type VolumeSpace } from '../../storage/space.ts'
-import { spaceOf } from './disk-space.ts'
+import { diskSpaceFromStatfs } from './disk-space.ts'
 import { makeDirs } from './make-dirs.ts'
 import { createLog } from './open-log.ts'
 import { syncDir } from './sync-dir.ts'
@@ -139,7 +139,7 @@ export class FileDisk implements Disk {
   }
 
   async space(dir: string): Promise<VolumeSpace> {
-    return spaceOf(await fs.promises.statfs(dir))
+    return diskSpaceFromStatfs(await fs.promises.statfs(dir))
   }
 
   async syncDir(dir: string): Promise<void> {
@@ -183,7 +183,9 @@ class FileSink implements ByteSink {
     if (this.#isLog) return
     // Leave the last free space to the transaction log. A member can run without a new snapshot,
     // but not without writing that log.
-    const { sizeBytes, freeBytes } = spaceOf(await fs.promises.statfs(dirname(this.#file)))
+    const { sizeBytes, freeBytes } = diskSpaceFromStatfs(
+      await fs.promises.statfs(dirname(this.#file)),
+    )
     const reserveBytes = snapshotReserve(sizeBytes)
     if (freeBytes < reserveBytes) {
       throw new Error(`ENOSPC: ${Math.round(reserveBytes)} bytes are left for the log`)

@@ -12,7 +12,7 @@
 import fs from 'node:fs'
 import { promisify } from 'node:util'
 import type { LogFile } from '../../storage/disk.ts'
-import { isFull } from '../../storage/storage-error.ts'
+import { isDiskFullError } from '../../storage/storage-error.ts'
 import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-blocks.ts'
 
 const ZEROS: Uint8Array = alignedZeros(256 << 10)
@@ -167,7 +167,7 @@ export class OpenLog implements LogFile {
    * prove that the data is durable.
    */
   #mayRepeatAfter(error: NodeJS.ErrnoException): boolean {
-    if (error.code !== 'EINVAL') return isFull(error)
+    if (error.code !== 'EINVAL') return isDiskFullError(error)
     this.#blocks = undefined
     return true
   }

@@ -10,7 +10,7 @@ import type { QuorumConfig } from '../../config/config.ts'
 import { DynamicConfigFiles } from './config-files.ts'
 import { FileDisk } from './file-disk.ts'
 import { TreeLimitsFile } from './tree-limits-file.ts'
-import { writeWhole } from './whole-file.ts'
+import { writeWholeFile } from './whole-file.ts'
 
 const SILENT = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 const BYTES = Uint8Array.of(1, 2, 3)
@@ -87,7 +87,11 @@ const CHANGES: Record<string, readonly [(file: string) => Promise<void>, ...step
     'rename to a.dynamic.next',
     'sync .',
   ],
-  'a small file of the start': [async file => writeWhole(file, '1'), 'sync a.new', 'rename to a'],
+  'a small file of the start': [
+    async file => writeWholeFile(file, '1'),
+    'sync a.new',
+    'rename to a',
+  ],
 }
 
 for (const [name, [change, ...expected]] of Object.entries(CHANGES)) {

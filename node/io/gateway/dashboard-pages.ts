@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { Log } from '../../../lib/base/ports.ts'
-import { sendWhole } from '../http/http-answers.ts'
+import { sendWholeAnswer } from '../http/http-answers.ts'
 
 const PREFIX = '/dashboard'
 /**
@@ -90,9 +90,9 @@ export class DashboardPages {
     response.setHeader('X-Content-Type-Options', 'nosniff')
     response.setHeader('Content-Security-Policy', policy([...new Set(this.#hosts())]))
     if (request.method !== 'GET' && request.method !== 'HEAD') {
-      sendWhole(response, 405, { Allow: 'GET, HEAD' })
+      sendWholeAnswer(response, 405, { Allow: 'GET, HEAD' })
     } else if (path === PREFIX) {
-      sendWhole(response, 302, { Location: PAGE_LOCATION })
+      sendWholeAnswer(response, 302, { Location: PAGE_LOCATION })
     } else void this.#send(path.slice(PREFIX.length + 1) || 'index.html', request, response)
   }
 

@@ -10,16 +10,21 @@ import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws'
 import type { Log } from '../../../lib/base/ports.ts'
 import type { DashboardConfig } from '../../config/config.ts'
-import type { Listener, Remote } from '../../pipeline/connection.ts'
+import type { Listener, RemoteEndpoint } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
 import { healthPage } from '../http/health-pages.ts'
-import { sendWhole } from '../http/http-answers.ts'
-import { mayBePage, type OwnNames, originRefusal, ownNames } from '../http/page-origin.ts'
+import { sendWholeAnswer } from '../http/http-answers.ts'
+import {
+  mayComeFromWebPage,
+  type OwnHostNames,
+  originRefusal,
+  ownHostNames,
+} from '../http/page-origin.ts'
 import { parseUrl } from '../http/parse-url.ts'
 import { serveClient } from '../net/client-listener.ts'
-import { inPackage } from '../package-root.ts'
+import { pathInPackage } from '../package-root.ts'
 import { DashboardPages, PAGE_LOCATION } from './dashboard-pages.ts'
 import { LiveState } from './live-state.ts'
 import { MemberProbe } from './member-probe.ts'
@@ -53,7 +58,7 @@ const SERVER_STOPS = 1001
 export class Gateway {
   readonly #member: Server
   readonly #subjectOf: (socket: Socket) => string | undefined
-  readonly #names: OwnNames
+  readonly #names: OwnHostNames
   /** The host names of proxies in front of the dashboard, from `dashboard.hosts`. */
   readonly #proxyNames: readonly string[]
   /** The login, or undefined if no password is needed. */
@@ -90,7 +95,7 @@ export class Gateway {
       plain: { secure: false, isReadOnly },
       secure: { secure: true, isReadOnly },
     }
-    this.#names = ownNames(member.view, hostNames)
+    this.#names = ownHostNames(member.view, hostNames)
     this.#proxyNames = hostNames
     const probe = new MemberProbe(member.view, member.config.admin)
     const options = {
@@ -116,7 +121,7 @@ export class Gateway {
       const urls = this.#hasOwnPort ? [] : probe.pageUrls()
       return urls.flatMap(url => parseUrl(url)?.hostname ?? [])
     }
-    this.#pages = new DashboardPages(inPackage('dist/dashboard/'), log, hosts)
+    this.#pages = new DashboardPages(pathInPackage('dist/dashboard/'), log, hosts)
     this.#rest = new ZnodeRest(member, isWritable, request => this.#callerOf(request))
   }
 
@@ -146,14 +151,14 @@ export class Gateway {
   #answerOpen(path: string, response: ServerResponse): boolean {
     const { view, config } = this.#member
     if (path === '/' && (this.#hasOwnPort || config.admin.commandUrl.length > 1)) {
-      sendWhole(response, 302, { Location: PAGE_LOCATION })
+      sendWholeAnswer(response, 302, { Location: PAGE_LOCATION })
       return true
     }
     const name = path.replace(/^\/dashboard(?=\/)/, '')
     const page = name !== path || this.#hasOwnPort ? healthPage(name, view, undefined) : undefined
     if (page === undefined) return false
     const headers = { 'Content-Type': 'application/json', 'Cache-Control': 'no-store' }
-    sendWhole(response, page.status, headers, Buffer.from(page.body))
+    sendWholeAnswer(response, page.status, headers, Buffer.from(page.body))
     return true
   }
 
@@ -163,7 +168,7 @@ export class Gateway {
    * browsers may use any host name.
    */
   #refuse(request: IncomingMessage, response: ServerResponse): boolean {
-    const reason = mayBePage(request) ? originRefusal(request, this.#names) : undefined
+    const reason = mayComeFromWebPage(request) ? originRefusal(request, this.#names) : undefined
     if (reason === undefined || this.#hasOwnPort) return false
     answerRefused(response, { status: 403, reason })
     return true
@@ -222,7 +227,10 @@ export class Gateway {
     serveClient(this.#member, listener, createWebSocketStream(opened), remote)
   }
 
-  #callerOf(request: IncomingMessage): { readonly listener: Listener; readonly remote: Remote } {
+  #callerOf(request: IncomingMessage): {
+    readonly listener: Listener
+    readonly remote: RemoteEndpoint
+  } {
     const { socket } = request
     return {
       listener: 'encrypted' in socket ? this.#listeners.secure : this.#listeners.plain,

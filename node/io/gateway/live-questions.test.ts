@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { fakeView } from '../../admin/testing/view.ts'
-import { answerQuestion, parseQuestion } from './live-questions.ts'
+import { answerLiveQuery, parseLiveQuery } from './live-questions.ts'
 
 test('an answer stays short, although clients may watch paths of a megabyte', () => {
   const long = 'x'.repeat(1 << 20)
@@ -10,10 +10,10 @@ test('an answer stays short, although clients may watch paths of a megabyte', ()
     { length: 100 },
     (_, i) => [`/${i}${long}`, [1n as SessionId]] as const,
   )
-  const question = parseQuestion('{"ask":"watches","id":1,"count":100}')
+  const question = parseLiveQuery('{"ask":"watches","id":1,"count":100}')
   ok(typeof question !== 'string')
   const view = fakeView({ watchesByPath: () => new Map(watches) })
-  const text = [...answerQuestion(view, question, 0)].join('')
+  const text = [...answerLiveQuery(view, question, 0)].join('')
   equal(JSON.parse(text).rows.length, 100)
   ok(text.length < 1 << 20, `${text.length} characters`)
 })
@@ -29,9 +29,9 @@ test('a query without rows does not search ephemerals and watches', () => {
   }
   const view = fakeView({ ephemerals: () => owners, watchesBySession: () => owners })
   const ask = (count: number): unknown => {
-    const question = parseQuestion(JSON.stringify({ ask: 'sessions', id: 1, count }))
+    const question = parseLiveQuery(JSON.stringify({ ask: 'sessions', id: 1, count }))
     ok(typeof question !== 'string')
-    return JSON.parse([...answerQuestion(view, question, 0)].join(''))
+    return JSON.parse([...answerLiveQuery(view, question, 0)].join(''))
   }
   deepEqual(ask(0), { type: 'answer', id: 1, total: 1, rows: [] })
   equal(searched, 0)
@@ -51,23 +51,23 @@ test('pages of sessions continue with the other members, and name those that are
     { member: 2, sessions, watches: { data: paths, children: paths } },
     { member: 3, sessions: gone, watches: gone },
   ]
-  const question = parseQuestion('{"ask":"sessions","id":1,"from":2}')
+  const question = parseLiveQuery('{"ask":"sessions","id":1,"from":2}')
   ok(typeof question !== 'string')
-  const answer = JSON.parse([...answerQuestion(fakeView(), question, 0, others)].join(''))
+  const answer = JSON.parse([...answerLiveQuery(fakeView(), question, 0, others)].join(''))
   const [{ session, member, watches }] = answer.rows
   deepEqual([answer.total, session, member, watches], [3, '0xfffffffffffffffe', 2, 2])
   deepEqual(answer.missing, [gone])
 })
 
-const answerTo = (fields: object, others: Parameters<typeof answerQuestion>[3]) => {
-  const question = parseQuestion(JSON.stringify({ id: 1, ...fields }))
+const answerTo = (fields: object, others: Parameters<typeof answerLiveQuery>[3]) => {
+  const question = parseLiveQuery(JSON.stringify({ id: 1, ...fields }))
   ok(typeof question !== 'string')
   const view = fakeView({
     watchesByPath: () => new Map(['/a', '/ab'].map(path => [path, [1n as SessionId]])),
     childWatchesBySession: () => new Map([[0x1000020c7ce0002n as SessionId, ['/a/own', '/b']]]),
     sessionCounts: () => ({ global: 5, local: 0 }),
   })
-  return JSON.parse([...answerQuestion(view, question, 0, others)].join(''))
+  return JSON.parse([...answerLiveQuery(view, question, 0, others)].join(''))
 }
 
 test('watches of both kinds and of all members are found in a subtree, one page at a time', () => {
@@ -103,9 +103,9 @@ test('a filter applies to all members, and unconnected sessions are counted only
 })
 
 test('invalid queries are refused, and a page has at most 1000 rows', () => {
-  const parse = (fields: object) => parseQuestion(JSON.stringify({ ask: 'top', id: 0, ...fields }))
+  const parse = (fields: object) => parseLiveQuery(JSON.stringify({ ask: 'top', id: 0, ...fields }))
   for (const name of ['ask', 'id', 'from', 'count', 'filter', 'path', 'by'])
     equal(typeof parse({ [name]: -1 }), 'string', name)
-  for (const text of ['null', '{']) equal(typeof parseQuestion(text), 'string')
+  for (const text of ['null', '{']) equal(typeof parseLiveQuery(text), 'string')
   deepEqual(parse({ count: 5000 }), parse({ count: 1000 }))
 })

@@ -1,15 +1,15 @@
 /** Answers the dashboard's queries about sessions and watches, one page of rows at a time. */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
-import { largest } from '../../../lib/base/largest.ts'
-import type { Pieces } from '../../../lib/base/slices.ts'
+import { largestItems } from '../../../lib/base/largest.ts'
+import type { TextPieces } from '../../../lib/base/slices.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
-import type { Missing, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
-import { FIGURES, type Figure } from '../../../lib/wire/top.ts'
-import { mapped } from '../../admin/groups.ts'
-import type { AdminView, ConnectionView, Groups } from '../../admin/view.ts'
-import type { Clients, RemoteSession, RemoteWatches } from './remote-clients.ts'
+import type { MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
+import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/top.ts'
+import { mapLazily } from '../../admin/groups.ts'
+import type { AdminView, ConnectionView, LazyGroups } from '../../admin/view.ts'
+import type { MemberClientLists, RemoteSession, RemoteWatches } from './remote-clients.ts'
 
-export interface ParsedQuestion {
+export interface ParsedLiveQuery {
   readonly ask: 'sessions' | 'watches' | 'top' | 'expiries'
   readonly id: number
   readonly from: number
@@ -22,7 +22,7 @@ export interface ParsedQuestion {
    * For a query that ranks clients and paths by load, the figure to sort by, such as `requests` or
    * `bytes`.
    */
-  readonly by: Figure
+  readonly by: LoadFigure
 }
 
 const ROWS_MAX = 1000
@@ -37,7 +37,7 @@ const PATH_MAX_LENGTH = 1000
 const STEP = 256
 
 /** Parses a query. If it is invalid, returns the error message. */
-export function parseQuestion(text: string): ParsedQuestion | string {
+export function parseLiveQuery(text: string): ParsedLiveQuery | string {
   let given: unknown
   try {
     given = JSON.parse(text)
@@ -53,11 +53,11 @@ export function parseQuestion(text: string): ParsedQuestion | string {
     filter = '',
     path = '/',
     by = 'requests',
-  } = given as Partial<ParsedQuestion>
+  } = given as Partial<ParsedLiveQuery>
   if (!isCount(id)) return 'id: expected a whole number'
   if (ask !== 'sessions' && ask !== 'watches' && ask !== 'top' && ask !== 'expiries')
     return 'ask: expected sessions, watches, top or expiries'
-  if (!FIGURES.includes(by)) return `by: expected one of ${FIGURES.join(', ')}`
+  if (!LOAD_FIGURES.includes(by)) return `by: expected one of ${LOAD_FIGURES.join(', ')}`
   if (!isCount(from) || !isCount(count)) return 'from and count: expected whole numbers'
   if (typeof filter !== 'string' || typeof path !== 'string')
     return 'filter and path: expected strings'
@@ -72,12 +72,12 @@ function isCount(value: unknown): value is number {
  * Answers a query about sessions or watches. The rows for this member's clients come first. The
  * rows for the clients of other members (`others`) follow.
  */
-export function answerQuestion(
+export function answerLiveQuery(
   view: AdminView,
-  question: ParsedQuestion,
+  question: ParsedLiveQuery,
   nowMs: number,
-  others: readonly Clients[] = [],
-): Pieces {
+  others: readonly MemberClientLists[] = [],
+): TextPieces {
   return question.ask === 'sessions'
     ? sessionRows(view, question, nowMs, others)
     : watchRows(view, question, others)
@@ -87,11 +87,11 @@ function answerText(
   id: number,
   total: number,
   rows: readonly object[],
-  missing: Missing[],
+  missing: MissingMember[],
   unconnected: number = 0,
   users: ReadonlyMap<string, number> = new Map(),
 ): string {
-  const most = largest([...users], USERS_MAX, ([, sessions]) => sessions)
+  const most = largestItems([...users], USERS_MAX, ([, sessions]) => sessions)
   return JSON.stringify({
     type: 'answer',
     id,
@@ -107,14 +107,14 @@ type Found = RemoteSession & Pick<SessionRow, 'member' | 'idleMs' | 'watches'>
 
 function* sessionRows(
   view: AdminView,
-  { id, from, count, filter }: ParsedQuestion,
+  { id, from, count, filter }: ParsedLiveQuery,
   nowMs: number,
-  others: readonly Clients[],
-): Pieces {
+  others: readonly MemberClientLists[],
+): TextPieces {
   const self = view.quorum()?.peerId ?? 0
   const wanted = filter.trim().toLowerCase()
   const found: Found[] = []
-  const missing: Missing[] = []
+  const missing: MissingMember[] = []
   let total = 0
   let seen = 0
   const users = new Map<string, number>()
@@ -184,7 +184,7 @@ function nameOf({ sessionId, address, user = '' }: RemoteSession): string {
 }
 
 function* countOf(
-  groups: Groups<SessionId, string>,
+  groups: LazyGroups<SessionId, string>,
   wanted: ReadonlySet<SessionId>,
 ): Generator<string, ReadonlyMap<SessionId, number>> {
   const counts = new Map<SessionId, number>()
@@ -205,14 +205,14 @@ function* countOf(
 
 function* watchRows(
   view: AdminView,
-  { id, from, count, path }: ParsedQuestion,
-  others: readonly Clients[],
-): Pieces {
+  { id, from, count, path }: ParsedLiveQuery,
+  others: readonly MemberClientLists[],
+): TextPieces {
   const self = view.quorum()?.peerId ?? 0
   const below = path.endsWith('/') ? path : `${path}/`
   const isWanted = (watched: string): boolean => watched === path || watched.startsWith(below)
   const rows: WatchRow[] = []
-  const missing: Missing[] = []
+  const missing: MissingMember[] = []
   let total = 0
   let seen = 0
   const isShown = (): boolean => total++ >= from && rows.length < count
@@ -227,7 +227,7 @@ function* watchRows(
     member: number,
     lists: Iterable<readonly [string, Iterable<string>]>,
     kind: Pick<WatchRow, 'isOfChildren'>,
-  ): Pieces {
+  ): TextPieces {
     for (const [session, paths] of lists) {
       for (const watched of paths) {
         if (++seen % STEP === 0) yield ''
@@ -236,7 +236,7 @@ function* watchRows(
       }
     }
   }
-  const own = mapped(view.childWatchesBySession(), ([id, paths]) => [hex(id), paths] as const)
+  const own = mapLazily(view.childWatchesBySession(), ([id, paths]) => [hex(id), paths] as const)
   yield* add(self, own, { isOfChildren: true })
   for (const { member, watches } of others) {
     if ('reason' in watches) {

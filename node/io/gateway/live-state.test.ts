@@ -5,7 +5,7 @@ import type { TestContext } from 'node:test'
 import { test } from 'node:test'
 import type { WebSocket } from 'ws'
 import type { Timers } from '../../../lib/base/ports.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import { silentMember } from '../../../lib/wire/live-member.ts'
 import { FAKE_CONNECTION, FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
@@ -55,7 +55,7 @@ function scene(view: Partial<AdminView> = {}) {
     view: fakeView({ quorum: () => quorum, ...view }),
     probe: { self, others: () => {}, adminUrls: () => new Map() } as unknown as MemberProbe,
     // Time stands still, so short answers come at once.
-    slices: new Slices({ monotonicMs: () => 0 }, systemTimers),
+    slices: new TimeSlicer({ monotonicMs: () => 0 }, systemTimers),
     clock: systemClock,
     timers,
     log: NO_LOG,
@@ -163,7 +163,7 @@ const HOST = '127.0.0.1'
 async function serve(t: TestContext, changes: Partial<AdminView>): Promise<string> {
   // A busy machine must not turn an answer into a time-out.
   t.mock.method(AbortSignal, 'timeout', () => new AbortController().signal)
-  const slices = new Slices({ monotonicMs: () => 0 }, systemTimers)
+  const slices = new TimeSlicer({ monotonicMs: () => 0 }, systemTimers)
   const options = { view: fakeView(changes), slices, clock: systemClock, log: NO_LOG }
   const server = await startAdminServer(
     { ...options, trustsForwardedFor: false, commandUrl: '/commands' },

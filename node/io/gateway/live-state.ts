@@ -2,23 +2,23 @@
 import type { WebSocket } from 'ws'
 import { askJson } from '../../../lib/base/io/ask.ts'
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
-import type { Slices } from '../../../lib/base/slices.ts'
-import type { Answer } from '../../../lib/wire/admin-answers.ts'
+import type { TimeSlicer } from '../../../lib/base/slices.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import {
+  addLiveEvent,
   type LiveEvent,
   type LiveMessage,
   type Member,
   NO_ADMIN_SERVER,
-  withEvent,
 } from '../../../lib/wire/live.ts'
-import { topOf } from '../../../lib/wire/top.ts'
+import { rankLoad } from '../../../lib/wire/top.ts'
 import { runCommand } from '../../admin/commands.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
 import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
-import { answerQuestion, type ParsedQuestion, parseQuestion } from './live-questions.ts'
+import { answerLiveQuery, type ParsedLiveQuery, parseLiveQuery } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
-import { type Clients, type CommandUrls, RemoteClients } from './remote-clients.ts'
+import { type CommandUrls, type MemberClientLists, RemoteClients } from './remote-clients.ts'
 
 /**
  * The members' metrics are polled at this interval. A change in the ensemble triggers an immediate
@@ -37,7 +37,7 @@ const TOP_ANSWER_MS = 1500
 interface LiveOptions {
   readonly view: AdminView
   readonly probe: MemberProbe
-  readonly slices: Slices
+  readonly slices: TimeSlicer
   readonly clock: Clock
   readonly timers: Timers
   readonly log: Log
@@ -166,7 +166,7 @@ export class LiveState {
   }
 
   #sendEvent(event: LiveEvent): void {
-    this.#events = withEvent(this.#events, event)
+    this.#events = addLiveEvent(this.#events, event)
     this.#sendAll({ type: 'event', event })
   }
 
@@ -196,7 +196,7 @@ export class LiveState {
   }
 
   #onQuestion(socket: WebSocket, viewer: Viewer, text: string): void {
-    const question: ParsedQuestion | string = parseQuestion(text)
+    const question: ParsedLiveQuery | string = parseLiveQuery(text)
     if (typeof question === 'string') {
       this.#send(socket, { type: 'answer', id: null, error: question })
       return
@@ -225,9 +225,9 @@ export class LiveState {
   async #answerTop(
     socket: WebSocket,
     viewer: Viewer,
-    { id, by, count }: ParsedQuestion,
+    { id, by, count }: ParsedLiveQuery,
   ): Promise<void> {
-    const top = topOf(await this.#askAll('top'), by, count)
+    const top = rankLoad(await this.#askAll('top'), by, count)
     viewer.asked--
     this.#send(socket, { type: 'answer', id, ...top })
   }
@@ -235,7 +235,7 @@ export class LiveState {
   async #answerExpiries(
     socket: WebSocket,
     viewer: Viewer,
-    question: ParsedQuestion,
+    question: ParsedLiveQuery,
   ): Promise<void> {
     const { id, count, filter, from } = question
     const answers = await this.#askAll('expiries')
@@ -252,9 +252,9 @@ export class LiveState {
   }
 
   /** Runs a command of the AdminServer on every member, beginning with this one. */
-  async #askAll(command: string): Promise<readonly (readonly [number, Answer | undefined])[]> {
+  async #askAll(command: string): Promise<readonly (readonly [number, AdminAnswer | undefined])[]> {
     const { view } = this.#options
-    const own = JSON.parse([...runCommand(command, view, new Map())].join('')) as Answer
+    const own = JSON.parse([...runCommand(command, view, new Map())].join('')) as AdminAnswer
     const others = await Promise.all(
       [...this.#otherUrls()].map(async ([member, url]) => {
         const answer =
@@ -280,11 +280,11 @@ export class LiveState {
   #answer(
     socket: WebSocket,
     viewer: Viewer,
-    question: ParsedQuestion,
-    others: readonly Clients[],
+    question: ParsedLiveQuery,
+    others: readonly MemberClientLists[],
   ): void {
     const { view, clock, slices, log } = this.#options
-    const pieces = answerQuestion(view, question, clock.monotonicMs(), others)[Symbol.iterator]()
+    const pieces = answerLiveQuery(view, question, clock.monotonicMs(), others)[Symbol.iterator]()
     let text = ''
     slices.run(() => {
       if (socket.readyState !== socket.OPEN) return false

@@ -3,11 +3,11 @@
  * dashboard.
  */
 
-import { askJson, askPlainWord } from '../../../lib/base/io/ask.ts'
+import { askJson, askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import {
+  type AdminAnswer,
   type AdminAnswers,
-  type Answer,
   type ConnectedObserver,
   readObservers,
   readZabState,
@@ -16,10 +16,10 @@ import {
 import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
-  countsOf,
   type KnownMember,
   liveMemberOf,
   type RequestCounts,
+  requestCountsOf,
   roleOfMode,
   silentMember,
 } from '../../../lib/wire/live-member.ts'
@@ -118,8 +118,8 @@ export class MemberProbe {
     return this.#config.commandUrl
   }
 
-  #ownAnswer(command: string): Answer {
-    return JSON.parse([...runCommand(command, this.#view, new Map())].join('')) as Answer
+  #ownAnswer(command: string): AdminAnswer {
+    return JSON.parse([...runCommand(command, this.#view, new Map())].join('')) as AdminAnswer
   }
 
   #unlisted(): readonly ConnectedObserver[] {
@@ -227,7 +227,7 @@ export class MemberProbe {
   }
 
   #stateOf(known: KnownMember, answers: AdminAnswers): Member {
-    const now = countsOf(answers.monitor, systemClock.monotonicMs())
+    const now = requestCountsOf(answers.monitor, systemClock.monotonicMs())
     const counts = this.#counts.get(known.id) ?? []
     const ageMs = ({ atMs }: RequestCounts): number => (now?.atMs ?? 0) - atMs
     const before = counts.findLast(each => ageMs(each) >= RATE_MIN_MS && ageMs(each) <= RATE_MAX_MS)
@@ -278,7 +278,7 @@ function machineOf({ quorumAddresses }: MemberView): string {
 
 /** Reads the role from `srvr`, which every member answers. */
 async function roleBySrvr({ host, port }: HostAndPort): Promise<Role | 'hung'> {
-  const { text, wasConnected, end } = await askPlainWord(host, port, 'srvr', ANSWER_MS)
+  const { text, wasConnected, end } = await askPlainFourLetterWord(host, port, 'srvr', ANSWER_MS)
   // A successful connection doesn't show that the member is running, because the kernel accepts
   // connections even for a suspended process.
   if (wasConnected && text === '' && end === 'cut off') return 'hung'

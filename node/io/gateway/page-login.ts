@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
-import { GuessLimiter } from '../../admin/guess-limiter.ts'
+import { PasswordGuessLimiter } from '../../admin/guess-limiter.ts'
 import { systemClock } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
 import { isSameSecret } from '../http/secrets.ts'
@@ -33,7 +33,7 @@ export class PageLogin {
   readonly #folder: string
   readonly #trustsForwardedFor: boolean
   readonly #log: Log
-  readonly #guesses = new GuessLimiter()
+  readonly #guesses = new PasswordGuessLimiter()
   #logged = ''
 
   /** `folder` is a mounted Secret of the type kubernetes.io/basic-auth. */

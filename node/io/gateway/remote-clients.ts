@@ -2,7 +2,7 @@
 import { askHttp } from '../../../lib/base/io/ask.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
-import { type Missing, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'
+import { type MissingMember, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'
 import { UNKNOWN_USER } from '../../../lib/wire/top.ts'
 
 export interface RemoteSession {
@@ -28,10 +28,10 @@ export interface RemoteWatches {
  * The clients of one member. If the member hasn't sent one of the lists, that field holds the
  * reason instead.
  */
-export interface Clients {
+export interface MemberClientLists {
   readonly member: number
-  readonly sessions: readonly RemoteSession[] | Missing
-  readonly watches: RemoteWatches | Missing
+  readonly sessions: readonly RemoteSession[] | MissingMember
+  readonly watches: RemoteWatches | MissingMember
 }
 
 /**
@@ -49,7 +49,7 @@ const FRESH_MS = 2000
 
 export class RemoteClients {
   readonly #clock: Clock
-  #asked: Promise<readonly Clients[]> | undefined = undefined
+  #asked: Promise<readonly MemberClientLists[]> | undefined = undefined
   #answeredAtMs = Number.POSITIVE_INFINITY
 
   constructor(clock: Clock) {
@@ -57,7 +57,7 @@ export class RemoteClients {
   }
 
   /** Asks the members for their clients. It never rejects. */
-  ask(urls: CommandUrls): Promise<readonly Clients[]> {
+  ask(urls: CommandUrls): Promise<readonly MemberClientLists[]> {
     if (this.#asked === undefined || this.#clock.monotonicMs() - this.#answeredAtMs > FRESH_MS) {
       this.#answeredAtMs = Number.POSITIVE_INFINITY
       const all = Promise.all([...urls].map(([member, url]) => clientsOf(member, url)))
@@ -73,8 +73,8 @@ export class RemoteClients {
 
 type Json = Readonly<Record<string, unknown>>
 
-async function clientsOf(member: number, url: string | undefined): Promise<Clients> {
-  const ask = async <T>(command: string, read: (answer: Json) => T): Promise<T | Missing> => {
+async function clientsOf(member: number, url: string | undefined): Promise<MemberClientLists> {
+  const ask = async <T>(command: string, read: (answer: Json) => T): Promise<T | MissingMember> => {
     if (url === undefined) return { member, reason: NO_ADMIN_SERVER }
     try {
       const { text } = await askHttp(`${url}/${command}`, ANSWER_MS)

@@ -5,14 +5,18 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Remote } from '../../pipeline/connection.ts'
-import type { Holder } from '../../pipeline/memory/holdings.ts'
+import type { RemoteEndpoint } from '../../pipeline/connection.ts'
+import type { MemoryHolder } from '../../pipeline/memory/holdings.ts'
 import type { Pipeline } from '../../pipeline/pipeline.ts'
 
 const unreadOf = new WeakMap<Socket, Set<ServerResponse>>()
 
 /** Counts an answer until its client has read it. Call this when the answer is written. */
-export function countUnread(pipeline: Pipeline, remote: Remote, response: ServerResponse): void {
+export function countUnreadAnswers(
+  pipeline: Pipeline,
+  remote: RemoteEndpoint,
+  response: ServerResponse,
+): void {
   const { socket } = response.req
   if (socket.destroyed || response.writableLength === 0) return
   const unread = unreadOf.get(socket) ?? hold(pipeline, remote, socket)
@@ -21,10 +25,14 @@ export function countUnread(pipeline: Pipeline, remote: Remote, response: Server
   pipeline.turn(() => pipeline.memory.charge(response.writableLength))
 }
 
-function hold({ memory, ports }: Pipeline, remote: Remote, socket: Socket): Set<ServerResponse> {
+function hold(
+  { memory, ports }: Pipeline,
+  remote: RemoteEndpoint,
+  socket: Socket,
+): Set<ServerResponse> {
   const unread = new Set<ServerResponse>()
   const client = `${remote.address}:${remote.port}`
-  const holder: Holder = {
+  const holder: MemoryHolder = {
     client,
     remote,
     sessionId: 0n,

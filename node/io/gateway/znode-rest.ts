@@ -1,21 +1,21 @@
 /** REST API for znodes, for scripts that only use HTTP (docs/reference/dashboard.md). */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { messageOf } from '../../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, type Stat } from '../../../lib/wire/records/data.ts'
-import type { Listener, Remote } from '../../pipeline/connection.ts'
+import type { Listener, RemoteEndpoint } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
 import { parseUrl } from '../http/parse-url.ts'
-import { countUnread } from './unread-answers.ts'
+import { countUnreadAnswers } from './unread-answers.ts'
 import { type Credentials, ReplyError, ZnodeSession } from './znode-session.ts'
 
 const PREFIX = '/api/znodes'
 
 interface Caller {
   readonly listener: Listener
-  readonly remote: Remote
+  readonly remote: RemoteEndpoint
 }
 
 interface Answer {
@@ -85,12 +85,12 @@ export class ZnodeRest {
       .catch((error: unknown): Answer => {
         return {
           status: statusOf(error),
-          body: { error: messageOf(error) },
+          body: { error: errorMessageOf(error) },
         }
       })
       .then(answer => {
         send(request, response, answer)
-        countUnread(this.#member.pipeline, this.#callerOf(request).remote, response)
+        countUnreadAnswers(this.#member.pipeline, this.#callerOf(request).remote, response)
       })
       .catch(() => response.destroy())
   }

@@ -12,7 +12,7 @@ import {
   type OperationName,
   type ResultOf,
 } from '../../../lib/wire/records/operations.ts'
-import type { Connection, Listener, Remote, Transport } from '../../pipeline/connection.ts'
+import type { Connection, Listener, RemoteEndpoint, Transport } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
 
 /** The session closes after this time without a request. */
@@ -72,7 +72,7 @@ export class ZnodeSession implements Transport {
   constructor(
     member: Server,
     listener: Listener,
-    remote: Remote,
+    remote: RemoteEndpoint,
     credentials: Credentials | undefined,
     onEnd: (session: ZnodeSession) => void,
   ) {

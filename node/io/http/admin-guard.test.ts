@@ -2,7 +2,7 @@ import { deepEqual, equal, match } from 'node:assert/strict'
 import { request as httpRequest, type IncomingMessage } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { fakeView } from '../../admin/testing/view.ts'
 import type { AdminView } from '../../admin/view.ts'
 import { systemClock, systemTimers } from '../clock.ts'
@@ -11,7 +11,7 @@ import { startAdminServer } from './admin-server.ts'
 
 const SILENT: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 const OPTIONS = {
-  slices: new Slices(systemClock, systemTimers),
+  slices: new TimeSlicer(systemClock, systemTimers),
   trustsForwardedFor: false,
   commandUrl: '/commands',
 }

@@ -6,14 +6,14 @@ import { IntervalLimiter, REMOTE_CHANGE_INTERVAL_MS } from '../../admin/rate-lim
 import type { AdminView, Authorization } from '../../admin/view.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import {
-  isFromElsewhere,
-  mayBePage,
-  type OwnNames,
+  isFromOtherOrigin,
+  mayComeFromWebPage,
+  type OwnHostNames,
   originRefusal,
-  ownNames,
+  ownHostNames,
 } from './page-origin.ts'
 
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: number
   readonly error: string
 }
@@ -35,7 +35,7 @@ const UNPROVEN =
   'Not authorized: from another machine this needs the super user, a certificate, ' +
   'or a digest user whom the ACL of / names'
 
-const REFUSALS: Readonly<Record<Authorization, Refusal | undefined>> = {
+const REFUSALS: Readonly<Record<Authorization, HttpRefusal | undefined>> = {
   authorized: undefined,
   unauthenticated: { status: 401, error: 'Not authenticated' },
   denied: { status: 403, error: 'Not authorized' },
@@ -44,12 +44,12 @@ const REFUSALS: Readonly<Record<Authorization, Refusal | undefined>> = {
 
 export class AdminGuard {
   readonly #options: AdminGuardOptions
-  readonly #names: OwnNames
+  readonly #names: OwnHostNames
   readonly #limiters = new Map<string, IntervalLimiter>()
 
   constructor(options: AdminGuardOptions) {
     this.#options = options
-    this.#names = ownNames(options.view, options.hostNames)
+    this.#names = ownHostNames(options.view, options.hostNames)
   }
 
   /**
@@ -58,12 +58,12 @@ export class AdminGuard {
    * show pages of other sites, which must not be trusted.
    */
   isLocal(request: IncomingMessage): boolean {
-    if (!isLocal(request) || isFromElsewhere(request)) return false
-    return !mayBePage(request) || originRefusal(request, this.#names) === undefined
+    if (!isLocal(request) || isFromOtherOrigin(request)) return false
+    return !mayComeFromWebPage(request) || originRefusal(request, this.#names) === undefined
   }
 
   /** Returns a refusal unless the request's credentials grant all permissions on the root znode. */
-  authorize(request: IncomingMessage): Refusal | undefined {
+  authorize(request: IncomingMessage): HttpRefusal | undefined {
     const header = request.headers.authorization
     if (header === undefined) {
       return { status: 401, error: 'Auth info is missing for the command' }
@@ -83,7 +83,7 @@ export class AdminGuard {
    * Applies the rate limit. Callers on other machines may run each modifying command only once per
    * interval.
    */
-  limit(name: string, request: IncomingMessage, nowMs: number): Refusal | undefined {
+  limit(name: string, request: IncomingMessage, nowMs: number): HttpRefusal | undefined {
     if (this.isLocal(request)) return undefined
     let limiter = this.#limiters.get(name)
     if (limiter === undefined) {

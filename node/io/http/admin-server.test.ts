@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { request as httpRequest } from 'node:http'
 import { type TestContext, test } from 'node:test'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { zxid } from '../../../lib/wire/ids.ts'
 import { COMMAND_NAMES } from '../../admin/commands.ts'
 import { FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
@@ -12,7 +12,7 @@ import { startAdminServer } from './admin-server.ts'
 
 const SILENT: Log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
 const OPTIONS = {
-  slices: new Slices(systemClock, systemTimers),
+  slices: new TimeSlicer(systemClock, systemTimers),
   trustsForwardedFor: false,
   commandUrl: '/commands',
 }

@@ -3,11 +3,11 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { messageOf } from '../../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
-import type { Pieces, Slices } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { Query } from '../../admin/command.ts'
+import type { QueryParameters } from '../../admin/command.ts'
 import {
   COMMAND_NAMES,
   commandAnswer,
@@ -19,15 +19,20 @@ import {
 import { PROCESS_COMMANDS } from '../../admin/diagnostics.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
 import { IntervalLimiter } from '../../admin/rate-limiter.ts'
-import { SHED, SHED_BODY_MAX_BYTES, SHED_NAMES, shedConnections } from '../../admin/shed-command.ts'
+import {
+  SHED_BODY_MAX_BYTES,
+  SHED_COMMAND,
+  SHED_COMMAND_NAMES,
+  shedConnections,
+} from '../../admin/shed-command.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { type GatewayAddress, startWithGateway } from '../gateway/gateway-port.ts'
-import { AdminGuard, type AdminGuardOptions, type Refusal } from './admin-guard.ts'
+import { AdminGuard, type AdminGuardOptions, type HttpRefusal } from './admin-guard.ts'
 import { healthPage, type PodFacts } from './health-pages.ts'
-import { sendPieces, sendWhole } from './http-answers.ts'
+import { sendAnswerInPieces, sendWholeAnswer } from './http-answers.ts'
 import type { RunningServer } from './http-listen.ts'
 import { parseUrl } from './parse-url.ts'
-import { diagnostics, type ProcessSources, profile } from './process-commands.ts'
+import { diagnosticsAnswer, type ProcessSources, profileAnswer } from './process-commands.ts'
 
 export interface AdminServerOptions extends AdminGuardOptions {
   readonly clock: Clock
@@ -35,7 +40,7 @@ export interface AdminServerOptions extends AdminGuardOptions {
   /**
    * Splits the work on a long answer into short slices, so that it doesn't block the event loop.
    */
-  readonly slices: Slices
+  readonly slices: TimeSlicer
   /** Only set for a member in a pod. */
   readonly pod?: PodFacts | undefined
   /** Only set if the member has the process to itself. */
@@ -111,13 +116,13 @@ class AdminHttp {
     if (name === undefined) return this.#health(response, url?.pathname ?? '/')
     if (method !== 'GET' && method !== 'HEAD' && method !== 'POST') {
       response.setHeader('Allow', ALLOWED_METHODS)
-      return sendWhole(response, METHOD_ANSWERS.get(method) ?? 501)
+      return sendWholeAnswer(response, METHOD_ANSWERS.get(method) ?? 501)
     }
     if (name === '' && method !== 'POST') return this.#list(response)
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
     const sources = PROCESS_COMMANDS.includes(name) ? this.#options.process : undefined
     if (sources !== undefined) return this.#lookInside(name, sources, request, response, query)
-    if (SHED_NAMES.includes(name)) return this.#shed(name, request, response)
+    if (SHED_COMMAND_NAMES.includes(name)) return this.#shed(name, request, response)
     const operation = SNAPSHOT_COMMANDS.get(name)
     if (operation !== undefined)
       return this.#runSnapshotCommand(name, operation, request, response, query)
@@ -134,8 +139,11 @@ class AdminHttp {
     return this.#send(response, runCommand(name, view, query))
   }
 
-  #send(response: ServerResponse, pieces: Pieces): Promise<void> {
-    return sendPieces(this.#options.slices, response, { contentType: 'application/json', pieces })
+  #send(response: ServerResponse, pieces: TextPieces): Promise<void> {
+    return sendAnswerInPieces(this.#options.slices, response, {
+      contentType: 'application/json',
+      pieces,
+    })
   }
 
   /**
@@ -143,7 +151,7 @@ class AdminHttp {
    * limit. It applies to commands that reset statistics or change settings. Callers on this machine
    * need no credentials for those.
    */
-  #refuseRemote(name: string, request: IncomingMessage): Refusal | undefined {
+  #refuseRemote(name: string, request: IncomingMessage): HttpRefusal | undefined {
     if (this.#guard.isLocal(request)) return undefined
     const nowMs = this.#options.clock.monotonicMs()
     return this.#guard.authorize(request) ?? this.#guard.limit(name, request, nowMs)
@@ -152,7 +160,7 @@ class AdminHttp {
   /** Serves the pages for health probes. Any other path outside `admin.commandURL` gets a 404. */
   #health(response: ServerResponse, path: string): void {
     const page = healthPage(path, this.#options.view, this.#options.pod)
-    if (page === undefined) sendWhole(response, 404)
+    if (page === undefined) sendWholeAnswer(response, 404)
     else sendJson(response, page.status, page.body)
   }
 
@@ -170,7 +178,7 @@ class AdminHttp {
   #list(response: ServerResponse): void {
     const { commandUrl } = this.#options
     const lines = COMMAND_NAMES.map(name => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`)
-    sendWhole(response, 200, { 'Content-Type': 'text/html' }, Buffer.from(lines.join('')))
+    sendWholeAnswer(response, 200, { 'Content-Type': 'text/html' }, Buffer.from(lines.join('')))
   }
 
   async #runSnapshotCommand(
@@ -178,7 +186,7 @@ class AdminHttp {
     operation: SnapshotCommand,
     request: IncomingMessage,
     response: ServerResponse,
-    query: Query,
+    query: QueryParameters,
   ): Promise<void> {
     const { view, clock } = this.#options
     const { snapshots, metrics } = view
@@ -219,7 +227,7 @@ class AdminHttp {
     name: string,
     request: IncomingMessage,
     response: ServerResponse,
-    query: Query,
+    query: QueryParameters,
   ): Promise<void> {
     const refused = this.#refusePost(name, request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
@@ -232,40 +240,51 @@ class AdminHttp {
     sources: ProcessSources,
     request: IncomingMessage,
     response: ServerResponse,
-    query: Query,
+    query: QueryParameters,
   ): Promise<void> {
     const { view, log } = this.#options
     if (name !== 'profile') {
       const fields =
-        name === 'diagnostics' ? diagnostics(view, sources) : { lines: sources.recentLog.lines() }
+        name === 'diagnostics'
+          ? diagnosticsAnswer(view, sources)
+          : { lines: sources.recentLog.lines() }
       return this.#send(response, commandAnswer(name, Object.entries(fields), null))
     }
     const refused = this.#refusePost(name, request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     log.info('a profile was requested', { client: request.socket.remoteAddress })
-    const { status, ...answer } = await profile(view, sources, query)
+    const { status, ...answer } = await profileAnswer(view, sources, query)
     sendJson(response, status, JSON.stringify({ ...answer, command: name }))
   }
 
   async #shed(name: string, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { view } = this.#options
     if (!view.isServing()) return sendAnswer(response, 200, name, NOT_SERVING)
-    const refused = this.#refusePost(SHED, request)
+    const refused = this.#refusePost(SHED_COMMAND, request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const body = await readBody(request, SHED_BODY_MAX_BYTES)
     if (body === undefined) {
       response.setHeader('Connection', 'close')
-      return sendAnswer(response, 413, SHED, `the body exceeds ${SHED_BODY_MAX_BYTES} bytes`)
+      return sendAnswer(
+        response,
+        413,
+        SHED_COMMAND,
+        `the body exceeds ${SHED_BODY_MAX_BYTES} bytes`,
+      )
     }
     const { status, fields = {}, error } = await shedConnections(view, body)
-    sendJson(response, status, [...commandAnswer(SHED, Object.entries(fields), error)].join(''))
+    sendJson(
+      response,
+      status,
+      [...commandAnswer(SHED_COMMAND, Object.entries(fields), error)].join(''),
+    )
   }
 
   /**
    * Returns a refusal unless the request uses POST, has valid credentials and is within the rate
    * limit. These rules apply even to requests from this machine.
    */
-  #refusePost(name: string, request: IncomingMessage): Refusal | undefined {
+  #refusePost(name: string, request: IncomingMessage): HttpRefusal | undefined {
     const refused = this.#guard.authorize(request)
     if (refused !== undefined) return refused
     if (request.method !== 'POST') return { status: 405, error: `${name} needs POST` }
@@ -277,7 +296,7 @@ class AdminHttp {
     const taken = await view.snapshots.take().catch((error: unknown) => {
       view.metrics.snapshot_error_count.value++
       log.error('snapshot on request failed', { cause: String(error) })
-      return messageOf(error)
+      return errorMessageOf(error)
     })
     if (typeof taken === 'string') return sendAnswer(response, 500, 'snapshot', taken)
     response.setHeader('last_zxid', hex(taken.lastZxid))
@@ -306,7 +325,7 @@ class AdminHttp {
     const lastZxid = await view.snapshots.restore(request).catch((error: unknown) => {
       view.metrics.restore_error_count.value++
       log.error('restore on request failed', { cause: String(error) })
-      return messageOf(error)
+      return errorMessageOf(error)
     })
     if (typeof lastZxid === 'string') return sendAnswer(response, 500, 'restore', lastZxid)
     return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
@@ -342,5 +361,5 @@ function sendAnswer(
 }
 
 function sendJson(response: ServerResponse, status: number, text: string): void {
-  sendWhole(response, status, { 'Content-Type': 'application/json' }, Buffer.from(text))
+  sendWholeAnswer(response, status, { 'Content-Type': 'application/json' }, Buffer.from(text))
 }

@@ -24,7 +24,7 @@ const LAGS = {
 type Lag = keyof typeof LAGS
 
 const PREFIX = 'nodejs_eventloop_lag_'
-export const LAG_NAMES: readonly string[] = Object.keys(LAGS).map(name => PREFIX + name)
+export const LAG_METRIC_NAMES: readonly string[] = Object.keys(LAGS).map(name => PREFIX + name)
 
 interface LagSample {
   readonly name: string

@@ -2,9 +2,9 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { once } from 'node:events'
 import { get, type IncomingMessage, request as send } from 'node:http'
 import { type TestContext, test } from 'node:test'
-import { type Pieces, Slices } from '../../../lib/base/slices.ts'
+import { type TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
 import { systemClock, systemTimers } from '../clock.ts'
-import { sendPieces } from './http-answers.ts'
+import { sendAnswerInPieces } from './http-answers.ts'
 import { createHttpServer, listen } from './http-listen.ts'
 
 const PIECE = 'x'.repeat(10_000)
@@ -13,13 +13,13 @@ const PIECES = 5000
 /** A server that answers each path with `pieces(path)`, and records failures. */
 async function start(
   t: TestContext,
-  pieces: (path: string) => Pieces,
+  pieces: (path: string) => TextPieces,
 ): Promise<{ readonly port: number; readonly failures: unknown[] }> {
-  const slices = new Slices(systemClock, systemTimers)
+  const slices = new TimeSlicer(systemClock, systemTimers)
   const failures: unknown[] = []
   const server = createHttpServer((request, response) => {
     const answer = { contentType: 'text/plain', pieces: pieces(request.url ?? '') }
-    sendPieces(slices, response, answer).catch((error: unknown) => {
+    sendAnswerInPieces(slices, response, answer).catch((error: unknown) => {
       failures.push(error)
       response.destroy()
     })

@@ -1,17 +1,17 @@
 /** Sends HTTP answers: short ones at once, long ones as fast as the client reads them. */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import type { Pieces, Slices } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
 
 interface Answer {
   readonly contentType: string
-  readonly pieces: Pieces
+  readonly pieces: TextPieces
 }
 
 /**
  * Sends a complete response with a Content-Length header. Node.js leaves out the body for a HEAD
  * request.
  */
-export function sendWhole(
+export function sendWholeAnswer(
   response: ServerResponse,
   status: number,
   headers: OutgoingHttpHeaders = {},
@@ -32,8 +32,8 @@ const SHORT_LENGTH = 64 << 10
  * Sends a long answer piece by piece. Resolves when everything is sent or the connection has
  * closed. Rejects if a piece throws.
  */
-export function sendPieces(
-  slices: Slices,
+export function sendAnswerInPieces(
+  slices: TimeSlicer,
   response: ServerResponse,
   { contentType, pieces }: Answer,
 ): Promise<void> {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { test } from 'node:test'
-import { Descriptors, LEFT_BY } from '../net/descriptors.ts'
+import { DESCRIPTORS_KEPT_FREE, FileDescriptorBudget } from '../net/descriptors.ts'
 import { createHttpServer, listen } from './http-listen.ts'
 
 test('HTTP clients leave file descriptors for the log', async t => {
   const server = createHttpServer((_request, response) => void response.end('hello'))
-  const descriptors = new Descriptors(LEFT_BY.http + 2)
+  const descriptors = new FileDescriptorBudget(DESCRIPTORS_KEPT_FREE.http + 2)
   const running = await listen(server, '127.0.0.1', 0, descriptors)
   t.after(() => running.close())
   const ask = async (): Promise<string> => {

@@ -1,7 +1,11 @@
 import type { Server as HttpServer, IncomingMessage, RequestListener } from 'node:http'
 import { createServer, type Server, type Socket } from 'node:net'
-import { bind, bindHost } from '../net/bind-host.ts'
-import { DESCRIPTORS, type Descriptors, LEFT_BY } from '../net/descriptors.ts'
+import { bindHost, bindPort } from '../net/bind-host.ts'
+import {
+  DESCRIPTORS_KEPT_FREE,
+  FILE_DESCRIPTOR_BUDGET,
+  type FileDescriptorBudget,
+} from '../net/descriptors.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 
 /** An HTTP server that is listening. */
@@ -17,12 +21,15 @@ export async function listen(
   server: Server,
   host: string,
   port: number,
-  descriptors: Descriptors = DESCRIPTORS,
+  descriptors: FileDescriptorBudget = FILE_DESCRIPTOR_BUDGET,
 ): Promise<RunningServer> {
   // This listener runs first, and closes the socket if the limit on file descriptors is reached. To
   // the other listeners, that looks as if the client had left.
-  server.prependListener('connection', socket => void descriptors.take(socket, LEFT_BY.http))
-  const bound = await bind(server, { port, host: await bindHost(host) })
+  server.prependListener(
+    'connection',
+    socket => void descriptors.take(socket, DESCRIPTORS_KEPT_FREE.http),
+  )
+  const bound = await bindPort(server, { port, host: await bindHost(host) })
   return { port: bound, close: () => close(server) }
 }
 

@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict'
 import type { IncomingMessage } from 'node:http'
 import { test } from 'node:test'
-import { mayBePage, originRefusal } from './page-origin.ts'
+import { mayComeFromWebPage, originRefusal } from './page-origin.ts'
 
 test('internal names and those of members are accepted, other names may belong to an attacker', () => {
   const table: readonly (readonly [host: string | undefined, isKnown: boolean])[] = [
@@ -61,6 +61,6 @@ test('another site may link to a member, but may load nothing from it, and a por
 
 test('any one header of a browser marks a request as that of a page', () => {
   for (const name of ['user-agent', 'accept-language', 'origin', 'sec-fetch-site']) {
-    equal(mayBePage({ headers: { [name]: 'Mozilla/5.0' } }), true, name)
+    equal(mayComeFromWebPage({ headers: { [name]: 'Mozilla/5.0' } }), true, name)
   }
 })

@@ -5,10 +5,10 @@ import type { AdminView } from '../../admin/view.ts'
 import { parseUrl } from './parse-url.ts'
 
 /** Returns the host names that belong to members of this ensemble. */
-export type OwnNames = () => readonly string[]
+export type OwnHostNames = () => readonly string[]
 
 /** The hosts of the `server.N` lines, and those of `dashboard.hosts`. */
-export function ownNames(view: AdminView, hostNames: readonly string[] = []): OwnNames {
+export function ownHostNames(view: AdminView, hostNames: readonly string[] = []): OwnHostNames {
   return () => {
     const members = view.quorum()?.members ?? []
     return [
@@ -32,7 +32,7 @@ const INTERNAL = /^[^.]+$|\.(?:localhost|local|internal|svc)$/
  */
 export function originRefusal(
   { headers, socket }: { readonly headers: IncomingMessage['headers']; readonly socket: object },
-  names: OwnNames,
+  names: OwnHostNames,
   hasLogin: boolean = false,
   proxyNames: readonly string[] = [],
 ): string | undefined {
@@ -73,7 +73,7 @@ export function originRefusal(
  * Whether the request was triggered by a web page from another host or port, for example through a
  * link or a hidden frame. Such a request may read data, but must not change anything.
  */
-export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
+export function isFromOtherOrigin({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   const site = headers['sec-fetch-site']
   return site === 'cross-site' || site === 'same-site'
 }
@@ -84,7 +84,7 @@ export function isFromElsewhere({ headers }: Pick<IncomingMessage, 'headers'>): 
  * them too, but can be recognised: it sends `Sec-Fetch-Mode` without `Sec-Fetch-Site`, whereas
  * browsers send both or neither.
  */
-export function mayBePage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
+export function mayComeFromWebPage({ headers }: Pick<IncomingMessage, 'headers'>): boolean {
   if ('sec-fetch-mode' in headers && !('sec-fetch-site' in headers)) return false
   const isNamed = headers['user-agent']?.startsWith('Mozilla/') === true
   return isNamed || ['accept-language', 'origin', 'sec-fetch-site'].some(name => name in headers)

@@ -2,7 +2,7 @@
 import { cpus, hostname, loadavg, release, type } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
-import type { Query } from '../../admin/command.ts'
+import type { QueryParameters } from '../../admin/command.ts'
 import { identityFields, stateFields } from '../../admin/diagnostics.ts'
 import type { JsonObject } from '../../admin/json.ts'
 import type { AdminView } from '../../admin/view.ts'
@@ -21,7 +21,7 @@ export interface ProcessSources {
   readonly recentLog: RecentLog
 }
 
-export function diagnostics(view: AdminView, { config }: ProcessSources): JsonObject {
+export function diagnosticsAnswer(view: AdminView, { config }: ProcessSources): JsonObject {
   return {
     ...identityFields(view),
     process: processFields(),
@@ -62,10 +62,10 @@ function processFields(): JsonObject {
 }
 
 /** Answers `profile?seconds=10`. The caller must have checked the credentials. */
-export async function profile(
+export async function profileAnswer(
   view: AdminView,
   { config }: ProcessSources,
-  query: Query,
+  query: QueryParameters,
 ): Promise<{ readonly status: number; readonly error: string | null }> {
   const text = query.get('seconds') ?? '10'
   const seconds = /^\d{1,2}$/.test(text) ? Number(text) : 0

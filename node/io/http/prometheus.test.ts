@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { type Metrics, makeMetrics } from '../../../lib/base/metrics.ts'
 import type { Timers } from '../../../lib/base/ports.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { fakeView } from '../../admin/testing/view.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import {
@@ -196,7 +196,7 @@ test('only /metrics is served', async t => {
   const { exporter } = await start(t, fakeView().metrics)
   const server = await startPrometheusServer(
     exporter,
-    new Slices(systemClock, systemTimers),
+    new TimeSlicer(systemClock, systemTimers),
     '127.0.0.1',
     0,
   )

@@ -16,7 +16,7 @@ import {
   SummarySet,
 } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
-import type { Pieces, Slices } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
 import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
 import {
   DELAY_GAUGES,
@@ -27,11 +27,11 @@ import {
 import type { AdminView, PrometheusSample, PrometheusView } from '../../admin/view.ts'
 import { openDescriptors } from '../process/system-info.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
-import { EventLoopLag, LAG_NAMES } from './event-loop-lag.ts'
-import { sendPieces, sendWhole } from './http-answers.ts'
+import { EventLoopLag, LAG_METRIC_NAMES } from './event-loop-lag.ts'
+import { sendAnswerInPieces, sendWholeAnswer } from './http-answers.ts'
 import { createHttpServer, listen, listenTls, type RunningServer } from './http-listen.ts'
 import { parseUrl } from './parse-url.ts'
-import { ScrapeWindow, STEP_MS } from './scrape-window.ts'
+import { SCRAPE_WINDOW_STEP_MS, ScrapeWindow } from './scrape-window.ts'
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
@@ -90,7 +90,7 @@ export class PrometheusExporter implements PrometheusView {
     this.#lag = lag
     this.#clock = clock
     this.#timers = timers
-    this.#alarm = timers.every(STEP_MS, () => {
+    this.#alarm = timers.every(SCRAPE_WINDOW_STEP_MS, () => {
       this.#window.moveOn(this.#summaries())
       this.collect().catch(() => {})
     })
@@ -133,7 +133,7 @@ export class PrometheusExporter implements PrometheusView {
    * The text for a scrape. `names` selects samples by their full names, and an empty list selects
    * all.
    */
-  async scrape(names: readonly string[]): Promise<Pieces> {
+  async scrape(names: readonly string[]): Promise<TextPieces> {
     await this.collect()
     return this.#text(new Set(names))
   }
@@ -143,7 +143,7 @@ export class PrometheusExporter implements PrometheusView {
     this.#lag?.close()
   }
 
-  *#text(names: ReadonlySet<string>): Pieces {
+  *#text(names: ReadonlySet<string>): TextPieces {
     const quantile = (summary: Summary, q: number): number => this.quantile(summary, q)
     for (const metric of this.#metrics.all) {
       const { name } = metric
@@ -243,7 +243,10 @@ function garbageFamily(pauses: Family): Family {
  * Formats a family of metrics. If `names` isn't empty, only the samples with those names are
  * included. If that leaves no samples, the HELP and TYPE lines are omitted too.
  */
-function* familyText({ name, help, type, samples }: Family, names: ReadonlySet<string>): Pieces {
+function* familyText(
+  { name, help, type, samples }: Family,
+  names: ReadonlySet<string>,
+): TextPieces {
   const head = `# HELP ${name} ${escapeHelp(help)}\n# TYPE ${name} ${type}\n`
   let isBegun = names.size === 0
   if (isBegun) yield head
@@ -291,7 +294,7 @@ export async function makePrometheusExporter(
   // We don't use prom-client's histogram of event loop delays, so give its timer the longest
   // possible period.
   client.collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: NEVER_MS })
-  for (const name of LAG_NAMES) registry.removeSingleMetric(name)
+  for (const name of LAG_METRIC_NAMES) registry.removeSingleMetric(name)
   countDescriptors(client.Gauge, registry)
   const exporter = make(new EventLoopLag(clock, timers))
   await exporter.collect()
@@ -316,7 +319,7 @@ function countDescriptors(gauge: typeof Gauge, registry: Registry): void {
 /** Serves `GET /metrics`. Other paths get 404. Rejects if the port cannot be bound. */
 export function startPrometheusServer(
   exporter: PrometheusExporter,
-  slices: Slices,
+  slices: TimeSlicer,
   host: string,
   port: number,
   tls?: TlsPort,
@@ -331,12 +334,12 @@ export function startPrometheusServer(
 
 async function answer(
   exporter: PrometheusExporter,
-  slices: Slices,
+  slices: TimeSlicer,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const url = parseUrl(request.url ?? '/', 'http://localhost')
-  if (url?.pathname !== '/metrics') return sendWhole(response, 404)
+  if (url?.pathname !== '/metrics') return sendWholeAnswer(response, 404)
   const pieces = await exporter.scrape(url.searchParams.getAll('name[]'))
-  await sendPieces(slices, response, { contentType: CONTENT_TYPE, pieces })
+  await sendAnswerInPieces(slices, response, { contentType: CONTENT_TYPE, pieces })
 }

@@ -7,7 +7,7 @@
 import type { Summary, SummaryMark } from '../../../lib/base/metrics.ts'
 
 /** The window advances in steps of this length. */
-export const STEP_MS = 12_000
+export const SCRAPE_WINDOW_STEP_MS = 12_000
 const MINUTE_STEPS = 5
 /** After ten minutes without a scrape, the scraper is considered gone. */
 const LONGEST_STEPS = 50
@@ -38,8 +38,8 @@ export class ScrapeWindow {
   }
 
   /**
-   * Advances the window by one step. Call this every `STEP_MS`, with the summaries that need a
-   * window.
+   * Advances the window by one step. Call this every `SCRAPE_WINDOW_STEP_MS`, with the summaries
+   * that need a window.
    */
   moveOn(summaries: Iterable<Summary>): void {
     this.#step++

@@ -3,7 +3,7 @@
  * standalone. Without the check in this file, the new pods would form a quorum on their own, and
  * begin an ensemble with an empty tree.
  */
-import { askPlainWord } from '../../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import type { Config } from '../../config/config.ts'
@@ -36,5 +36,5 @@ async function modeOf(member: Member, ownPort: number | undefined): Promise<stri
   const host = member.addresses[0]?.host
   const port = member.clientAddress?.port ?? ownPort
   if (host === undefined || port === undefined) return undefined
-  return srvrMode((await askPlainWord(host, port, 'srvr', ANSWER_MS)).text)
+  return srvrMode((await askPlainFourLetterWord(host, port, 'srvr', ANSWER_MS)).text)
 }

@@ -1,17 +1,17 @@
 /** Tells the tools around a container that the member's ports are open. */
 import { readlinkSync } from 'node:fs'
 import { isAnyHost } from '../../../lib/wire/config-string.ts'
-import { standsInFor } from '../../config/image/layout.ts'
-import { configured } from '../../config/image/protections.ts'
-import { writeWhole } from '../disk/whole-file.ts'
+import { imitatedImage } from '../../config/image/layout.ts'
+import { configuredValue } from '../../config/image/protections.ts'
+import { writeWholeFile } from '../disk/whole-file.ts'
 import type { Listeners, OpenMember } from '../listening.ts'
-import { environmentOf } from '../process/member-config.ts'
+import { environmentAsMap } from '../process/member-config.ts'
 
 export function signalReadiness(member: OpenMember, listeners: Listeners): void {
-  const environment = environmentOf(process.env)
+  const environment = environmentAsMap(process.env)
   const folder = environment.get('ZK_HEALTH_DIR')
   if (folder) announceHealthPort(folder, member, listeners)
-  if (standsInFor(environment) !== undefined) logApacheLines(member, listeners)
+  if (imitatedImage(environment) !== undefined) logApacheLines(member, listeners)
 }
 
 /** Writes the file that tools/docker-healthcheck.sh reads. */
@@ -31,7 +31,7 @@ function announceHealthPort(
     // Put the id of the mount namespace into the file name. Several containers can share /dev/shm,
     // but each has its own mount namespace.
     const file = `${folder}/zkcluster-${readlinkSync('/proc/self/ns/mnt')}`
-    writeWhole(file, `${hasHttp ? 'http' : 'srvr'} ${host} ${address.port}\n`)
+    writeWholeFile(file, `${hasHttp ? 'http' : 'srvr'} ${host} ${address.port}\n`)
   } catch (error) {
     log.debug('the health check has to start Node.js', { error: String(error) })
   }
@@ -51,7 +51,7 @@ function logApacheLines({ config, log }: OpenMember, { adminPort }: Listeners): 
     if (address === undefined) continue
     // Imitate how Java prints an address, as `name/address`. If the configuration gives only a
     // port, the name is the wildcard address too.
-    const name = isAnyHost(address.host) && configured(config, key) ? address.host : ''
+    const name = isAnyHost(address.host) && configuredValue(config, key) ? address.host : ''
     log.info(`binding to port ${name}/${address.host}:${address.port}`)
   }
   if (adminPort !== undefined) {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import {
-  environmentOf,
+  environmentAsMap,
   loadMemberConfig,
   readMemberConfig,
   writeImageFiles,
@@ -16,7 +16,7 @@ test('a stand-in runs java.env, and stops if bash would skip a part of it', t =>
   const limitWith = (text: string, image: string = 'official'): number => {
     writeFileSync(join(folder, 'java.env'), text)
     const env = { ...process.env, ZOO_CONF_DIR: folder, ZK_STANDS_IN_FOR: image }
-    return readMemberConfig([], environmentOf(env)).limits.maxBufferBytes
+    return readMemberConfig([], environmentAsMap(env)).limits.maxBufferBytes
   }
   const line = 'JVMFLAGS="-Xmx4G -Djute.maxbuffer=$((8 << 20))"'
   equal(limitWith(`echo noise\n${line}\r\n`), 8 << 20)
@@ -35,7 +35,7 @@ test('both files beside a given zoo.cfg run in order, and other images warn abou
   writeFileSync(join(folder, 'java.env'), 'SERVER_JVMFLAGS=-Dzookeeper.audit.file=$NAME')
   const { audit, client } = readMemberConfig(
     [path],
-    environmentOf({ ...process.env, ZK_STANDS_IN_FOR: 'official' }),
+    environmentAsMap({ ...process.env, ZK_STANDS_IN_FOR: 'official' }),
   )
   deepEqual([audit.path, client.failsRuokInConflict], [join(folder, 'audit'), true])
   match(
@@ -63,14 +63,17 @@ test("Bitnami's stand-in checks its variables first, hides passwords and always 
     ZOO_LOG_LEVEL: 'ERROR',
   }
   throws(
-    () => writeImageFiles(environmentOf({ ...variables, ZOO_TLS_CLIENT_ENABLE: 'yes' })),
+    () => writeImageFiles(environmentAsMap({ ...variables, ZOO_TLS_CLIENT_ENABLE: 'yes' })),
     /no effect/,
   )
-  equal(loadMemberConfig([], environmentOf({ ...variables, ZOO_SERVER_ID: '4' })).logLevel, 'warn')
+  equal(
+    loadMemberConfig([], environmentAsMap({ ...variables, ZOO_SERVER_ID: '4' })).logLevel,
+    'warn',
+  )
   equal(statSync(join(home, 'conf/zoo.cfg')).mode & 0o777, 0o600)
   equal(readFileSync(join(home, 'data/myid'), 'utf8'), '4\n')
   equal(
-    loadMemberConfig([], environmentOf({ ...variables, ZK_LOG_LEVEL: 'debug' })).logLevel,
+    loadMemberConfig([], environmentAsMap({ ...variables, ZK_LOG_LEVEL: 'debug' })).logLevel,
     undefined,
   )
 })

@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { confDirOf, type Environment, standsInFor } from '../../config/image/layout.ts'
+import { confDirOf, type Environment, imitatedImage } from '../../config/image/layout.ts'
 import { ConfigError } from '../../config/problems.ts'
 
 const LIMIT_MS = 10_000
@@ -33,7 +33,7 @@ export function withShellFiles(
   environment: Environment,
   folder: string = confDirOf(environment),
 ): Environment {
-  const files = standsInFor(environment) === undefined ? [] : shellFilesIn(folder)
+  const files = imitatedImage(environment) === undefined ? [] : shellFilesIn(folder)
   if (files.length === 0) return environment
   for (const file of files) checkEncoding(file)
   const { spawnSync } = process.getBuiltinModule('node:child_process')

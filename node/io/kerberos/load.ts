@@ -2,13 +2,13 @@
 import { accessSync, constants } from 'node:fs'
 import type { Log } from '../../../lib/base/ports.ts'
 import { openAcceptor } from '../../../lib/kerberos/io/gss.ts'
-import type { Acceptor, KerberosService } from '../../../lib/kerberos/ports.ts'
+import type { GssAcceptor, KerberosService } from '../../../lib/kerberos/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { type LinkKerberos, MemberTickets } from './member-tickets.ts'
 
 export interface MemberKerberos {
   /** Accepts the clients' tickets. Undefined if clients don't use Kerberos. */
-  readonly clients: Acceptor | undefined
+  readonly clients: GssAcceptor | undefined
   /** Undefined if the members don't use Kerberos with each other. */
   readonly links: LinkKerberos | undefined
 }
@@ -31,7 +31,7 @@ export function loadKerberos({ auth, quorum }: Config, log: Log): MemberKerberos
   // Keep Kerberos's replay cache in memory if possible. Each login writes to that cache, and its
   // default folder, /var/tmp, may be read-only or slow.
   if (isWritable(MEMORY)) process.env['KRB5RCACHEDIR'] ??= MEMORY
-  const open = (service: KerberosService | undefined): Acceptor | undefined => {
+  const open = (service: KerberosService | undefined): GssAcceptor | undefined => {
     return service && openAcceptor(service)
   }
   const clients = open(auth.sasl.service)

@@ -5,11 +5,11 @@
 import type { Alarm, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { canonicalHost } from '../../../lib/kerberos/io/canonical-host.ts'
-import { withRealm } from '../../../lib/kerberos/io/gss.ts'
-import { Tickets } from '../../../lib/kerberos/io/tickets.ts'
-import { withHost } from '../../../lib/kerberos/names.ts'
-import type { Acceptor } from '../../../lib/kerberos/ports.ts'
-import { GssapiServer, type Opening } from '../../../lib/kerberos/sasl-gssapi.ts'
+import { withDefaultRealm } from '../../../lib/kerberos/io/gss.ts'
+import { TicketCache } from '../../../lib/kerberos/io/tickets.ts'
+import { expandHostPlaceholder } from '../../../lib/kerberos/names.ts'
+import type { GssAcceptor } from '../../../lib/kerberos/ports.ts'
+import { type GssapiClientStart, GssapiServer } from '../../../lib/kerberos/sasl-gssapi.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import type { SaslSide } from '../../../lib/wire/digest-md5.ts'
 import { admitMember } from '../../auth/quorum-auth.ts'
@@ -33,7 +33,7 @@ export interface LinkKerberos {
    * Starts logging in to the member at `host`. Returns undefined if this member uses a password.
    * Rejects if there is no ticket for that host.
    */
-  open(host: string): Promise<Opening> | undefined
+  open(host: string): Promise<GssapiClientStart> | undefined
 }
 
 const CHECK_MS = 1000
@@ -51,15 +51,15 @@ interface CanonicalName {
 
 export class MemberTickets implements LinkKerberos {
   readonly #quorum: QuorumConfig
-  readonly #acceptor: Acceptor | undefined
-  readonly #tickets: Tickets | undefined
+  readonly #acceptor: GssAcceptor | undefined
+  readonly #tickets: TicketCache | undefined
   /** The principal that this member logs in as. */
   readonly #own: string | undefined
   readonly #names = new Map<string, CanonicalName>()
   #known: () => readonly Membership[]
   #alarm: Alarm | undefined = undefined
 
-  constructor(quorum: QuorumConfig, acceptor: Acceptor | undefined, log: Log) {
+  constructor(quorum: QuorumConfig, acceptor: GssAcceptor | undefined, log: Log) {
     const { kerberosLogin: login, learnerRequired } = quorum.sasl
     const warnings = new WarningLimiter(log, systemClock)
     const report = (services: readonly string[], reason: string | undefined): void => {
@@ -68,8 +68,9 @@ export class MemberTickets implements LinkKerberos {
     }
     this.#quorum = quorum
     this.#acceptor = acceptor
-    this.#tickets = login !== undefined && learnerRequired ? new Tickets(login, report) : undefined
-    this.#own = login?.principal === undefined ? undefined : withRealm(login.principal)
+    this.#tickets =
+      login !== undefined && learnerRequired ? new TicketCache(login, report) : undefined
+    this.#own = login?.principal === undefined ? undefined : withDefaultRealm(login.principal)
     this.#known = () => [quorum.membership]
   }
 
@@ -92,7 +93,7 @@ export class MemberTickets implements LinkKerberos {
     })
   }
 
-  open(host: string): Promise<Opening> | undefined {
+  open(host: string): Promise<GssapiClientStart> | undefined {
     const tickets = this.#tickets
     return tickets && this.#serviceAt(host).then(service => tickets.open(service))
   }
@@ -116,7 +117,10 @@ export class MemberTickets implements LinkKerberos {
     const { servicePrincipal, canonicalizesHosts } = this.#quorum.sasl
     const member = this.#members.find(({ addresses }) => addresses.some(at => at.host === host))
     const last = member?.addresses.at(-1)?.host ?? host
-    return withHost(servicePrincipal, canonicalizesHosts ? await this.#canonical(last) : last)
+    return expandHostPlaceholder(
+      servicePrincipal,
+      canonicalizesHosts ? await this.#canonical(last) : last,
+    )
   }
 
   /**

@@ -7,9 +7,9 @@ import type { Log, LogValue } from '../../../lib/base/ports.ts'
 import { type Membership, parseMembership } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import {
+  ANONYMOUS_OBSERVER_ID,
   encodeInitialMessage,
   InitialVersion,
-  NAMELESS_ID,
   readInitialMessage,
 } from '../../../lib/wire/records/quorum.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
@@ -240,7 +240,7 @@ test(
     }
     await two.start(events as unknown as NetworkEvents, noneSeen)
     const observers = [10, 20].map(said => {
-      const socket = introduce(own, NAMELESS_ID, '127.0.0.1:1')
+      const socket = introduce(own, ANONYMOUS_OBSERVER_ID, '127.0.0.1:1')
       t.after(() => socket.destroy())
       const answer = new Promise<Buffer>(resolve => socket.once('data', resolve))
       return { socket, said, answer }

@@ -4,10 +4,10 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../../lib/base/ports.ts'
 import type { HostPort, Membership } from '../../../lib/wire/config-string.ts'
 import { ElectionLinks, type ElectionSettings } from '../../links/election-links.ts'
-import type { Connection, Transport } from '../../links/ports.ts'
+import type { ElectionConnection, Transport } from '../../links/ports.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { systemClock } from '../clock.ts'
-import type { Listening } from '../net/moving-port.ts'
+import type { AddressListener } from '../net/moving-port.ts'
 import type { LinkAuth } from './link-auth.ts'
 import { listenAddresses, listenForLinks } from './link-listener.ts'
 import { MovingPorts } from './moving-ports.ts'
@@ -67,7 +67,7 @@ export class ElectionPort extends ElectionLinks {
     const receive = security.receiver(socket => {
       this.accept(new SocketConnection(socket.setKeepAlive(keepAlive), auth, log))
     })
-    const open = (at: HostPort): Promise<Listening> => listenForLinks(at, receive, log)
+    const open = (at: HostPort): Promise<AddressListener> => listenForLinks(at, receive, log)
     this.#ports = await MovingPorts.open(
       { name: 'election', open, retryMs: BIND_RETRY_MS, log },
       listenAddresses(this.ownAddresses, listenOnAllIps),
@@ -76,7 +76,7 @@ export class ElectionPort extends ElectionLinks {
   }
 }
 
-function electionTransport(options: ElectionPortOptions): Transport<Connection> {
+function electionTransport(options: ElectionPortOptions): Transport<ElectionConnection> {
   const { auth, keepAlive, log, security } = options
   const open = socketTransport(security, keepAlive)
   return (target, events) =>
@@ -86,7 +86,7 @@ function electionTransport(options: ElectionPortOptions): Transport<Connection> 
     })
 }
 
-class SocketConnection implements Connection {
+class SocketConnection implements ElectionConnection {
   readonly remoteAddress: string
   readonly #socket: Socket
   readonly #auth: LinkAuth

@@ -2,12 +2,12 @@
 import { deepEqual, equal, match } from 'node:assert/strict'
 import { connect, createServer, type Socket } from 'node:net'
 import { after, test } from 'node:test'
-import { DigestMd5Client, QUORUM_SERVICE } from '../../../lib/wire/digest-md5.ts'
+import { DigestMd5Client, QUORUM_SASL_SERVICE } from '../../../lib/wire/digest-md5.ts'
 import { ConnectingExchange } from '../../auth/quorum-auth.ts'
 import type { QuorumSaslConfig } from '../../config/config.ts'
 import { Secret } from '../../config/secret.ts'
 import { systemHash } from '../hash.ts'
-import { SaslAuth, withAuth } from './link-auth.ts'
+import { SaslAuth, withLinkAuth } from './link-auth.ts'
 import { type LinkSecurity, PLAINTEXT } from './link-security.ts'
 
 const IN_TIME = { timeout: 10_000 }
@@ -35,7 +35,7 @@ function member(
     log: { debug: NOTHING, warn: NOTHING } as never,
     ...more,
   })
-  return withAuth(PLAINTEXT, auth)
+  return withLinkAuth(PLAINTEXT, auth)
 }
 
 /** Listens as `accepting`. Returns the first bytes of the protocol that arrive, or undefined. */
@@ -87,7 +87,7 @@ test('both sides continue with their protocol after mutual authentication', IN_T
 test('data in the same chunk as the last authentication message is not lost', IN_TIME, async () => {
   const login = { user: 'zkq', password: 'secretpw' }
   const exchange = new ConnectingExchange(
-    new DigestMd5Client(systemHash, QUORUM_SERVICE, login, 'cnonce'),
+    new DigestMd5Client(systemHash, QUORUM_SASL_SERVICE, login, 'cnonce'),
   )
   const call = (port: number): Socket => {
     const socket = connect(port, '127.0.0.1', () => socket.write(exchange.opening))

@@ -5,21 +5,21 @@
 import type { Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import type { Opening } from '../../../lib/kerberos/sasl-gssapi.ts'
+import type { GssapiClientStart } from '../../../lib/kerberos/sasl-gssapi.ts'
 import {
   DigestMd5Client,
   DigestMd5Server,
   makeNonce,
-  QUORUM_SERVICE,
+  QUORUM_SASL_SERVICE,
 } from '../../../lib/wire/digest-md5.ts'
 import {
   AcceptingExchange,
+  AUTH_REFUSED_REASON,
   type AuthExchange,
   type AuthStep,
   ConnectingExchange,
-  REFUSED,
 } from '../../auth/quorum-auth.ts'
-import { REFUSING } from '../../auth/sasl.ts'
+import { REFUSING_MECHANISM } from '../../auth/sasl.ts'
 import type { QuorumSaslConfig } from '../../config/config.ts'
 import { systemClock, systemRandom } from '../clock.ts'
 import { systemHash } from '../hash.ts'
@@ -46,7 +46,7 @@ export const NO_AUTH: LinkAuth = {
  * Wraps `security` so that each new connection authenticates before the quorum or election protocol
  * begins.
  */
-export function withAuth(security: LinkSecurity, auth: LinkAuth): LinkSecurity {
+export function withLinkAuth(security: LinkSecurity, auth: LinkAuth): LinkSecurity {
   return {
     open: (address, keepAlive, onReady) => {
       const begin = (): void => auth.opened(socket, address.host, onReady)
@@ -57,7 +57,7 @@ export function withAuth(security: LinkSecurity, auth: LinkAuth): LinkSecurity {
   }
 }
 
-export type PresentPasswords = () => Pick<QuorumSaslConfig, 'users' | 'login'> | undefined
+export type CurrentPasswords = () => Pick<QuorumSaslConfig, 'users' | 'login'> | undefined
 
 interface SaslOptions {
   readonly sasl: Pick<QuorumSaslConfig, 'learnerRequired' | 'serverRequired' | 'users' | 'login'>
@@ -65,7 +65,7 @@ interface SaslOptions {
    * Returns the current passwords. Each new connection uses these instead of the passwords in
    * `sasl`.
    */
-  readonly passwords?: PresentPasswords | undefined
+  readonly passwords?: CurrentPasswords | undefined
   readonly kerberos?: LinkKerberos | undefined
   readonly isFipsMode: boolean
   /** Time limit for the whole exchange. */
@@ -98,7 +98,7 @@ export class SaslAuth implements LinkAuth {
     }
     const credentials = { user: login.user, password: login.password.reveal() }
     const cnonce = makeNonce(systemRandom)
-    const side = new DigestMd5Client(systemHash, QUORUM_SERVICE, credentials, cnonce)
+    const side = new DigestMd5Client(systemHash, QUORUM_SASL_SERVICE, credentials, cnonce)
     this.#run(socket, new ConnectingExchange(side), onReady)
   }
 
@@ -109,8 +109,8 @@ export class SaslAuth implements LinkAuth {
     const side =
       kerberos?.accept() ??
       (isFipsMode
-        ? REFUSING
-        : new DigestMd5Server(systemHash, QUORUM_SERVICE, passwordOf, makeNonce(systemRandom)))
+        ? REFUSING_MECHANISM
+        : new DigestMd5Server(systemHash, QUORUM_SASL_SERVICE, passwordOf, makeNonce(systemRandom)))
     this.#run(socket, new AcceptingExchange(side, sasl.serverRequired), onReady)
   }
 
@@ -118,14 +118,14 @@ export class SaslAuth implements LinkAuth {
    * Waits for a Kerberos ticket, and then runs the authentication exchange. A failure to get the
    * ticket isn't logged here, because `MemberTickets` has already logged the reason.
    */
-  #runWithTicket(socket: Socket, opening: Promise<Opening>, onReady: () => void): void {
+  #runWithTicket(socket: Socket, opening: Promise<GssapiClientStart>, onReady: () => void): void {
     const fail = ({ message }: Error): void => void socket.destroy(new Error(`SASL: ${message}`))
     const limit = setTimeout(
       fail,
       this.#options.timeoutMs,
       new Error('timed out waiting for a Kerberos ticket'),
     )
-    const begin = ({ side, token, refused }: Opening): void => {
+    const begin = ({ side, token, refused }: GssapiClientStart): void => {
       if (socket.destroyed) return
       // The socket may have ended while we waited for the ticket. The exchange would miss that
       // event, and wait in vain.
@@ -152,7 +152,7 @@ export class SaslAuth implements LinkAuth {
       finish()
       if (step.state === 'failed') {
         const { reason } = step
-        if (reason === REFUSED) onRefused?.()
+        if (reason === AUTH_REFUSED_REASON) onRefused?.()
         // A port scan or health check that sends nothing is not worth a message.
         if (socket.bytesRead > 0) {
           this.#warnings.warn('SASL between members failed', { address, reason })

@@ -2,9 +2,9 @@
 import { createServer, type Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { ANY_HOST, type HostPort, isLoopback } from '../../../lib/wire/config-string.ts'
-import { bind, bindHost } from '../net/bind-host.ts'
-import { DESCRIPTORS, LEFT_BY } from '../net/descriptors.ts'
-import type { Listening } from '../net/moving-port.ts'
+import { bindHost, bindPort } from '../net/bind-host.ts'
+import { DESCRIPTORS_KEPT_FREE, FILE_DESCRIPTOR_BUDGET } from '../net/descriptors.ts'
+import type { AddressListener } from '../net/moving-port.ts'
 
 /** The addresses on which a member listens for other members (quorumListenOnAllIPs). */
 export function listenAddresses(own: readonly HostPort[], isOnAllIps: boolean): HostPort[] {
@@ -16,13 +16,13 @@ export async function listenForLinks(
   { host, port }: HostPort,
   onSocket: (socket: Socket) => void,
   log?: Log,
-): Promise<Listening> {
+): Promise<AddressListener> {
   const server = createServer({ noDelay: true }, socket => {
-    if (DESCRIPTORS.take(socket, LEFT_BY.members)) onSocket(socket)
+    if (FILE_DESCRIPTOR_BUDGET.take(socket, DESCRIPTORS_KEPT_FREE.members)) onSocket(socket)
   })
   const at = await linkHost(host, log)
   return {
-    port: await bind(server, { port, host: at }),
+    port: await bindPort(server, { port, host: at }),
     stopAccepting: () => void server.close(),
     drained: () => Promise.resolve(),
   }

@@ -5,7 +5,7 @@ import { PacketType } from '../../../lib/wire/records/quorum.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
-import { packet } from '../../zab/core.ts'
+import { quorumPacket } from '../../zab/core.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { MemberNetwork } from './member-network.ts'
 
@@ -57,7 +57,7 @@ async function start(
     onNotification: () => heard.resolve(true),
     onPackets: () => heard.resolve(true),
     onConnected: (_attempt, link) => {
-      network.send(link, [packet(PacketType.ping)])
+      network.send(link, [quorumPacket(PacketType.ping)])
       network.flush(true)
     },
     // The other member binds its port in the background.

@@ -8,7 +8,7 @@ import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { Network, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
 import type { LinkKerberos } from '../kerberos/member-tickets.ts'
 import { ElectionPort } from './election-port.ts'
-import { NO_AUTH, type PresentPasswords, SaslAuth, withAuth } from './link-auth.ts'
+import { type CurrentPasswords, NO_AUTH, SaslAuth, withLinkAuth } from './link-auth.ts'
 import type { LinkSecurity } from './link-security.ts'
 import { QuorumLinks } from './quorum-links.ts'
 
@@ -24,7 +24,7 @@ export class MemberNetwork extends QuorumLinks implements Network {
     memory: NetworkMemory,
     log: Log,
     kerberos?: LinkKerberos,
-    passwords?: PresentPasswords,
+    passwords?: CurrentPasswords,
   ) {
     const { serverId: me, listenOnAllIps, election, membership, multiAddress } = quorum
     const auth = quorum.sasl.enabled
@@ -47,7 +47,7 @@ export class MemberNetwork extends QuorumLinks implements Network {
         // The leader pings twice per tick, so one tick of silence is two ping intervals.
         silentMs: config.tickTimeMs,
         isAlwaysPacked: quorum.compression === 'always',
-        security: withAuth(security, auth),
+        security: withLinkAuth(security, auth),
         ...memory,
       },
       membership,

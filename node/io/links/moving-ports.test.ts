@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
-import type { Listening } from '../net/moving-port.ts'
+import type { AddressListener } from '../net/moving-port.ts'
 import { MovingPorts } from './moving-ports.ts'
 
 const NOTHING = (): void => {}
@@ -14,7 +14,7 @@ class Machine {
   readonly bound: string[] = []
   readonly away = new Set<string>()
 
-  readonly open = async ({ host, port }: HostPort): Promise<Listening> => {
+  readonly open = async ({ host, port }: HostPort): Promise<AddressListener> => {
     const name = `${host}:${port}`
     if (this.away.has(host)) throw new Error(`${name} is not available`)
     equal(this.bound.includes(name), false, `${name} is bound once`)
@@ -70,7 +70,7 @@ test('a move to an address that cannot be bound can be taken back or replaced', 
   machine.away.add('b')
   const failed: unknown[] = []
   const log = { ...(QUIET as Log), error: (...told: unknown[]) => failed.push(told) }
-  const open = (at: HostPort): Promise<Listening> => {
+  const open = (at: HostPort): Promise<AddressListener> => {
     // A wildcard is refused as long as one of its addresses is bound to the same port.
     if (at.host === '*' && machine.bound.length > 0) return Promise.reject(new Error('in use'))
     return machine.open(at)

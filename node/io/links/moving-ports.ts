@@ -3,7 +3,7 @@
  * configuration changes.
  */
 import { type HostPort, isSameHostPort } from '../../../lib/wire/config-string.ts'
-import { type Listening, MovingPort, type MovingPortOptions } from '../net/moving-port.ts'
+import { type AddressListener, MovingPort, type MovingPortOptions } from '../net/moving-port.ts'
 
 export class MovingPorts {
   readonly #options: MovingPortOptions
@@ -14,7 +14,7 @@ export class MovingPorts {
    * `opened` lists the ports that are already bound. No other port is bound until `follow` is
    * called.
    */
-  constructor(options: MovingPortOptions, opened: readonly [HostPort, Listening][] = []) {
+  constructor(options: MovingPortOptions, opened: readonly [HostPort, AddressListener][] = []) {
     this.#options = options
     this.#ports = opened.map(([address, current]) => new MovingPort(options, current, address))
   }
@@ -29,7 +29,7 @@ export class MovingPorts {
   ): Promise<MovingPorts> {
     const wanted = distinct(addresses)
     const tried = await Promise.allSettled(wanted.map(options.open))
-    const opened: [HostPort, Listening][] = []
+    const opened: [HostPort, AddressListener][] = []
     const failures: unknown[] = []
     for (const [i, each] of tried.entries()) {
       if (each.status === 'fulfilled') opened.push([wanted[i]!, each.value])

@@ -7,8 +7,8 @@ import { type Membership, parseMembership } from '../../../lib/wire/config-strin
 import { type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import {
   encodeLearnerInfo,
-  Feature,
   PacketType,
+  ProtocolFeature,
   type QuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
@@ -296,7 +296,7 @@ test('a learner that no configuration lists is logged with its address', async (
   warnings.length = 0
   await introduce(1n)
   deepEqual(warnings, [], 'that is a member')
-  await introduce(-77n, PacketType.observerInfo, Feature.ancestry)
+  await introduce(-77n, PacketType.observerInfo, ProtocolFeature.ancestry)
   deepEqual(warnings, [], 'that is an archiver')
   await introduce(9n)
   await introduce(9n)

@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import { type HostPort, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
+import { findMember, type HostPort, type Membership } from '../../../lib/wire/config-string.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../../lib/wire/records/quorum.ts'
@@ -16,11 +16,11 @@ import { hasSpareAddress, type ProbeOptions, watchAddress } from '../../links/re
 import type { LinkPort, LinkTraffic, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
-import type { Call } from '../../zab/effects.ts'
-import type { Entry, LinkId } from '../../zab/inputs.ts'
+import type { QuorumPortCall } from '../../zab/effects.ts'
+import type { LinkId, TxnEntry } from '../../zab/inputs.ts'
 import { systemClock, systemTimers } from '../clock.ts'
-import type { Listening } from '../net/moving-port.ts'
-import { countRead } from '../net/socket-garbage.ts'
+import type { AddressListener } from '../net/moving-port.ts'
+import { countSocketRead } from '../net/socket-garbage.ts'
 import { listenAddresses, listenForLinks } from './link-listener.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { MovingPorts } from './moving-ports.ts'
@@ -185,7 +185,7 @@ export class QuorumLinks {
     })
   }
 
-  connect({ to, attempt, port, isProof }: Call): void {
+  connect({ to, attempt, port, isProof }: QuorumPortCall): void {
     const addresses = this.#addresses(to, port)
     if (addresses.length === 0) {
       setImmediate(() => this.#events?.onConnectFailed(attempt, `${to} is not a member`))
@@ -262,7 +262,7 @@ export class QuorumLinks {
     link.output.sendSnapshot(zxid, tree, isCompressed)
   }
 
-  sendHistory(id: LinkId, entries: readonly Entry[]): void {
+  sendHistory(id: LinkId, entries: readonly TxnEntry[]): void {
     const link = this.#links.get(id)
     const last = entries.at(-1)
     if (link === undefined || last === undefined) return
@@ -284,7 +284,7 @@ export class QuorumLinks {
       type === PacketType.observerInfo && id < 0 && features !== 0 && processId === undefined
     if (isArchiver) {
       this.#options.log.info('an archiver has connected', { address: link.socket.remoteAddress })
-    } else if (memberOf(this.#membership, id) === undefined) {
+    } else if (findMember(this.#membership, id) === undefined) {
       // Warn about an unlisted learner, but don't refuse it. A new member connects before the
       // reconfig that adds it, and some observers are never in the configuration.
       this.#warnings.warn('a learner joins that no configuration lists', {
@@ -314,7 +314,7 @@ export class QuorumLinks {
   /** The addresses at which a member accepts links, or none if it isn't listed. */
   #addresses(id: PeerId, port: LinkPort): readonly HostPort[] {
     const { observerMasterPort } = this.#options
-    const addresses = memberOf(this.#membership, id)?.addresses ?? []
+    const addresses = findMember(this.#membership, id)?.addresses ?? []
     return addresses.map(({ host, quorumPort }) => {
       return { host, port: port === 'quorum' ? quorumPort : observerMasterPort }
     })
@@ -332,7 +332,7 @@ export class QuorumLinks {
   /** `onReady` is called after the TLS and SASL handshakes, if the members use those. */
   #portsFor(name: LinkPort, onReady: (socket: Socket) => void): MovingPorts {
     const receive = this.#options.security.receiver(onReady)
-    const open = (at: HostPort): Promise<Listening> => listenForLinks(at, receive)
+    const open = (at: HostPort): Promise<AddressListener> => listenForLinks(at, receive)
     return new MovingPorts({ name, open, retryMs: BIND_RETRY_MS, log: this.#options.log })
   }
 
@@ -362,7 +362,7 @@ export class QuorumLinks {
     this.#links.set(id, link)
     socket.on('data', (chunk: Buffer) => {
       this.#received(link, chunk)
-      countRead(chunk.length)
+      countSocketRead(chunk.length)
       const { isLogBehind } = this.#options
       if (isLogBehind()) pauseWhile(socket, isLogBehind)
       else if (chunk.length >= FULL_CHUNK_BYTES && !receiver.isCollecting) rest(socket)

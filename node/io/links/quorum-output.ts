@@ -7,7 +7,7 @@ import type { Socket } from 'node:net'
 import { promisify } from 'node:util'
 import zlib, { constants, type ZstdOptions } from 'node:zlib'
 import { invariant } from '../../../lib/base/invariant.ts'
-import { Ring } from '../../../lib/base/ring.ts'
+import { RingQueue } from '../../../lib/base/ring.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import {
   PacketType,
@@ -17,7 +17,7 @@ import {
 import { Writer } from '../../../lib/wire/writer.ts'
 import { BACKLOG_FULL } from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/tree-stream.ts'
-import type { Entry } from '../../zab/inputs.ts'
+import type { TxnEntry } from '../../zab/inputs.ts'
 import { LinkSpeed } from './link-speed.ts'
 import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
 
@@ -81,7 +81,7 @@ export class QuorumOutput {
    * The packets that wait while a snapshot is being sent or past transactions are being compressed.
    * Undefined if packets can be sent directly.
    */
-  #behind: Ring<QuorumPacket | History> | undefined = undefined
+  #behind: RingQueue<QuorumPacket | History> | undefined = undefined
   #behindBytes = 0
   #isClosed = false
 
@@ -126,13 +126,13 @@ export class QuorumOutput {
    * Sends a PROPOSAL and a COMMIT packet for each entry. On a slow link, the packets are
    * compressed.
    */
-  sendHistory(entries: readonly Entry[], last: Zxid): void {
+  sendHistory(entries: readonly TxnEntry[], last: Zxid): void {
     const history = { packets: packetsOf(entries), last }
     if (this.#behind !== undefined) {
       this.#wait(this.#behind, history)
       return
     }
-    this.#behind = new Ring()
+    this.#behind = new RingQueue()
     this.#wait(this.#behind, history)
     this.#run(this.#sendWaiting(this.#behind))
   }
@@ -143,7 +143,7 @@ export class QuorumOutput {
     const type = isCompressed ? PacketType.compressedSnap : PacketType.snap
     this.send({ type, zxid, data: null, authinfo: null })
     this.flush()
-    this.#behind = new Ring()
+    this.#behind = new RingQueue()
     this.#run(this.#pump(tree, isCompressed, this.#behind))
   }
 
@@ -191,7 +191,7 @@ export class QuorumOutput {
     })
   }
 
-  #wait(behind: Ring<QuorumPacket | History>, next: QuorumPacket | History): void {
+  #wait(behind: RingQueue<QuorumPacket | History>, next: QuorumPacket | History): void {
     behind.push(next)
     this.#behindBytes += bytesOf(next)
     if (this.#behindBytes > Math.min(BEHIND_MAX_BYTES, this.#backlogBytes())) {
@@ -202,7 +202,7 @@ export class QuorumOutput {
   async #pump(
     tree: TreeWriter,
     isCompressed: boolean,
-    behind: Ring<QuorumPacket | History>,
+    behind: RingQueue<QuorumPacket | History>,
   ): Promise<void> {
     try {
       for (let chunk = tree.next(); chunk !== null; chunk = tree.next()) {
@@ -222,7 +222,7 @@ export class QuorumOutput {
   }
 
   /** Sends the waiting packets, and then those that were added meanwhile. */
-  async #sendWaiting(behind: Ring<QuorumPacket | History>): Promise<void> {
+  async #sendWaiting(behind: RingQueue<QuorumPacket | History>): Promise<void> {
     for (let next = behind.shift(); next !== undefined; next = behind.shift()) {
       if (isHistory(next)) await this.#pack(next)
       else writeQuorumPacket(this.#out, next)
@@ -304,7 +304,7 @@ function bytesOf(waiting: QuorumPacket | History): number {
  */
 const PACKETS_BYTES = 40
 
-function packetsOf(entries: readonly Entry[]): Uint8Array {
+function packetsOf(entries: readonly TxnEntry[]): Uint8Array {
   const length = entries.reduce((sum, { bytes }) => sum + bytes.length + PACKETS_BYTES, 0)
   const out = new Writer(length)
   for (const { zxid, bytes } of entries) {

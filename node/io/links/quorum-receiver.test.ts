@@ -9,7 +9,7 @@ import { PacketType, writeQuorumPacket } from '../../../lib/wire/records/quorum.
 import { Writer } from '../../../lib/wire/writer.ts'
 import { TreeWriter } from '../../storage/tree-stream.ts'
 import { Database } from '../../tree/database.ts'
-import { type Arrival, QuorumReceiver, SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
+import { QuorumReceiver, type ReceivedQuorumData, SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
 
 const AT: Zxid = zxid(0x100000007n)
 
@@ -48,9 +48,9 @@ function stream(database: Database, isCompressed: boolean): Uint8Array {
   return out.copy()
 }
 
-function receive(bytes: Uint8Array, pieceBytes: number): Arrival[] {
+function receive(bytes: Uint8Array, pieceBytes: number): ReceivedQuorumData[] {
   const receiver = new QuorumReceiver(1 << 20, emptyDatabase)
-  const arrivals: Arrival[] = []
+  const arrivals: ReceivedQuorumData[] = []
   for (let at = 0; at < bytes.length; at += pieceBytes) {
     arrivals.push(...receiver.push(bytes.slice(at, at + pieceBytes)))
   }

@@ -16,7 +16,7 @@ import type { Database } from '../../tree/database.ts'
 export const SNAPSHOT_SIGNATURE = 'BenWasHere'
 const SIGNATURE_BYTES: number = 4 + SNAPSHOT_SIGNATURE.length
 
-export type Arrival =
+export type ReceivedQuorumData =
   | { readonly kind: 'packets'; readonly packets: readonly QuorumPacket[] }
   | { readonly kind: 'progress'; readonly incoming?: Database }
   | { readonly kind: 'snapshot'; readonly zxid: Zxid; readonly database: Database }
@@ -62,8 +62,8 @@ export class QuorumReceiver {
   }
 
   /** Returns the packets and snapshots that the chunk completes, in order. Throws JuteError. */
-  push(chunk: Uint8Array): Arrival[] {
-    const arrivals: Arrival[] = []
+  push(chunk: Uint8Array): ReceivedQuorumData[] {
+    const arrivals: ReceivedQuorumData[] = []
     let rest: Uint8Array = chunk
     while (rest.length > 0) {
       if (this.#history !== undefined) rest = this.#takeHistory(this.#history, rest, arrivals)
@@ -74,7 +74,7 @@ export class QuorumReceiver {
     return arrivals
   }
 
-  #takePackets(chunk: Uint8Array, arrivals: Arrival[]): Uint8Array {
+  #takePackets(chunk: Uint8Array, arrivals: ReceivedQuorumData[]): Uint8Array {
     this.#stream.push(chunk)
     const packets: QuorumPacket[] = []
     let rest = NOTHING
@@ -101,7 +101,7 @@ export class QuorumReceiver {
     return rest
   }
 
-  #takeHistory(blocks: BlockReader, chunk: Uint8Array, arrivals: Arrival[]): Uint8Array {
+  #takeHistory(blocks: BlockReader, chunk: Uint8Array, arrivals: ReceivedQuorumData[]): Uint8Array {
     const used = blocks.push(chunk, bytes => {
       const packets: QuorumPacket[] = []
       this.#stream.push(bytes)
@@ -121,7 +121,7 @@ export class QuorumReceiver {
     return chunk.subarray(used)
   }
 
-  #takeSnapshot(incoming: Incoming, chunk: Uint8Array, arrivals: Arrival[]): Uint8Array {
+  #takeSnapshot(incoming: Incoming, chunk: Uint8Array, arrivals: ReceivedQuorumData[]): Uint8Array {
     let rest = chunk
     if (!isTreeWhole(incoming)) {
       rest = rest.subarray(takeTree(incoming, rest))

@@ -1,7 +1,7 @@
 /** The audit log. It goes to a rolling file in Apache's format, or to the member's log. */
 
 import { appendFile, rename, stat } from 'node:fs/promises'
-import { type Audit, type AuditEvent, formatAuditEvent } from '../../../lib/base/audit.ts'
+import { type AuditEvent, type AuditRecorder, formatAuditEvent } from '../../../lib/base/audit.ts'
 import type { LineLog } from '../../../lib/base/line-log.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 
@@ -17,7 +17,7 @@ interface AuditSink {
  */
 const LOGGER = 'audit.Slf4jAuditLogger'
 
-export class AuditLog implements Audit {
+export class AuditLog implements AuditRecorder {
   readonly isEnabled: boolean = true
   readonly #clock: Clock
   readonly #sink: AuditSink
@@ -42,7 +42,7 @@ export class AuditLog implements Audit {
 }
 
 /** Writes events to the member's log, with the same keys as Apache. */
-export class LoggedAudit implements Audit {
+export class LoggedAudit implements AuditRecorder {
   readonly isEnabled: boolean = true
   readonly #log: LineLog
   readonly #user: string

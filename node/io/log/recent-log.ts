@@ -36,12 +36,12 @@ export class RecentLog {
 
   /** The lines in the order of their times, without line ends. */
   lines(): string[] {
-    return byTime([this.#others, this.#warnings].flatMap(linesOf))
+    return sortLinesByTime([this.#others, this.#warnings].flatMap(linesOf))
   }
 }
 
 /** Sorts JSON lines of the log, which begin with their time. */
-export function byTime(lines: readonly string[]): string[] {
+export function sortLinesByTime(lines: readonly string[]): string[] {
   const timeOf = (line: string): string => line.slice(0, line.indexOf(','))
   return [...lines].sort((a, b) => Number(timeOf(a) > timeOf(b)) - Number(timeOf(a) < timeOf(b)))
 }

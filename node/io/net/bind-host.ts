@@ -18,7 +18,7 @@ export async function bindHost(host: string): Promise<string | undefined> {
 }
 
 /** Returns the port that was bound. Rejects with the system's error (EADDRINUSE, EACCES …). */
-export function bind(server: Server, options: ListenOptions): Promise<number> {
+export function bindPort(server: Server, options: ListenOptions): Promise<number> {
   server.on('connection', countNewConnection)
   return new Promise((resolve, reject) => {
     // Keep this error listener after the port is bound, so that a later failure to accept a socket

@@ -9,12 +9,12 @@ import type { Connection, Transport } from '../../pipeline/connection.ts'
 import { FairQueue } from '../../pipeline/fair-queue.ts'
 import { ConnectionLimits } from '../../pipeline/limits/connection-limits.ts'
 import { NO_LOG, TestMember } from '../../pipeline/testing/member.ts'
-import { Usage } from '../../pipeline/usage.ts'
+import { TimeUsage } from '../../pipeline/usage.ts'
 import type { Server } from '../../server.ts'
 import { systemClock, systemLoop } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
 import { ClientListener } from './client-listener.ts'
-import { Descriptors, LEFT_BY } from './descriptors.ts'
+import { DESCRIPTORS_KEPT_FREE, FileDescriptorBudget } from './descriptors.ts'
 
 const OPTIONS = { host: '127.0.0.1', port: 0, backlog: -1, keepAlive: false }
 
@@ -94,7 +94,10 @@ for (const isSecure of [false, true]) {
 
 test('client connections leave file descriptors for the log', async t => {
   const member = makeMember()
-  const options = { ...OPTIONS, descriptors: new Descriptors(LEFT_BY.clients + 3) }
+  const options = {
+    ...OPTIONS,
+    descriptors: new FileDescriptorBudget(DESCRIPTORS_KEPT_FREE.clients + 3),
+  }
   const warn = t.mock.method(member.pipeline.ports.log, 'warn')
   const listener = await ClientListener.listen(member, options)
   t.after(() => listener.stopAccepting())
@@ -110,7 +113,10 @@ test('the two client ports together leave file descriptors for the log', {
   timeout: 10_000,
 }, async t => {
   const member = makeMember()
-  const options = { ...OPTIONS, descriptors: new Descriptors(LEFT_BY.clients + 3) }
+  const options = {
+    ...OPTIONS,
+    descriptors: new FileDescriptorBudget(DESCRIPTORS_KEPT_FREE.clients + 3),
+  }
   const ports = [
     await ClientListener.listen(member, options),
     await ClientListener.listen(member, options),
@@ -201,7 +207,7 @@ test('a busy member accepts waiting connections without serving all clients for 
   const transports: Transport[] = []
   const accept = (transport: Transport) => {
     transports.push(transport)
-    return { transport, usage: new Usage(), hangUp: () => transport.destroy() }
+    return { transport, usage: new TimeUsage(), hangUp: () => transport.destroy() }
   }
   const member = Object.assign(makeMember(), { accept })
   // Only requests take time, so the result does not depend on the machine.

@@ -3,15 +3,19 @@ import { createServer, type Server as NetServer, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { javaAddress } from '../../auth/ip.ts'
-import type { Listener, Remote } from '../../pipeline/connection.ts'
+import type { Listener, RemoteEndpoint } from '../../pipeline/connection.ts'
 import type { Server } from '../../server.ts'
 import { systemClock } from '../clock.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
-import { bind, bindHost } from './bind-host.ts'
-import { DESCRIPTORS, type Descriptors, LEFT_BY } from './descriptors.ts'
+import { bindHost, bindPort } from './bind-host.ts'
+import {
+  DESCRIPTORS_KEPT_FREE,
+  FILE_DESCRIPTOR_BUDGET,
+  type FileDescriptorBudget,
+} from './descriptors.ts'
 import { HandshakeQueue } from './handshake-queue.ts'
 import { peerSubject } from './peer-subject.ts'
-import { countAccept, countRead } from './socket-garbage.ts'
+import { countAcceptedSocket, countSocketRead } from './socket-garbage.ts'
 import { SocketTransport } from './socket-transport.ts'
 
 interface ClientListenerOptions {
@@ -24,7 +28,7 @@ interface ClientListenerOptions {
   readonly tls?: TlsPort | undefined
   /** Whether a port with TLS also accepts plaintext. */
   readonly isPlaintextAllowed?: boolean
-  readonly descriptors?: Descriptors
+  readonly descriptors?: FileDescriptorBudget
 }
 
 /**
@@ -51,11 +55,11 @@ export class ClientListener {
     const server = createServer({ noDelay: true, keepAlive: options.keepAlive })
     const self = new ClientListener(server)
     const receive = self.#receiver(member, options)
-    const { descriptors = DESCRIPTORS } = options
+    const { descriptors = FILE_DESCRIPTOR_BUDGET } = options
     const warnings = new WarningLimiter(member.pipeline.ports.log, systemClock)
     server.on('connection', socket => {
-      countAccept()
-      if (descriptors.take(socket, LEFT_BY.clients)) {
+      countAcceptedSocket()
+      if (descriptors.take(socket, DESCRIPTORS_KEPT_FREE.clients)) {
         receive(socket)
         return
       }
@@ -65,7 +69,7 @@ export class ClientListener {
     })
     const host = await bindHost(options.host)
     const backlog = options.backlog > 0 ? options.backlog : DEFAULT_BACKLOG
-    self.port = await bind(server, { port: options.port, host, backlog })
+    self.port = await bindPort(server, { port: options.port, host, backlog })
     return self
   }
 
@@ -148,7 +152,7 @@ export function serveClient(
   member: Server,
   listener: Listener,
   socket: Duplex,
-  remote: Remote,
+  remote: RemoteEndpoint,
   tcp?: Socket,
 ): boolean {
   const { pipeline } = member
@@ -160,7 +164,7 @@ export function serveClient(
   }
   transport.read(chunk => {
     pipeline.receive(connection, chunk)
-    countRead(chunk.length)
+    countSocketRead(chunk.length)
   })
   transport.onDrained = () => pipeline.drained(connection)
   // Keep our side open when the client closes its side, because its earlier requests may still be

@@ -11,9 +11,9 @@ import { maxDescriptors } from '../process/system-info.ts'
  * are refused first, so that probes and monitoring can still connect over HTTP. HTTP connections
  * are refused next, so that other members can still connect.
  */
-export const LEFT_BY = { clients: 96, http: 80, members: 64 } as const
+export const DESCRIPTORS_KEPT_FREE = { clients: 96, http: 80, members: 64 } as const
 
-export class Descriptors {
+export class FileDescriptorBudget {
   readonly max: number | undefined
   #taken = 0
 
@@ -40,4 +40,6 @@ export class Descriptors {
 }
 
 /** The descriptors of this process. */
-export const DESCRIPTORS: Descriptors = new Descriptors(maxDescriptors())
+export const FILE_DESCRIPTOR_BUDGET: FileDescriptorBudget = new FileDescriptorBudget(
+  maxDescriptors(),
+)

@@ -1,9 +1,9 @@
-import { Ring } from '../../../lib/base/ring.ts'
+import { RingQueue } from '../../../lib/base/ring.ts'
 import { countNewConnection } from '../clock.ts'
 
 /** Begins one TLS handshake per round of the event loop, because hundreds may arrive together. */
 export class HandshakeQueue {
-  readonly #waiting = new Ring<() => void>()
+  readonly #waiting = new RingQueue<() => void>()
   #isRoundUsed = false
 
   add(begin: () => void): void {

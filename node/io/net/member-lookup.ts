@@ -5,7 +5,7 @@
 import dns from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { NameCache } from '../../links/name-cache.ts'
-import type { Lookup } from '../../links/ports.ts'
+import type { HostLookup } from '../../links/ports.ts'
 import { systemTimers } from '../clock.ts'
 
 /** `java.net.preferIPv4Stack`. As in Java, it is set once at the start, for the whole process. */
@@ -26,7 +26,7 @@ const NAMES = new NameCache((name, done) => {
   })
 }, systemTimers)
 
-export const resolveHost: Lookup = (host, done) => {
+export const resolveHost: HostLookup = (host, done) => {
   if (isIP(host) === 0) NAMES.resolve(host, done)
   else done([host])
 }

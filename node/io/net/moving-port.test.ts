@@ -4,7 +4,7 @@ import { after, test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
 import { type HostPort, type Membership, parseMembership } from '../../../lib/wire/config-string.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
-import { followOwnLine, type Listening, MovingPort } from './moving-port.ts'
+import { type AddressListener, followOwnServerLine, MovingPort } from './moving-port.ts'
 
 const errors: string[] = []
 const LOG: Log = {
@@ -23,7 +23,7 @@ after(() => {
   for (const server of servers) server.close()
 })
 
-function listen({ host, port }: HostPort): Promise<Listening & { readonly server: Server }> {
+function listen({ host, port }: HostPort): Promise<AddressListener & { readonly server: Server }> {
   const server = createServer(socket => {
     sockets.push(socket)
     socket.on('error', () => undefined)
@@ -80,17 +80,17 @@ test("the port follows the member's server line, and connected clients stay", as
   const address = { host: '127.0.0.1', port: first.port }
   const port = new MovingPort({ ...OPTIONS, open: listen }, first, address)
   const old = await client(first.port)
-  followOwnLine(port, lines(`;127.0.0.1:${first.port}`), 1)
-  followOwnLine(port, lines(''), 1)
+  followOwnServerLine(port, lines(`;127.0.0.1:${first.port}`), 1)
+  followOwnServerLine(port, lines(''), 1)
   assert.equal(port.port, first.port, 'nothing has changed for this member')
   const [wanted = 0] = await freePorts(1)
-  followOwnLine(port, lines(`;127.0.0.1:${wanted}`), 1)
+  followOwnServerLine(port, lines(`;127.0.0.1:${wanted}`), 1)
   await until(() => takes(wanted))
   assert.equal(port.port, wanted)
   assert.equal(await takes(first.port), false)
   assert.equal(await echo(old), 'hello')
   // The same port at another address: both cannot be bound at the same time.
-  followOwnLine(port, lines(`;${wanted}`), 1)
+  followOwnServerLine(port, lines(`;${wanted}`), 1)
   await until(() => takes(wanted))
   await until(async () => port.port === wanted || errors.length > 0)
   assert.deepEqual(errors, [])
@@ -103,13 +103,13 @@ test('a port in use is retried, and the old one serves meanwhile', async t => {
   const first = await listen({ host: '127.0.0.1', port: 0 })
   const other = await listen({ host: '127.0.0.1', port: 0 })
   let attempts = 0
-  const open = (address: HostPort): Promise<Listening> => {
+  const open = (address: HostPort): Promise<AddressListener> => {
     attempts++
     return listen(address)
   }
   const address = { host: '127.0.0.1', port: first.port }
   const port = new MovingPort({ ...OPTIONS, open }, first, address)
-  followOwnLine(port, lines(`;127.0.0.1:${other.port}`), 1)
+  followOwnServerLine(port, lines(`;127.0.0.1:${other.port}`), 1)
   await until(async () => attempts === 1 && (await takes(first.port)))
   await new Promise(resolve => other.server.close(resolve))
   await until(async () => {

@@ -4,15 +4,15 @@
  */
 import type { Log } from '../../../lib/base/ports.ts'
 import {
+  findMember,
   type HostPort,
   isSameHostPort,
   type Membership,
-  memberOf,
 } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 
 /** Accepts connections at one address. */
-export interface Listening {
+export interface AddressListener {
   readonly port: number
   stopAccepting(): void
   /** Resolves when the last connection has closed. */
@@ -23,7 +23,7 @@ export interface MovingPortOptions {
   /** Name of the port in log messages. */
   readonly name: string
   /** Rejects when the address cannot be bound. */
-  readonly open: (address: HostPort) => Promise<Listening>
+  readonly open: (address: HostPort) => Promise<AddressListener>
   readonly retryMs: number
   readonly log: Log
 }
@@ -31,8 +31,8 @@ export interface MovingPortOptions {
 export class MovingPort {
   readonly #options: MovingPortOptions
   /** Earlier addresses, which may still have connections. */
-  readonly #former: Listening[] = []
-  #current: Listening | undefined
+  readonly #former: AddressListener[] = []
+  #current: AddressListener | undefined
   /**
    * The address at which `#current` listens. During a move it differs from `#address`, until the
    * new address has been bound.
@@ -50,7 +50,7 @@ export class MovingPort {
    * `current` is a port that already listens at `address`. Without it, nothing is bound until
    * `moveTo` is called.
    */
-  constructor(options: MovingPortOptions, current?: Listening, address?: HostPort) {
+  constructor(options: MovingPortOptions, current?: AddressListener, address?: HostPort) {
     this.#options = options
     this.#current = current
     this.#bound = address
@@ -135,7 +135,7 @@ export class MovingPort {
  * Moves the client port to the address in the member's own `server.N` line, when a new
  * configuration comes into force (quorum.md "Activating a configuration").
  */
-export function followOwnLine(port: MovingPort, membership: Membership, me: PeerId): void {
-  const wanted = memberOf(membership, me)?.clientAddress
+export function followOwnServerLine(port: MovingPort, membership: Membership, me: PeerId): void {
+  const wanted = findMember(membership, me)?.clientAddress
   if (wanted !== undefined) port.moveTo(wanted)
 }

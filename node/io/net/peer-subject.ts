@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { subjectOf } from '../../auth/distinguished-name.ts'
+import { certificateSubjectOf } from '../../auth/distinguished-name.ts'
 import { peerCertificateOf } from '../tls/peer-certificate-of.ts'
 
 /**
@@ -9,5 +9,5 @@ import { peerCertificateOf } from '../tls/peer-certificate-of.ts'
  */
 export function peerSubject(socket: Socket | TLSSocket): string | undefined {
   const certificate = 'encrypted' in socket ? peerCertificateOf(socket) : undefined
-  return certificate && subjectOf(certificate.raw)
+  return certificate && certificateSubjectOf(certificate.raw)
 }

@@ -1,11 +1,11 @@
 import { ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { GCProfiler } from 'node:v8'
-import { countAccept, countRead } from './socket-garbage.ts'
+import { countAcceptedSocket, countSocketRead } from './socket-garbage.ts'
 
 for (const [name, count] of [
-  ['1,280 accepted sockets', countAccept],
-  ['40 MiB of input', () => countRead(32 << 10)],
+  ['1,280 accepted sockets', countAcceptedSocket],
+  ['40 MiB of input', () => countSocketRead(32 << 10)],
 ] as const) {
   test(`${name} are collected in ten portions`, () => {
     const profiler = new GCProfiler()

@@ -2,7 +2,7 @@
  * Triggers garbage collections more often than V8 would, so that the garbage from sockets is freed
  * in smaller portions.
  */
-import { collectYoung } from '../process/garbage.ts'
+import { collectYoungGeneration } from '../process/garbage.ts'
 
 /**
  * The number of bytes that are read between two garbage collections. Node.js allocates a buffer for
@@ -31,17 +31,17 @@ let acceptedSockets = 0
  * Counts the bytes of one read from a socket, and may trigger a garbage collection. Call this after
  * the bytes have been handled.
  */
-export function countRead(sizeBytes: number): void {
+export function countSocketRead(sizeBytes: number): void {
   receivedBytes += sizeBytes
   if (receivedBytes >= COLLECTED_EVERY_BYTES) collect()
 }
 
-export function countAccept(): void {
+export function countAcceptedSocket(): void {
   if (++acceptedSockets >= COLLECTED_EVERY_SOCKETS) collect()
 }
 
 function collect(): void {
   receivedBytes = 0
   acceptedSockets = 0
-  collectYoung()
+  collectYoungGeneration()
 }

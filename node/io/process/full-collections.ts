@@ -1,10 +1,10 @@
 /** Controls how often V8 collects the whole heap. */
 import { setFlagsFromString } from 'node:v8'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
-import { collectAll, isHeapSmall } from './garbage.ts'
+import { collectAllGarbage, isHeapSmall } from './garbage.ts'
 
 /**
- * `collectRarely` takes effect only if the memory limit is at least this large. With less memory,
+ * `makeFullGcRarer` takes effect only if the memory limit is at least this large. With less memory,
  * there might be no room for both the tree and the extra garbage.
  */
 const SPARE_FROM_BYTES: number = 1 << 30
@@ -26,7 +26,7 @@ const Growth = { loading: 1000, smallHeap: 300, asV8Decides: 0 } as const
  *
  * Call this function before the tree is loaded. After loading, call the function that it returns.
  */
-export function collectRarely(limitBytes: number, timers: Pick<Timers, 'every'>): () => void {
+export function makeFullGcRarer(limitBytes: number, timers: Pick<Timers, 'every'>): () => void {
   if (limitBytes < SPARE_FROM_BYTES) return () => undefined
   let present: number = Growth.asV8Decides
   const allow = (percent: number): void => {
@@ -53,7 +53,10 @@ export function collectAfterDeletions(
   treeBytes: () => number,
   timers: Pick<Timers, 'every'>,
   log: Pick<Log, 'info'>,
-  heap: { collectAll(): void; isHeapSmall(): boolean } = { collectAll, isHeapSmall },
+  heap: { collectAll(): void; isHeapSmall(): boolean } = {
+    collectAll: collectAllGarbage,
+    isHeapSmall,
+  },
 ): void {
   let last = treeBytes()
   let peak = last

@@ -2,7 +2,7 @@ import { equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { getHeapSpaceStatistics } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { collectAll, collectYoung } from './garbage.ts'
+import { collectAllGarbage, collectYoungGeneration } from './garbage.ts'
 
 const youngBytes = () =>
   getHeapSpaceStatistics().find(space => space.space_name === 'new_space')!.physical_space_size
@@ -13,11 +13,11 @@ test('a full collection returns the young generation of a busy time', () => {
     for (let k = 0; k < 10_000; k++) inFlight[k] = { i, k }
   }
   const before = youngBytes()
-  collectAll()
+  collectAllGarbage()
   ok(youngBytes() < before / 2, `${youngBytes()} of ${before} bytes stay`)
 })
 
 test('a program that embeds a member gets no global gc', () => {
-  collectYoung()
+  collectYoungGeneration()
   equal(runInNewContext('typeof gc'), 'undefined')
 })

@@ -16,17 +16,17 @@ const SMALL_HEAP_BYTES: number = 32 << 20
 let collector: NodeJS.GCFunction | undefined = globalThis.gc
 
 /** Collects the young generation, including its buffers. Takes about a millisecond. */
-export function collectYoung(): void {
+export function collectYoungGeneration(): void {
   collect({ type: 'minor' })
 }
 
 /** Frees all garbage. This takes at least ten milliseconds. */
-export function collectOld(): void {
+export function collectOldGeneration(): void {
   collect({ type: 'major' })
 }
 
 /** Frees all garbage, and returns the spare pages of the heap to the operating system. */
-export function collectAll(): void {
+export function collectAllGarbage(): void {
   collect({ type: 'major', flavor: 'last-resort' })
 }
 
@@ -41,7 +41,7 @@ let mayYoungGrow = true
  * Stops V8's young generation from growing once it has reached `maxBytes`. Call this function
  * regularly.
  */
-export function limitYoung(maxBytes: number): void {
+export function limitYoungGeneration(maxBytes: number): void {
   const young = getHeapSpaceStatistics().find(space => space.space_name === 'new_space')
   const mayGrow = (young?.space_size ?? 0) < maxBytes
   if (mayGrow !== mayYoungGrow) setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)

@@ -6,11 +6,11 @@ import { readFileSync } from 'node:fs'
 import { get as getHttp } from 'node:http'
 import { get as getHttps } from 'node:https'
 import { basename } from 'node:path'
-import { askPlainWord } from '../../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
 import { type HostPort, isAnyHost, printHostPort } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import { type OwnPorts, ownPorts } from './own-ports.ts'
-import { programNamed } from './run-program.ts'
+import { findProgram } from './run-program.ts'
 
 const TIMEOUT_MS = 3000
 
@@ -88,7 +88,7 @@ export function containerArguments(
   // point then runs that program instead of a member, although the container's init process still
   // shows the entry point on its command line. Return no arguments in that case.
   const [first = ''] = args
-  return STARTERS.has(first) || programNamed(first) === undefined ? args : []
+  return STARTERS.has(first) || findProgram(first) === undefined ? args : []
 }
 
 /**
@@ -97,7 +97,7 @@ export function containerArguments(
  */
 async function servesAt(place: HostPort): Promise<boolean> {
   const { host, port } = near(place)
-  const mode = srvrMode((await askPlainWord(host, port, 'srvr', TIMEOUT_MS)).text)
+  const mode = srvrMode((await askPlainFourLetterWord(host, port, 'srvr', TIMEOUT_MS)).text)
   return mode !== undefined && mode !== 'read-only'
 }
 

@@ -9,20 +9,24 @@ import { parseLogLevel } from '../../../lib/base/line-log.ts'
 import type { LogLevel } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import type { ReadFile } from '../../config/ensemble.ts'
-import { checkStart, configFromEnvironment, type EnvironmentSetup } from '../../config/env.ts'
+import {
+  checkContainerStart,
+  configFromEnvironment,
+  type EnvironmentSetup,
+} from '../../config/env.ts'
 import { BitnamiVariables } from '../../config/image/bitnami-variables.ts'
-import { type Environment, standsInFor, withStandInDefaults } from '../../config/image/layout.ts'
+import { type Environment, imitatedImage, withStandInDefaults } from '../../config/image/layout.ts'
 import { systemPropertiesOf } from '../../config/jvm-flags.ts'
-import { ConfigError, Findings } from '../../config/problems.ts'
+import { ConfigError, ConfigFindings } from '../../config/problems.ts'
 import { CONFIG_TEXT_MAX } from '../../config/properties.ts'
 import { type ConfigInput, parseStartArguments, parseZooCfg } from '../../config/zoo-cfg.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { decodeText } from '../disk/text-file.ts'
-import { writeWhole } from '../disk/whole-file.ts'
+import { writeWholeFile } from '../disk/whole-file.ts'
 import { listFolder } from '../image/list-folder.ts'
 import { shellFilesIn, withShellFiles } from '../image/shell-files.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
-import { fitToNode } from './older-node.ts'
+import { adaptConfigToOlderNode } from './older-node.ts'
 import type { PreparedPod } from './pod.ts'
 import { userHome, userName } from './system-info.ts'
 
@@ -44,7 +48,7 @@ const DIRECTORIES_ADVICE =
   `${OWNER_ADVICE}; ZOO_CONF_DIR, ZOO_DATA_DIR, ` +
   'ZOO_DATA_LOG_DIR and ZOO_LOG_DIR name others, or start with the path of a zoo.cfg'
 
-export function environmentOf(env: NodeJS.ProcessEnv): ReadonlyMap<string, string> {
+export function environmentAsMap(env: NodeJS.ProcessEnv): ReadonlyMap<string, string> {
   return new Map(Object.entries(env).map(([name, value]) => [name, value ?? '']))
 }
 
@@ -59,7 +63,7 @@ export function loadMemberConfig(
   try {
     const withFlags = withShellFilesFor(args, environment)
     let config = args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags)
-    if (standsInFor(environment) === undefined) {
+    if (imitatedImage(environment) === undefined) {
       // Warn that the shell scripts next to zoo.cfg are ignored, unless the tarball's zkServer.sh
       // has already run them.
       const unread = environment.has('ZK_SHELL_FILES_RUN')
@@ -68,7 +72,7 @@ export function loadMemberConfig(
       config = { ...config, warnings: [...config.warnings, ...unread] }
     } else if (args.length > 0) config = checked(config, environment)
     return {
-      config: fitToNode(config),
+      config: adaptConfigToOlderNode(config),
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),
     }
@@ -78,7 +82,7 @@ export function loadMemberConfig(
       process.exit(EXIT_INVALID)
     }
     if (!(error instanceof Error) || !('syscall' in error)) throw error
-    const remedy = standsInFor(environment) === 'bitnami' ? OWNER_ADVICE : DIRECTORIES_ADVICE
+    const remedy = imitatedImage(environment) === 'bitnami' ? OWNER_ADVICE : DIRECTORIES_ADVICE
     const advice = args.length === 0 ? `; ${remedy}` : ''
     process.stderr.write(`${error.message}${advice}\n`)
     process.exit(EXIT_DATA_DIR)
@@ -104,12 +108,12 @@ function withShellFilesFor(
 }
 
 function checked(config: Config, environment: Environment): Config {
-  return checkStart(config, environment, reader(new Findings()), listFolder)
+  return checkContainerStart(config, environment, reader(new ConfigFindings()), listFolder)
 }
 
 function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
-  if (standsInFor(environment) !== 'bitnami' || environment.get('ZK_LOG_LEVEL')) return undefined
-  const findings = new Findings()
+  if (imitatedImage(environment) !== 'bitnami' || environment.get('ZK_LOG_LEVEL')) return undefined
+  const findings = new ConfigFindings()
   const variables = new BitnamiVariables(environment, reader(findings), findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
   // Helm charts set the log level to ERROR by default. We use `warn` instead, because ERROR would
@@ -119,7 +123,7 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
 
 function readConfig(args: readonly string[], environment: Environment): Config {
   if (args.length === 0) return fromEnvironment(environment).config
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const systemProperties = new Map([
     ...javaProperties(),
     ...withStandInDefaults(environment, systemPropertiesOf(environment, findings)),
@@ -174,7 +178,7 @@ function laptopText(dataDir: string): string {
 }
 
 function fromEnvironment(environment: ReadonlyMap<string, string>): EnvironmentSetup {
-  const findings = new Findings()
+  const findings = new ConfigFindings()
   const readFile = reader(findings)
   const input = { environment, javaProperties: javaProperties(), readFile }
   const { config, ...setup } = configFromEnvironment(input)
@@ -203,7 +207,7 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
   for (const file of files) {
     try {
       makeDirs(dirname(file.path))
-      writeWhole(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
+      writeWholeFile(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
     } catch (error) {
       // The container's file system may be read-only, or its user may not be allowed to write to
       // /conf. Ignore those errors if the file is zoo.cfg. The member doesn't need zoo.cfg on disk,
@@ -219,10 +223,10 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
 const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
 
 /** Returns undefined if the file does not exist. Throws if it is unreadable or too large. */
-export const readConfigFile: ReadFile = path => reader(new Findings())(path)
+export const readConfigFile: ReadFile = path => reader(new ConfigFindings())(path)
 
 /** Reads files, and adds warnings about their encoding to `findings`. */
-function reader(findings: Findings): ReadFile {
+function reader(findings: ConfigFindings): ReadFile {
   return path => {
     const bytes = readBytes(path)
     if (bytes === undefined) return undefined

@@ -8,7 +8,7 @@ import { readdirSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
-import { shownName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/shown.ts'
 import { parseProperties } from '../../config/properties.ts'
 import { readText } from '../disk/text-file.ts'
 
@@ -52,7 +52,7 @@ export function mountProblem(args: readonly string[], root: string = '/'): strin
     const real = `${followLinks(resolve(path))}/`
     const mount = absent.find(({ point }) => real.startsWith(`${point}/`))
     if (mount === undefined) continue
-    return shownName(
+    return escapeName(
       `${mount.point} is not mounted, but ${path} belongs there. Mount the disk, or remove it from ${mount.source} if it is no longer used.`,
     )
   }

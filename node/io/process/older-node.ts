@@ -11,7 +11,7 @@ export const IS_OLDER_NODE: boolean = MAJOR < 24 || (MAJOR === 24 && MINOR < 9)
  * Returns the configuration, adapted to an older Node.js. Features that the running Node.js doesn't
  * support are turned off, and warnings are added.
  */
-export function fitToNode(config: Config): Config {
+export function adaptConfigToOlderNode(config: Config): Config {
   if (!IS_OLDER_NODE) return config
   const { quorum } = config
   const warnings = [

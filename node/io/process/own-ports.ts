@@ -5,9 +5,9 @@
 import { resolve } from 'node:path'
 import {
   ANY_HOST,
-  addLine,
+  addMembershipLine,
   completeMembership,
-  emptyDraft,
+  emptyMembershipDraft,
   type HostPort,
   printHostPort,
 } from '../../../lib/wire/config-string.ts'
@@ -67,8 +67,9 @@ function addressOf(
   if (port > 0) return { host: host ?? ANY_HOST, port }
   const dynamic = entries.get('dynamicConfigFile')?.trim()
   const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
-  const draft = emptyDraft()
-  for (const [name, line] of lines) if (name.startsWith('server.')) addLine(draft, name, line, true)
+  const draft = emptyMembershipDraft()
+  for (const [name, line] of lines)
+    if (name.startsWith('server.')) addMembershipLine(draft, name, line, true)
   const addresses = completeMembership(draft).members.map(member =>
     key === 'clientPort' ? member.clientAddress : member.secureClientAddress,
   )

@@ -5,12 +5,12 @@ import { ADOPT_VARIABLE, dataDirOn } from '../../config/adopted-disk.ts'
 import { type ForeignDisk, RESTORED_FROM_FILE } from '../../config/foreign-disk.ts'
 import { type PodStart, planPodStart } from '../../config/pod.ts'
 import { ownDomain } from '../../config/pod-domain.ts'
-import { hasLogVolume, type PodDisk, type PodWorld } from '../../config/pod-facts.ts'
+import { hasLogVolume, type PodDisk, type PodEnvironment } from '../../config/pod-facts.ts'
 import { RESTORED_EPOCH_FILE } from '../../member/restored-sessions.ts'
 import { EPOCH_FILES } from '../../storage/epoch-files.ts'
 import { RECORD_FILES } from '../../storage/side-files.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
-import { writeWhole } from '../disk/whole-file.ts'
+import { writeWholeFile } from '../disk/whole-file.ts'
 import { writeAccessProblem } from '../disk/write-access.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
 
@@ -96,7 +96,7 @@ function foldersOf(volume: string, { data, log }: PodPaths, hasLog: boolean): re
   return [...roots.flatMap(root => [root, join(root, 'version-2')]), join(data, 'conf')]
 }
 
-function readWorld(environment: ReadonlyMap<string, string>, paths: PodPaths): PodWorld {
+function readWorld(environment: ReadonlyMap<string, string>, paths: PodPaths): PodEnvironment {
   const text = (name: string): string => environment.get(name) ?? ''
   return {
     podName: text('POD_NAME'),
@@ -214,7 +214,7 @@ function begin(
 
 /** Writes a file, unless it already has this content. */
 function write(path: string, text: string): void {
-  if (read(path) !== text) writeWhole(path, text)
+  if (read(path) !== text) writeWholeFile(path, text)
 }
 
 /** Prepares the data in `directory` for use by a new ensemble, whose epochs begin after `epoch`. */
@@ -222,7 +222,7 @@ function forgetEnsemble(directory: string, epoch: number): void {
   // Delete the files that identify the old ensemble. Otherwise the old and the new ensemble
   // couldn't be told apart.
   for (const name of Object.values(RECORD_FILES)) rmSync(join(directory, name), { force: true })
-  writeWhole(join(directory, RESTORED_EPOCH_FILE), String(epoch))
+  writeWholeFile(join(directory, RESTORED_EPOCH_FILE), String(epoch))
   const accepted = join(directory, EPOCH_FILES.accepted)
   write(accepted, String(Math.max(epoch, readNumber(accepted) ?? 0)))
 }

@@ -3,7 +3,12 @@ import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { ControlGroup, readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { SocketQueues, SystemMemory } from '../../pipeline/memory/system-memory.ts'
-import { collectAll, collectOld, collectYoung, limitYoung } from './garbage.ts'
+import {
+  collectAllGarbage,
+  collectOldGeneration,
+  collectYoungGeneration,
+  limitYoungGeneration,
+} from './garbage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
 /**
@@ -61,20 +66,22 @@ export class ProcessMemory implements SystemMemory {
   usedBytes(safeBytes: number): number {
     // V8 sizes its young generation from its heap limit. If that limit is above `safeBytes`, the
     // young generation could get too large, so limit it ourselves.
-    limitYoung(this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY)
+    limitYoungGeneration(
+      this.heapLimitBytes > safeBytes ? safeBytes * YOUNG : Number.POSITIVE_INFINITY,
+    )
     const bytes = anonymousBytes()
     this.#leastBytes = Math.min(this.#leastBytes, bytes)
     this.#heapMostBytes = Math.max(this.#heapMostBytes, heapBytes())
     if (!this.#isCollectionDue(bytes, safeBytes)) return bytes
-    collectOld()
+    collectOldGeneration()
     // Collect a second time. V8 frees dead buffers on another thread, and the second collection
     // waits until that thread has finished. Without the wait, the measurement below could still
     // count those buffers.
-    collectYoung()
+    collectYoungGeneration()
     // When the heap shrinks, V8 keeps the unused pages in a pool, where the tree can't use them.
-    // `collectAll` releases them.
+    // `collectAllGarbage` releases them.
     if (this.#heapMostBytes - heapBytes() > safeBytes * POOLED && anonymousBytes() > safeBytes) {
-      collectAll()
+      collectAllGarbage()
       this.#heapMostBytes = 0
     }
     this.#collectedAtMs = performance.now()

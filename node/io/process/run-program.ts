@@ -5,7 +5,7 @@
 import { accessSync, closeSync, constants, openSync, readSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import { withShellFiles } from '../image/shell-files.ts'
-import { environmentOf, writeImageFiles } from './member-config.ts'
+import { environmentAsMap, writeImageFiles } from './member-config.ts'
 
 const NODE_SCRIPT = '#!/usr/bin/env node\n'
 
@@ -15,7 +15,7 @@ const NODE_SCRIPT = '#!/usr/bin/env node\n'
  * function just returns.
  */
 export function runIfProgram([name = '', ...args]: readonly string[]): void {
-  const path = programNamed(name)
+  const path = findProgram(name)
   if (path === undefined) return
   // Our own commands start with `#!/usr/bin/env node`, but the base image may lack `env`. So run
   // them directly with Node.js. They don't need zoo.cfg or myid.
@@ -29,7 +29,7 @@ export function runIfProgram([name = '', ...args]: readonly string[]): void {
  * Returns the path of a script or a binary. Like a shell, it searches PATH unless `name` contains a
  * slash.
  */
-export function programNamed(name: string): string | undefined {
+export function findProgram(name: string): string | undefined {
   const folders = (process.env['PATH'] ?? '').split(delimiter)
   const paths = name.includes('/') ? [resolve(name)] : folders.map(each => join(each, name))
   // Check the file's first bytes, not just its mode. A zoo.cfg that is mounted from Windows is
@@ -43,7 +43,7 @@ export function programNamed(name: string): string | undefined {
  */
 export function prepareFiles(): void {
   try {
-    writeImageFiles(withShellFiles(environmentOf(process.env)))
+    writeImageFiles(withShellFiles(environmentAsMap(process.env)))
   } catch (error) {
     process.stderr.write(`zoo.cfg and myid are not prepared: ${(error as Error).message}\n`)
   }

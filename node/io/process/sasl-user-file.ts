@@ -1,7 +1,7 @@
-import { messageOf } from '../../../lib/base/error-message.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import type { PasswordOf } from '../../auth/sasl.ts'
-import type { SubtreesOf } from '../../auth/subtrees.ts'
+import type { AllowedSubtreesLookup } from '../../auth/subtrees.ts'
 import type { ClientLogins, Config, QuorumSaslConfig, SaslUsers } from '../../config/config.ts'
 import { ConfigError } from '../../config/problems.ts'
 import { readConfigFile } from './member-config.ts'
@@ -9,10 +9,10 @@ import { readConfigFile } from './member-config.ts'
 const PERIOD_MS = 2000
 
 /** Gives access to the passwords that are currently in the JAAS file. */
-export interface PresentLogins {
+export interface CurrentLogins {
   /** Looks up a client's password. The field is undefined if clients don't use passwords. */
   readonly passwordOf: PasswordOf | undefined
-  readonly subtreesOf: SubtreesOf
+  readonly subtreesOf: AllowedSubtreesLookup
   readonly ofMembers: () => QuorumSaslConfig | undefined
   readonly revision: () => number | undefined
   /** Registers a listener that receives the SASL users for clients after each change. */
@@ -27,7 +27,7 @@ export function watchSaslUsers(
   { auth, quorum, jaasFile }: Config,
   timers: Pick<Timers, 'every'>,
   log: Log,
-): PresentLogins {
+): CurrentLogins {
   const { path, users } = auth.sasl
   let clients: ClientLogins = auth.sasl
   let members = quorum?.sasl
@@ -90,8 +90,8 @@ function watchFile(
       lastReadError = undefined
       return text
     } catch (error) {
-      if (messageOf(error) !== lastReadError) logError(messageOf(error))
-      lastReadError = messageOf(error)
+      if (errorMessageOf(error) !== lastReadError) logError(errorMessageOf(error))
+      lastReadError = errorMessageOf(error)
       return undefined
     }
   }

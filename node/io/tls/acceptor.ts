@@ -18,7 +18,7 @@ import { alsoOffersTls12 } from './client-hello.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { checkPeerName, nameProblem } from './peer-name.ts'
-import { reasonOf } from './reason.ts'
+import { openSslReasonOf } from './reason.ts'
 
 /** Callbacks for the connections of a port. */
 export interface ConnectionHandlers {
@@ -141,7 +141,7 @@ class Acceptor {
     if (error.code === 'ECONNRESET') return LEFT
     if (error.code === NO_CERTIFICATE) return this.#missing
     const { library = TLS_ITSELF } = error as { readonly library?: string }
-    return library === TLS_ITSELF ? reasonOf(error) : `${FORGED} (${reasonOf(error)})`
+    return library === TLS_ITSELF ? openSslReasonOf(error) : `${FORGED} (${openSslReasonOf(error)})`
   }
 
   get #missing(): string {

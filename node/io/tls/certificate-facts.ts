@@ -1,6 +1,6 @@
 /** Facts about a certificate that Node.js does not expose (RFC 5280, 4.1 and 4.2). */
 import type { X509Certificate } from 'node:crypto'
-import { type Der, derAt, parts, printOid } from '../../auth/der.ts'
+import { type DerValue, derChildren, printOid, readDerValue } from '../../auth/der.ts'
 
 interface Extension {
   readonly isCritical: boolean
@@ -22,11 +22,12 @@ const [BOOLEAN, INTEGER, OCTETS, VERSION, EXTENSIONS] = [0x01, 0x02, 0x04, 0xa0,
 /** Tag of the digest in the parameters of RSASSA-PSS. */
 const PSS_DIGEST = 0xa0
 
-export function factsOf({ raw }: X509Certificate): CertificateFacts {
-  const inside = (der: Der | undefined): Der[] => (der === undefined ? [] : parts(raw, der))
-  const oidOf = (der: Der | undefined): string =>
+export function readCertificateFacts({ raw }: X509Certificate): CertificateFacts {
+  const inside = (der: DerValue | undefined): DerValue[] =>
+    der === undefined ? [] : derChildren(raw, der)
+  const oidOf = (der: DerValue | undefined): string =>
     der === undefined ? '' : printOid(raw.subarray(der.start, der.end))
-  const [signed, algorithm] = inside(derAt(raw, 0))
+  const [signed, algorithm] = inside(readDerValue(raw, 0))
   const fields = inside(signed)
   const [signature, parameters] = inside(algorithm)
   const digest = inside(parameters).find(({ tag }) => tag === PSS_DIGEST)
@@ -56,7 +57,7 @@ export function pathLengthOf({ extensions }: CertificateFacts): number | undefin
   if (value === undefined) return undefined
   return numberIn(
     value,
-    parts(value, derAt(value, 0)).find(({ tag }) => tag === INTEGER),
+    derChildren(value, readDerValue(value, 0)).find(({ tag }) => tag === INTEGER),
   )
 }
 
@@ -78,7 +79,7 @@ export const ExtensionId = {
   extendedKeyUsage: '2.5.29.37',
 } as const
 
-function numberIn(bytes: Uint8Array, der: Der | undefined): number | undefined {
+function numberIn(bytes: Uint8Array, der: DerValue | undefined): number | undefined {
   if (der === undefined) return undefined
   return bytes.subarray(der.start, der.end).reduce((sum, byte) => sum * 256 + byte, 0)
 }

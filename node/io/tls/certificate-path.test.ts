@@ -2,8 +2,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import { Authority, type Certificate, type Subject } from '../../../tools/certificates.ts'
-import { judgeCertificate, type Side } from './certificate-path.ts'
-import { AS_JAVA, STRONG, type Strength } from './weakness.ts'
+import { judgeCertificate, type TlsSide } from './certificate-path.ts'
+import { JAVA_STRENGTH, OPENSSL_STRENGTH, type RequiredStrength } from './weakness.ts'
 
 const NAME = 'authority'
 const [old, renewed, untrusted] = [new Authority(NAME), new Authority(NAME), new Authority(NAME)]
@@ -20,8 +20,8 @@ function judge(
   own: Holder,
   trusted: readonly Holder[],
   shown: readonly Holder[] = [],
-  side: Side = 'client',
-  strength: Strength = STRONG,
+  side: TlsSide = 'client',
+  strength: RequiredStrength = OPENSSL_STRENGTH,
 ): string | readonly string[] {
   const trust = { authorities: trusted.map(read), strength }
   const verdict = judgeCertificate(read(own), shown.map(read), trust, side)
@@ -107,7 +107,7 @@ test('weak keys and signatures are reported, and accepted only as far as in Java
     const own = authority.issue({ name, ...more })
     const trusted = [...BOTH, weak]
     match(String(judge(own, trusted)), strong)
-    const verdict = judge(own, trusted, [], 'client', AS_JAVA)
+    const verdict = judge(own, trusted, [], 'client', JAVA_STRENGTH)
     if (asJava === undefined) deepEqual(verdict, ['CN=alice', 'CN=authority'])
     else match(String(verdict), asJava)
   }

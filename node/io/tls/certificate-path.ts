@@ -6,16 +6,16 @@
  * - It treats a certificate as self-signed if its subject has the same name as its issuer.
  */
 import type { X509Certificate } from 'node:crypto'
-import { subjectOf } from '../../auth/distinguished-name.ts'
-import { ExtensionId, factsOf, keyUsesOf, pathLengthOf } from './certificate-facts.ts'
-import { AS_JAVA, type Strength, weaknessOf } from './weakness.ts'
+import { certificateSubjectOf } from '../../auth/distinguished-name.ts'
+import { ExtensionId, keyUsesOf, pathLengthOf, readCertificateFacts } from './certificate-facts.ts'
+import { findCertificateWeakness, JAVA_STRENGTH, type RequiredStrength } from './weakness.ts'
 
 /** The role of a certificate's holder on a connection. */
-export type Side = 'client' | 'server'
+export type TlsSide = 'client' | 'server'
 
-export interface Trust {
+export interface TrustSettings {
   readonly authorities: readonly X509Certificate[]
-  readonly strength: Strength
+  readonly strength: RequiredStrength
 }
 
 /**
@@ -35,9 +35,9 @@ const SIGNATURES_MAX = 30
 /**
  * Either a valid certificate chain, or the reason why the first chain that was tried is invalid.
  */
-type Verdict = { readonly path: Path } | Rejection
+type Verdict = { readonly path: Path } | CertificateRejection
 
-export interface Rejection {
+export interface CertificateRejection {
   /** A description of the problem. It starts with the subject name of the faulty certificate. */
   readonly rejection: string
   /**
@@ -54,17 +54,17 @@ export interface Rejection {
 export function judgeCertificate(
   certificate: X509Certificate,
   shown: readonly X509Certificate[],
-  trust: Trust,
-  side: Side,
+  trust: TrustSettings,
+  side: TlsSide,
 ): Verdict {
-  let first: Rejection | undefined
+  let first: CertificateRejection | undefined
   for (const path of pathsFrom([certificate], shown, trust.authorities, { left: SIGNATURES_MAX })) {
     const rejection = validatePath(path, trust.strength, side)
     if (rejection === undefined) return { path }
     first ??= rejection
   }
   const { raw } = certificate
-  const untrusted = `${subjectOf(raw)} is signed by no authority that is trusted here`
+  const untrusted = `${certificateSubjectOf(raw)} is signed by no authority that is trusted here`
   return first ?? { rejection: untrusted, isAdmissible: false }
 }
 
@@ -104,39 +104,46 @@ export function isSameCertificate(a: X509Certificate, b: X509Certificate): boole
 }
 
 /** Whether the certificate is valid now. */
-export function isCurrent({ validFromDate, validToDate }: X509Certificate): boolean {
+export function isWithinValidity({ validFromDate, validToDate }: X509Certificate): boolean {
   const nowMs = Date.now()
   return validFromDate.getTime() <= nowMs && nowMs <= validToDate.getTime()
 }
 
-function validatePath(path: Path, strength: Strength, side: Side): Rejection | undefined {
+function validatePath(
+  path: Path,
+  strength: RequiredStrength,
+  side: TlsSide,
+): CertificateRejection | undefined {
   for (const [at, certificate] of path.entries()) {
     const rejection =
       validityError(certificate) ??
       usageError(certificate, side, at === 0) ??
       (at === 0 ? undefined : issuerError(path, at))
     if (rejection === undefined) continue
-    return { rejection: `${subjectOf(certificate.raw)} ${rejection}`, isAdmissible: false }
+    return {
+      rejection: `${certificateSubjectOf(certificate.raw)} ${rejection}`,
+      isAdmissible: false,
+    }
   }
-  const rejection = weaknessOf(path, strength, path.at(-1))
+  const rejection = findCertificateWeakness(path, strength, path.at(-1))
   if (rejection === undefined) return undefined
-  const isAdmissible = weaknessOf(path, AS_JAVA, path.at(-1)) === undefined
+  const isAdmissible = findCertificateWeakness(path, JAVA_STRENGTH, path.at(-1)) === undefined
   return { rejection, isAdmissible }
 }
 
 function validityError(certificate: X509Certificate): string | undefined {
-  if (isCurrent(certificate)) return undefined
+  if (isWithinValidity(certificate)) return undefined
   const { validFromDate, validToDate } = certificate
   return `is valid from ${validFromDate.toISOString()} until ${validToDate.toISOString()}`
 }
 
-const PURPOSES: Readonly<Record<Side, string>> = {
+const PURPOSES: Readonly<Record<TlsSide, string>> = {
   client: '1.3.6.1.5.5.7.3.2',
   server: '1.3.6.1.5.5.7.3.1',
 }
 const ANY_PURPOSE = '2.5.29.37.0'
 const [SIGNS, ENCIPHERS_KEYS, AGREES_ON_KEYS] = [0x80, 0x20, 0x08]
-const KEY_USES: Readonly<Record<Side, number>> = {
+const KEY_USES: Readonly<Record<TlsSide, number>> = {
   client: SIGNS | AGREES_ON_KEYS,
   server: SIGNS | ENCIPHERS_KEYS | AGREES_ON_KEYS,
 }
@@ -151,11 +158,11 @@ const KNOWN: ReadonlySet<string> = new Set(
 
 function usageError(
   certificate: X509Certificate,
-  side: Side,
+  side: TlsSide,
   isHolder: boolean,
 ): string | undefined {
-  if (!isFor(certificate, side)) return `is not for ${side}s (extended key usage)`
-  const facts = factsOf(certificate)
+  if (!isUsableForSide(certificate, side)) return `is not for ${side}s (extended key usage)`
+  const facts = readCertificateFacts(certificate)
   const uses = keyUsesOf(facts)
   if (isHolder && uses !== undefined && (uses & KEY_USES[side]) === 0) {
     return `is not for TLS ${side}s (key usage)`
@@ -173,7 +180,7 @@ function usageError(
  * Whether the certificate's extended key usage allows its use as a TLS client or server, as `side`
  * says. A certificate without that extension allows both.
  */
-export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
+export function isUsableForSide({ keyUsage }: X509Certificate, side: TlsSide): boolean {
   // In Node.js, `keyUsage` is the extended key usage.
   return (
     keyUsage === undefined || keyUsage.includes(PURPOSES[side]) || keyUsage.includes(ANY_PURPOSE)
@@ -182,7 +189,7 @@ export function isFor({ keyUsage }: X509Certificate, side: Side): boolean {
 
 function issuerError(path: Path, at: number): string | undefined {
   const issuer = path[at]!
-  const facts = factsOf(issuer)
+  const facts = readCertificateFacts(issuer)
   // X.509 versions before 3 have no field that marks a CA. So a certificate of such a version
   // counts as a CA if it is trusted and self-signed.
   const isOldRoot = at === path.length - 1 && facts.version < 3 && issuer.subject === issuer.issuer

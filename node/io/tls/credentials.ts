@@ -13,13 +13,13 @@ import {
 } from 'node:tls'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import type { StoreConfig, TlsConfig } from '../../config/config.ts'
-import { isCurrent, isFor, type Side } from './certificate-path.ts'
+import { isUsableForSide, isWithinValidity, type TlsSide } from './certificate-path.ts'
 import { PeerCertificates } from './peer-certificates.ts'
 import { protocolOptions } from './protocol-options.ts'
-import { reasonOf } from './reason.ts'
-import { withStandIns } from './stand-ins.ts'
-import { type Identity, readKeyStore, readTrustStore, StoreError, storeFiles } from './stores.ts'
-import { AS_JAVA, STRONG, weaknessOf } from './weakness.ts'
+import { openSslReasonOf } from './reason.ts'
+import { withStandInCas } from './stand-ins.ts'
+import { readKeyStore, readTrustStore, StoreError, storeFiles, type TlsIdentity } from './stores.ts'
+import { findCertificateWeakness, JAVA_STRENGTH, OPENSSL_STRENGTH } from './weakness.ts'
 
 /**
  * How often the key store and the trust store are checked for changes. Kubernetes itself takes a
@@ -102,7 +102,7 @@ export class TlsCredentials {
   }
 
   /** Returns the problem with the peer's certificate, or undefined if it is accepted. */
-  verifyPeer(socket: TLSSocket, side: Side): string | undefined {
+  verifyPeer(socket: TLSSocket, side: TlsSide): string | undefined {
     return this.#peers.verifyPeer(socket, side)
   }
 
@@ -136,7 +136,7 @@ export class TlsCredentials {
    */
   get #best(): Candidate {
     const all = this.#candidates
-    return all.find(each => isCurrent(each.certificate)) ?? all[0]!
+    return all.find(each => isWithinValidity(each.certificate)) ?? all[0]!
   }
 
   /**
@@ -145,7 +145,7 @@ export class TlsCredentials {
    */
   #warnOfDates(): void {
     const { certificate } = this
-    if (this.#outdated === certificate || isCurrent(certificate)) return
+    if (this.#outdated === certificate || isWithinValidity(certificate)) return
     this.#outdated = certificate
     this.#log.error(
       'the certificate of this member is not valid now, and other members refuse it',
@@ -174,12 +174,12 @@ export class TlsCredentials {
       // Forbid renegotiation, because a client's identity must not change after it has been
       // checked.
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
-      ...(authorities === undefined ? {} : { ca: [...withStandIns(authorities)] }),
+      ...(authorities === undefined ? {} : { ca: [...withStandInCas(authorities)] }),
     }
     const candidates = this.#candidatesOf(identities, options, keyStore)
     this.#peers = new PeerCertificates({
       authorities: authorities ?? [],
-      strength: allowWeakCertificates ? AS_JAVA : STRONG,
+      strength: allowWeakCertificates ? JAVA_STRENGTH : OPENSSL_STRENGTH,
       weakKey: this.#weakKey,
     })
     this.#candidates = candidates
@@ -196,7 +196,7 @@ export class TlsCredentials {
    * Returns the certificates that OpenSSL is willing to load. Throws StoreError if there are none.
    */
   #candidatesOf(
-    identities: readonly Identity[],
+    identities: readonly TlsIdentity[],
     options: SecureContextOptions,
     keyStore: StoreConfig,
   ): readonly Candidate[] {
@@ -206,20 +206,20 @@ export class TlsCredentials {
       const chain = certificates.map(pem => new X509Certificate(pem))
       // A weak signature on the root certificate doesn't matter, because clients don't check it.
       const root = chain.find(each => each.issuer === each.subject && each.ca)
-      const weakness = weaknessOf(chain, STRONG, root)
+      const weakness = findCertificateWeakness(chain, OPENSSL_STRENGTH, root)
       try {
         const own = { ...options, key, cert: certificates.join('\n') }
         const context = createSecureContext(own)
         candidates.push({ certificate: chain[0]!, options: own, context, weakness })
       } catch (error) {
-        const isAdmissible = weaknessOf(chain, AS_JAVA, root) === undefined
+        const isAdmissible = findCertificateWeakness(chain, JAVA_STRENGTH, root) === undefined
         const advice = isAdmissible ? `; renew it, or admit it with ${this.#weakKey}=true` : ''
-        reasons.push(weakness === undefined ? reasonOf(error as Error) : weakness + advice)
+        reasons.push(weakness === undefined ? openSslReasonOf(error as Error) : weakness + advice)
       }
     }
     if (candidates.length === 0) throw new StoreError(`${keyStore.path}: ${reasons[0]}`)
     const isRight = ({ certificate }: Candidate): boolean =>
-      this.#sides.every(side => isFor(certificate, side))
+      this.#sides.every(side => isUsableForSide(certificate, side))
     return candidates.toSorted((a, b) => Number(isRight(b)) - Number(isRight(a)))
   }
 
@@ -227,7 +227,7 @@ export class TlsCredentials {
    * The TLS roles in which this member presents the certificates. Towards other members it is a
    * client too.
    */
-  get #sides(): readonly Side[] {
+  get #sides(): readonly TlsSide[] {
     return this.prefix === 'ssl.quorum.' ? ['server', 'client'] : ['server']
   }
 

@@ -2,14 +2,14 @@
 import type { X509Certificate } from 'node:crypto'
 import type { TLSSocket } from 'node:tls'
 import {
+  type CertificateRejection,
   isSameCertificate,
   judgeCertificate,
-  type Rejection,
-  type Side,
-  type Trust,
+  type TlsSide,
+  type TrustSettings,
 } from './certificate-path.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
-import { AS_JAVA, weaknessOf } from './weakness.ts'
+import { findCertificateWeakness, JAVA_STRENGTH } from './weakness.ts'
 
 /**
  * The maximum number of certificates that are read from a peer. No real certificate chain is this
@@ -18,7 +18,7 @@ import { AS_JAVA, weaknessOf } from './weakness.ts'
 const SHOWN_MAX = 20
 const KNOWN_MAX = 100
 
-interface PeerTrust extends Trust {
+interface PeerTrust extends TrustSettings {
   /** The configuration key that allows weak certificates. */
   readonly weakKey: string
 }
@@ -36,7 +36,7 @@ export class PeerCertificates {
   }
 
   /** Returns the problem with the certificate of a handshake, or undefined if it is accepted. */
-  verifyPeer(socket: TLSSocket, side: Side): string | undefined {
+  verifyPeer(socket: TLSSocket, side: TlsSide): string | undefined {
     const certificate = peerCertificateOf(socket)
     if (certificate === undefined) return 'there is none'
     const { strength, weakKey, authorities } = this.#trust
@@ -45,11 +45,11 @@ export class PeerCertificates {
       // If the configuration allows weak certificates, OpenSSL doesn't check their strength at all,
       // and even accepts insecure signature algorithms. In that case, we check here that they are
       // at least as strong as Java requires.
-      if (strength !== AS_JAVA) return undefined
+      if (strength !== JAVA_STRENGTH) return undefined
       const own = [certificate, ...shown].filter(
         each => !authorities.some(ca => isSameCertificate(ca, each)),
       )
-      return weaknessOf(own, strength)
+      return findCertificateWeakness(own, strength)
     }
     const verdict = this.#judge(certificate, shown, side)
     if (verdict === undefined) return undefined
@@ -73,8 +73,8 @@ export class PeerCertificates {
   #judge(
     certificate: X509Certificate,
     shown: readonly X509Certificate[],
-    side: Side,
-  ): Rejection | undefined {
+    side: TlsSide,
+  ): CertificateRejection | undefined {
     const verdict = judgeCertificate(
       certificate,
       [...shown, ...this.#known.values()],

@@ -11,7 +11,7 @@ import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { checkPeerName, nameProblem, serverNameOf } from './peer-name.ts'
-import { reasonOf } from './reason.ts'
+import { openSslReasonOf } from './reason.ts'
 
 /**
  * Secures the links. A running ensemble switches to TLS in three steps, and back in reverse order.
@@ -38,7 +38,11 @@ export function secureLinks(
         // log it here.
         if (isReady && error.syscall !== undefined && !error.code?.includes('PROTO')) return
         const { host, port } = address
-        warnings.warn('a TLS connection to a member failed', { host, port, error: reasonOf(error) })
+        warnings.warn('a TLS connection to a member failed', {
+          host,
+          port,
+          error: openSslReasonOf(error),
+        })
       })
     })
     return socket

@@ -2,20 +2,20 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import { Authority } from '../../../tools/certificates.ts'
-import { withStandIns } from './stand-ins.ts'
+import { withStandInCas } from './stand-ins.ts'
 
 test('authorities with the same name and different keys are replaced by stand-ins', () => {
   const read = ({ certificate }: Authority): X509Certificate => new X509Certificate(certificate)
   const [old, renewed, other] = ['one', 'one', 'other'].map(name => read(new Authority(name)))
-  const all = withStandIns([old!, other!, renewed!]).map(pem => new X509Certificate(pem))
+  const all = withStandInCas([old!, other!, renewed!]).map(pem => new X509Certificate(pem))
   deepEqual(
     all.map(({ subject }) => subject),
     ['CN=one', 'CN=other'],
   )
   equal(all[0]!.publicKey.asymmetricKeyType, 'x25519')
   equal(String(all[1]), String(other))
-  deepEqual(withStandIns([old!, old!]), [String(old), String(old)], 'the key is the same')
+  deepEqual(withStandInCas([old!, old!]), [String(old), String(old)], 'the key is the same')
   const limits = { extensions: [{ id: '2.5.29.30', value: '\x30\x00' }] }
   const limited = read(new Authority('one', undefined, limits))
-  deepEqual(withStandIns([old!, limited]), [String(old), String(limited)])
+  deepEqual(withStandInCas([old!, limited]), [String(old), String(limited)])
 })

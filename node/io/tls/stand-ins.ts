@@ -11,8 +11,8 @@
  */
 import { X509Certificate } from 'node:crypto'
 import { groupBy } from '../../../lib/base/node-20.ts'
-import { type Der, derAt, parts } from '../../auth/der.ts'
-import { ExtensionId, factsOf } from './certificate-facts.ts'
+import { type DerValue, derChildren, readDerValue } from '../../auth/der.ts'
+import { ExtensionId, readCertificateFacts } from './certificate-facts.ts'
 
 /**
  * The public key of every stand-in certificate. It is an X25519 key (RFC 8410), which can't be used
@@ -30,13 +30,15 @@ const VERSION = 0xa0
  * Returns the CA certificates to pass to OpenSSL. CAs that have the same name but different keys
  * are replaced by one stand-in certificate, whose key can't sign.
  */
-export function withStandIns(authorities: readonly X509Certificate[]): readonly string[] {
+export function withStandInCas(authorities: readonly X509Certificate[]): readonly string[] {
   const names = groupBy(authorities, ({ subject }) => subject)
   return [...names.values()].flatMap(group => {
     const keys = new Set(group.map(({ publicKey }) => publicKey.export(AS_TEXT)))
     // Don't replace the CAs by a stand-in if any of them has name constraints. Only OpenSSL can
     // check those constraints.
-    const isLimited = group.some(each => factsOf(each).extensions.has(ExtensionId.nameConstraints))
+    const isLimited = group.some(each =>
+      readCertificateFacts(each).extensions.has(ExtensionId.nameConstraints),
+    )
     return keys.size === 1 || isLimited ? group.map(String) : [String(standInFor(group[0]!))]
   })
 }
@@ -44,12 +46,12 @@ export function withStandIns(authorities: readonly X509Certificate[]): readonly 
 const AS_TEXT = { type: 'spki', format: 'pem' } as const
 
 function standInFor({ raw }: X509Certificate): X509Certificate {
-  const [signed, ...signature] = parts(raw, derAt(raw, 0))
-  const fields = parts(raw, signed!)
+  const [signed, ...signature] = derChildren(raw, readDerValue(raw, 0))
+  const fields = derChildren(raw, signed!)
   // The public key comes after the optional version, the serial number, the algorithm, the issuer,
   // the validity and the subject.
   const keyAt = fields[0]!.tag === VERSION ? 6 : 5
-  const bytesOf = ({ from, end }: Der): Uint8Array => raw.subarray(from, end)
+  const bytesOf = ({ from, end }: DerValue): Uint8Array => raw.subarray(from, end)
   const changed = sequence(fields.map((field, at) => (at === keyAt ? KEY : bytesOf(field))))
   return new X509Certificate(sequence([changed, ...signature.map(bytesOf)]))
 }

@@ -8,7 +8,7 @@ import forge from 'node-forge'
 import { Authority } from '../../../tools/certificates.ts'
 import type { StoreConfig } from '../../config/config.ts'
 import { Secret } from '../../config/secret.ts'
-import { type Identity, readKeyStore, readTrustStore, StoreError } from './stores.ts'
+import { readKeyStore, readTrustStore, StoreError, type TlsIdentity } from './stores.ts'
 
 // test/interop/ensemble/tls.test.ts reads the files of keytool, JKS among them.
 
@@ -19,7 +19,7 @@ const authority = new Authority('authority')
 const own = authority.issue({ name: 'own' })
 const other = authority.issue({ name: 'other' })
 const PASSWORD = 'secret '
-const NONE: Identity = { key: '', certificates: [] }
+const NONE: TlsIdentity = { key: '', certificates: [] }
 
 function store(name: string, content: string | Uint8Array, password?: string): StoreConfig {
   const path = join(folder, name)

@@ -9,14 +9,14 @@ import { join } from 'node:path'
 import type { pkcs12 } from 'node-forge'
 import type { StoreConfig } from '../../config/config.ts'
 import { readText } from '../disk/text-file.ts'
-import { isCurrent, isIssuedBy, isSameCertificate } from './certificate-path.ts'
-import { reasonOf } from './reason.ts'
+import { isIssuedBy, isSameCertificate, isWithinValidity } from './certificate-path.ts'
+import { openSslReasonOf } from './reason.ts'
 
 /**
  * A member's private key and its certificate chain. The chain starts with the member's own
  * certificate, followed by the CA certificates.
  */
-export interface Identity {
+export interface TlsIdentity {
   readonly key: string
   readonly certificates: readonly string[]
 }
@@ -60,7 +60,7 @@ interface Contents {
  * hold several keys. A key may have several certificates, if an old one was kept next to the
  * renewed one. Rejects with StoreError if no certificate has a key.
  */
-export async function readKeyStore(store: StoreConfig): Promise<readonly Identity[]> {
+export async function readKeyStore(store: StoreConfig): Promise<readonly TlsIdentity[]> {
   const { keys, certificates } = await readStore(store, 'keyStore')
   const identities = [...new Set(keys)].flatMap(key => identitiesOf(key, certificates))
   if (identities.length > 0) return identities
@@ -112,7 +112,7 @@ function checkCertificate(pem: string, number: number): void {
   try {
     void new X509Certificate(pem)
   } catch (error) {
-    const reason = reasonOf(error as Error)
+    const reason = openSslReasonOf(error as Error)
     throw new Error(`certificate ${number} is damaged: ${reason}`, { cause: error })
   }
 }
@@ -192,10 +192,10 @@ function pkcs8Pem(der: Buffer): string {
 }
 
 /**
- * Returns an `Identity` for each certificate that matches the private key. Each includes the
+ * Returns an `TlsIdentity` for each certificate that matches the private key. Each includes the
  * certificate's chain of issuers.
  */
-function identitiesOf(key: string, pems: readonly string[]): readonly Identity[] {
+function identitiesOf(key: string, pems: readonly string[]): readonly TlsIdentity[] {
   const privateKey = createPrivateKey(key)
   const known = [...new Set(pems)].map(pem => new X509Certificate(pem))
   return known
@@ -214,7 +214,7 @@ function chainOf(own: X509Certificate, known: readonly X509Certificate[]): X509C
     )
     // Several certificates may match as the issuer, because a renewed CA may have the same key as
     // the old one. Prefer one that is valid now.
-    next = issuers.find(isCurrent) ?? issuers[0]
+    next = issuers.find(isWithinValidity) ?? issuers[0]
   }
   return chain
 }

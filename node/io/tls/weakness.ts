@@ -3,19 +3,19 @@
  * which can be forged.
  */
 import type { X509Certificate } from 'node:crypto'
-import { subjectOf } from '../../auth/distinguished-name.ts'
-import { factsOf } from './certificate-facts.ts'
+import { certificateSubjectOf } from '../../auth/distinguished-name.ts'
+import { readCertificateFacts } from './certificate-facts.ts'
 
 /** The minimum length of RSA keys in bits, and whether signatures with SHA-1 are accepted. */
-export interface Strength {
+export interface RequiredStrength {
   readonly rsaBits: number
   readonly isSha1Enough: boolean
 }
 
 /** OpenSSL's requirements. */
-export const STRONG: Strength = { rsaBits: 2048, isSha1Enough: false }
+export const OPENSSL_STRENGTH: RequiredStrength = { rsaBits: 2048, isSha1Enough: false }
 /** The requirements of Java 17: `jdk.certpath.disabledAlgorithms` in its java.security. */
-export const AS_JAVA: Strength = { rsaBits: 1024, isSha1Enough: true }
+export const JAVA_STRENGTH: RequiredStrength = { rsaBits: 1024, isSha1Enough: true }
 const CURVE_BITS = 224
 
 const BROKEN_SIGNATURES: ReadonlyMap<string, string> = new Map([
@@ -40,21 +40,24 @@ const RSASSA_PSS = '1.2.840.113549.1.1.10'
  * Describes the first weakness found in these certificates, or returns undefined if there is none.
  * For the certificate `trusted`, only the key is checked, because its signature doesn't matter.
  */
-export function weaknessOf(
+export function findCertificateWeakness(
   certificates: readonly X509Certificate[],
-  strength: Strength,
+  strength: RequiredStrength,
   trusted?: X509Certificate,
 ): string | undefined {
   for (const certificate of certificates) {
     const weakness =
       weakKey(certificate, strength) ??
       (certificate === trusted ? undefined : weakSignature(certificate, strength))
-    if (weakness !== undefined) return `${subjectOf(certificate.raw)} has ${weakness}`
+    if (weakness !== undefined) return `${certificateSubjectOf(certificate.raw)} has ${weakness}`
   }
   return undefined
 }
 
-function weakKey({ publicKey }: X509Certificate, { rsaBits }: Strength): string | undefined {
+function weakKey(
+  { publicKey }: X509Certificate,
+  { rsaBits }: RequiredStrength,
+): string | undefined {
   const { asymmetricKeyType: type = '', asymmetricKeyDetails: details } = publicKey
   const { modulusLength, namedCurve } = details ?? {}
   if (modulusLength !== undefined && modulusLength < rsaBits) {
@@ -69,9 +72,9 @@ function weakKey({ publicKey }: X509Certificate, { rsaBits }: Strength): string 
 
 function weakSignature(
   certificate: X509Certificate,
-  { isSha1Enough }: Strength,
+  { isSha1Enough }: RequiredStrength,
 ): string | undefined {
-  const { signature, signatureDigest = SHA1 } = factsOf(certificate)
+  const { signature, signatureDigest = SHA1 } = readCertificateFacts(certificate)
   const broken = BROKEN_SIGNATURES.get(signature)
   if (broken !== undefined) return `a signature with ${broken}, SHA-256 is needed`
   const isSha1 =

@@ -2,18 +2,18 @@
 import type { LogLevel } from '../../../lib/base/ports.ts'
 
 /** The main thread reports progress at this interval, and the watchdog looks just as often. */
-export const BEAT_MS = 250
+export const HEARTBEAT_MS = 250
 
-export const STUCK_EVENT = 'the main thread is stuck'
-export const SPINNING_EVENT = 'the stuck main thread is computing, and is also short of CPU'
-export const RESUMED_EVENT = 'the main thread runs again'
-export const STACK_EVENT = 'stack of the main thread'
+export const THREAD_STUCK_EVENT = 'the main thread is stuck'
+export const THREAD_SPINNING_EVENT = 'the stuck main thread is computing, and is also short of CPU'
+export const THREAD_RESUMED_EVENT = 'the main thread runs again'
+export const THREAD_STACK_EVENT = 'stack of the main thread'
 
 /**
  * While a member is stuck, its watchdog answers on an abstract Unix socket. The socket's name is
  * this prefix and the process id.
  */
-export const SOCKET_PREFIX = 'zkcluster-stuck-'
+export const WATCHDOG_SOCKET_PREFIX = 'zkcluster-stuck-'
 
 export interface WatchdogData {
   readonly timeoutMs: number
@@ -27,10 +27,10 @@ export interface WatchdogData {
  * Tells the watchdog to log the stack now, or gives it the JSON that describes the member to
  * `zk report`. Without that description, the watchdog opens no socket.
  */
-export type ToWatchdog = 'stack' | { readonly identity: string }
+export type MessageToWatchdog = 'stack' | { readonly identity: string }
 
 /** A line that the watchdog has logged, for the main thread's `RecentLog`. */
-export type FromWatchdog = readonly [LogLevel, string]
+export type MessageFromWatchdog = readonly [LogLevel, string]
 
 /** A monotonic time that is the same on all threads. */
 export function sharedNowMs(): number {
@@ -38,7 +38,7 @@ export function sharedNowMs(): number {
 }
 
 /** A period in which the main thread made no progress. */
-export interface Stall {
+export interface MainThreadStall {
   readonly fromMs: number
   /** Undefined while the thread is still stuck. */
   readonly untilMs: number | undefined
@@ -47,7 +47,7 @@ export interface Stall {
 const [LAST_BEAT, STALL_FROM, STALL_UNTIL] = [0, 1, 2]
 
 /** The main thread's signs of progress, in shared memory. */
-export class Beats {
+export class MainThreadHeartbeats {
   readonly memory: SharedArrayBuffer
   readonly #times: BigInt64Array
   readonly #timeoutMs: number
@@ -76,7 +76,7 @@ export class Beats {
   }
 
   /** The first known stall that began after `afterMs`. */
-  stallAfter(afterMs: number, nowMs: number): Stall | undefined {
+  stallAfter(afterMs: number, nowMs: number): MainThreadStall | undefined {
     const { lastMs } = this
     const fromMs = this.#get(STALL_FROM)
     if (fromMs > afterMs) return { fromMs, untilMs: this.#get(STALL_UNTIL) }

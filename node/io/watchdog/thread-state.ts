@@ -17,7 +17,7 @@ export interface ThreadWait {
   readonly file: string | undefined
 }
 
-export type Activity = 'computing' | 'waiting for a disk' | 'not scheduled' | 'blocked'
+export type ThreadActivity = 'computing' | 'waiting for a disk' | 'not scheduled' | 'blocked'
 
 /** The numbers of read, write, pread64, pwrite64, writev, fsync, fdatasync, ftruncate, pwritev. */
 const FILE_CALLS: Readonly<Record<string, readonly number[]>> = {
@@ -66,12 +66,12 @@ function fileInUse(pid: number): string | undefined {
  * Decides what a thread did during a stall. `spent` has the thread's times in the stall, and
  * `pausedMs` is how long the watchdog didn't run either.
  */
-export function activityOf(
+export function activityDuringStall(
   stallMs: number,
   spent: ThreadTimes,
   { state, file }: ThreadWait,
   pausedMs: number,
-): Activity {
+): ThreadActivity {
   // A network file system lets a thread sleep in the ordinary state S.
   const isOnDisk = state === 'D' || (state === 'S' && /^\/(?!dev\/)/.test(file ?? ''))
   const leastMs = isOnDisk ? stallMs / 2 : Math.min(stallMs * COMPUTING_SHARE, COMPUTING_MS)

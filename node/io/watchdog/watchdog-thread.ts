@@ -4,23 +4,23 @@ import type { Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import { LineLog } from '../../../lib/base/line-log.ts'
-import { byTime, RecentLog } from '../log/recent-log.ts'
+import { RecentLog, sortLinesByTime } from '../log/recent-log.ts'
 import { mainStack } from './main-stack.ts'
 import {
-  BEAT_MS,
-  Beats,
-  type FromWatchdog,
-  RESUMED_EVENT,
-  SOCKET_PREFIX,
-  SPINNING_EVENT,
-  STACK_EVENT,
-  STUCK_EVENT,
-  type Stall,
+  HEARTBEAT_MS,
+  MainThreadHeartbeats,
+  type MainThreadStall,
+  type MessageFromWatchdog,
+  type MessageToWatchdog,
   sharedNowMs,
-  type ToWatchdog,
+  THREAD_RESUMED_EVENT,
+  THREAD_SPINNING_EVENT,
+  THREAD_STACK_EVENT,
+  THREAD_STUCK_EVENT,
+  WATCHDOG_SOCKET_PREFIX,
   type WatchdogData,
 } from './shared.ts'
-import { activityOf, ownThreadTimes, signalDetector, threadWait } from './thread-state.ts'
+import { activityDuringStall, ownThreadTimes, signalDetector, threadWait } from './thread-state.ts'
 
 /** How long a line waits for the stack. A thread that runs JavaScript gives it at once. */
 const STACK_MS = 1000
@@ -40,7 +40,7 @@ interface Episode {
 }
 
 const data = workerData as WatchdogData
-const beats = new Beats(data.timeoutMs, data.beats)
+const beats = new MainThreadHeartbeats(data.timeoutMs, data.beats)
 /** The lines that the main thread may not have added to the recent log yet. */
 const ownLines: string[] = []
 let written = Promise.resolve()
@@ -56,7 +56,7 @@ const log = new LineLog({
   },
   keep: (level, line) => {
     if (ownLines.push(line.trimEnd()) > OWN_LINES_MAX) ownLines.splice(1, 1)
-    parentPort?.postMessage([level, line] satisfies FromWatchdog, [])
+    parentPort?.postMessage([level, line] satisfies MessageFromWatchdog, [])
   },
 })
 
@@ -69,15 +69,15 @@ let base = { times: ownThreadTimes(), pausedMs: 0 }
 /** A stack that was asked for, but hasn't arrived in time. */
 let lateStack: Promise<readonly string[]> | undefined
 
-parentPort?.on('message', (message: ToWatchdog) => {
+parentPort?.on('message', (message: MessageToWatchdog) => {
   if (message === 'stack') void logStack()
   else identity = message.identity
 })
-setInterval(check, BEAT_MS)
+setInterval(check, HEARTBEAT_MS)
 
 function check(): void {
   const nowMs = sharedNowMs()
-  base.pausedMs += Math.max(0, nowMs - checkedAtMs - BEAT_MS)
+  base.pausedMs += Math.max(0, nowMs - checkedAtMs - HEARTBEAT_MS)
   checkedAtMs = nowMs
   if (episode !== undefined) {
     if (beats.lastMs > episode.fromMs) endEpisode(episode)
@@ -87,16 +87,19 @@ function check(): void {
   }
   const stall = beats.stallAfter(reportedFromMs, nowMs)
   if (stall !== undefined) beginEpisode(stall)
-  if (nowMs - beats.lastMs < 2 * BEAT_MS) base = { times: ownThreadTimes(), pausedMs: 0 }
+  if (nowMs - beats.lastMs < 2 * HEARTBEAT_MS) base = { times: ownThreadTimes(), pausedMs: 0 }
 }
 
 /** What the main thread has done since the stall began. */
-function factsOf({ fromMs, untilMs }: Stall): Record<string, number | string | undefined> {
+function factsOf({
+  fromMs,
+  untilMs,
+}: MainThreadStall): Record<string, number | string | undefined> {
   const forMs = (untilMs ?? sharedNowMs()) - fromMs
   const { runMs, queuedMs } = ownThreadTimes()
   const spent = { runMs: runMs - base.times.runMs, queuedMs: queuedMs - base.times.queuedMs }
   const wait = threadWait(process.pid)
-  const activity = activityOf(forMs, spent, wait, base.pausedMs)
+  const activity = activityDuringStall(forMs, spent, wait, base.pausedMs)
   const isWaiting = untilMs === undefined && activity !== 'not scheduled'
   return {
     activity,
@@ -109,12 +112,12 @@ function factsOf({ fromMs, untilMs }: Stall): Record<string, number | string | u
   }
 }
 
-function beginEpisode(stall: Stall): void {
+function beginEpisode(stall: MainThreadStall): void {
   const { fromMs, untilMs } = stall
   reportedFromMs = fromMs
   const facts = factsOf(stall)
   ownLines.length = 0
-  const logged = stackOrNone().then(stack => log.warn(STUCK_EVENT, { ...facts, stack }))
+  const logged = stackOrNone().then(stack => log.warn(THREAD_STUCK_EVENT, { ...facts, stack }))
   const server = untilMs === undefined ? answerReports(stall) : undefined
   episode = {
     fromMs,
@@ -130,7 +133,7 @@ function reconsider(current: Episode): void {
   const facts = factsOf({ fromMs: current.fromMs, untilMs: undefined })
   if (facts['activity'] !== 'computing') return
   current.seemsStarved = false
-  void stackOrNone().then(stack => log.warn(SPINNING_EVENT, { ...facts, stack }))
+  void stackOrNone().then(stack => log.warn(THREAD_SPINNING_EVENT, { ...facts, stack }))
 }
 
 function endEpisode({ fromMs, logged, server }: Episode): void {
@@ -141,14 +144,14 @@ function endEpisode({ fromMs, logged, server }: Episode): void {
   const afterMs = (beats.stallAfter(fromMs - 1, 0)?.untilMs ?? beats.lastMs) - fromMs
   // A stack that had to wait for a system call arrives now, and shows where that call was made.
   void logged.then(async () =>
-    log.warn(RESUMED_EVENT, { afterMs, cpuMs, stack: await takeLateStack() }),
+    log.warn(THREAD_RESUMED_EVENT, { afterMs, cpuMs, stack: await takeLateStack() }),
   )
 }
 
 async function logStack(): Promise<void> {
   const { state, file, kernelFunction } = threadWait(process.pid)
   const stack = await stackOrNone()
-  log.warn(STACK_EVENT, stack === undefined ? { state, file, kernelFunction } : { stack })
+  log.warn(THREAD_STACK_EVENT, stack === undefined ? { state, file, kernelFunction } : { stack })
 }
 
 /** The main thread's stack, or undefined if the thread doesn't give it in time. */
@@ -173,16 +176,18 @@ async function takeLateStack(): Promise<readonly string[] | undefined> {
  * Lets `zk report` on this machine read what the AdminServer would tell it, if that weren't stuck
  * too. Nothing is read from the caller.
  */
-function answerReports(stall: Stall): Server | undefined {
+function answerReports(stall: MainThreadStall): Server | undefined {
   if (identity === undefined || process.platform !== 'linux') return undefined
   const server = process.getBuiltinModule('node:net').createServer(socket => {
     socket.on('error', () => undefined).setTimeout(ANSWER_MS, () => socket.destroy())
     void Promise.all([episode?.logged, stackOrNone()]).then(([, stack]) => {
-      const lines = byTime([...new Set([...new RecentLog(data.recentLog).lines(), ...ownLines])])
+      const lines = sortLinesByTime([
+        ...new Set([...new RecentLog(data.recentLog).lines(), ...ownLines]),
+      ])
       const rest = JSON.stringify({ stall: factsOf(stall), stack, lines })
       socket.end(`{"identity":${identity},${rest.slice(1)}`, () => socket.destroy())
     })
   })
   server.maxConnections = 2
-  return server.on('error', () => undefined).listen(`\0${SOCKET_PREFIX}${process.pid}`)
+  return server.on('error', () => undefined).listen(`\0${WATCHDOG_SOCKET_PREFIX}${process.pid}`)
 }

@@ -7,8 +7,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { RESUMED_EVENT, STACK_EVENT, STUCK_EVENT } from './shared.ts'
-import { activityOf } from './thread-state.ts'
+import { THREAD_RESUMED_EVENT, THREAD_STACK_EVENT, THREAD_STUCK_EVENT } from './shared.ts'
+import { activityDuringStall } from './thread-state.ts'
 
 const SLOW = { tags: ['slow'], timeout: 120_000 }
 
@@ -52,11 +52,11 @@ void test('a stuck thread is reported once, with what it does and where', SLOW, 
     assert.partialDeepStrictEqual(line, { event, ...facts })
     return String(line['stack'])
   }
-  await expect(STACK_EVENT)
+  await expect(THREAD_STACK_EVENT)
 
   child.stdin.write('spin\n')
   let stuck = await next()
-  assert.equal(stuck['event'], STUCK_EVENT)
+  assert.equal(stuck['event'], THREAD_STUCK_EVENT)
   // On an overloaded machine, only a second line can tell that the thread is computing.
   if (stuck['activity'] === 'not scheduled') stuck = await next()
   assert.equal(stuck['activity'], 'computing')
@@ -65,27 +65,27 @@ void test('a stuck thread is reported once, with what it does and where', SLOW, 
     // A second report of the same episode would arrive in this time.
     await pause(2500)
     child.kill('SIGQUIT')
-    assert.match(await expect(STACK_EVENT), /spin \(/)
+    assert.match(await expect(THREAD_STACK_EVENT), /spin \(/)
   }
   writeFileSync(join(folder, 'end'), '')
   // The main thread now handles the signal too, before or after the watchdog sees that it runs.
   const after = process.platform === 'linux' ? [await next(), await next()] : [await next()]
-  assert.ok(after.some(({ event }) => event === RESUMED_EVENT))
+  assert.ok(after.some(({ event }) => event === THREAD_RESUMED_EVENT))
 
   child.kill('SIGSTOP')
   await pause(2500)
   child.kill('SIGCONT')
-  await expect(STUCK_EVENT, { activity: 'not scheduled' })
-  await expect(RESUMED_EVENT)
+  await expect(THREAD_STUCK_EVENT, { activity: 'not scheduled' })
+  await expect(THREAD_RESUMED_EVENT)
 
   if (process.platform === 'linux') {
     const file = join(folder, 'pipe')
     execFileSync('mkfifo', [file])
     const pipe = openSync(file, 'r+')
     child.stdin.write('read\n')
-    await expect(STUCK_EVENT, { activity: 'waiting for a disk', file })
+    await expect(THREAD_STUCK_EVENT, { activity: 'waiting for a disk', file })
     closeSync(pipe)
-    assert.match(await expect(RESUMED_EVENT), /Object\.read \(.*main\.mjs:10:/)
+    assert.match(await expect(THREAD_RESUMED_EVENT), /Object\.read \(.*main\.mjs:10:/)
   }
 
   child.stdin.write('exit\n')
@@ -108,11 +108,11 @@ for (const [name, runMs, queuedMs, state, expected] of [
 ] as const) {
   void test(`a thread that is ${name} is ${expected}`, () => {
     const wait = { state, file: undefined, kernelFunction: undefined }
-    assert.equal(activityOf(3000, { runMs, queuedMs }, wait, 0), expected)
+    assert.equal(activityDuringStall(3000, { runMs, queuedMs }, wait, 0), expected)
   })
 }
 
 void test('a starved thread that has spent a second in one task is computing', () => {
   const wait = { state: 'R', file: undefined, kernelFunction: undefined }
-  assert.equal(activityOf(40_000, { runMs: 1100, queuedMs: 38_000 }, wait, 0), 'computing')
+  assert.equal(activityDuringStall(40_000, { runMs: 1100, queuedMs: 38_000 }, wait, 0), 'computing')
 })

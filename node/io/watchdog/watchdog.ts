@@ -6,11 +6,11 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { writesToJournal } from '../log/log-output.ts'
 import type { RecentLog } from '../log/recent-log.ts'
 import {
-  BEAT_MS,
-  Beats,
-  type FromWatchdog,
+  HEARTBEAT_MS,
+  MainThreadHeartbeats,
+  type MessageFromWatchdog,
+  type MessageToWatchdog,
   sharedNowMs,
-  type ToWatchdog,
   type WatchdogData,
 } from './shared.ts'
 
@@ -26,7 +26,7 @@ export class Watchdog {
 
   /** With a `timeoutMs` of 0, the watchdog is off, and its methods do nothing. */
   constructor(timeoutMs: number, recentLog: RecentLog, log: Log) {
-    this.#timeoutMs = timeoutMs && Math.max(timeoutMs, 4 * BEAT_MS)
+    this.#timeoutMs = timeoutMs && Math.max(timeoutMs, 4 * HEARTBEAT_MS)
     this.#recentLog = recentLog
     this.#log = log
   }
@@ -47,13 +47,13 @@ export class Watchdog {
     this.#post({ identity })
   }
 
-  #post(message: ToWatchdog): void {
+  #post(message: MessageToWatchdog): void {
     this.#worker?.postMessage(message)
   }
 
   #startThread(): void {
     if (this.#worker !== undefined || this.#timeoutMs === 0) return
-    const beats = new Beats(this.#timeoutMs)
+    const beats = new MainThreadHeartbeats(this.#timeoutMs)
     const workerData: WatchdogData = {
       timeoutMs: this.#timeoutMs,
       beats: beats.memory,
@@ -78,11 +78,13 @@ export class Watchdog {
       return
     }
     this.#worker.on('error', onError)
-    this.#worker.on('message', ([level, line]: FromWatchdog) => this.#recentLog.add(level, line))
+    this.#worker.on('message', ([level, line]: MessageFromWatchdog) =>
+      this.#recentLog.add(level, line),
+    )
     this.#worker.unref()
     if (this.#identity !== undefined) this.describe(this.#identity)
     beats.beat(sharedNowMs())
-    setInterval(() => beats.beat(sharedNowMs()), BEAT_MS).unref()
+    setInterval(() => beats.beat(sharedNowMs()), HEARTBEAT_MS).unref()
   }
 }
 

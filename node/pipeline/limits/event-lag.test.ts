@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SHARED_LEAST } from '../../tree/watch-table.ts'
-import { Pause } from '../pause.ts'
+import { SHARED_WATCHERS_MIN } from '../../tree/watch-table.ts'
+import { PauseReason } from '../pause.ts'
 import type { TestClient } from '../testing/client.ts'
 import { NO_LOG, TestMember } from '../testing/member.ts'
 import { watchersOf } from '../testing/watchers.ts'
@@ -31,7 +31,7 @@ function setUp(count: number, limitBytes = LIMIT_BYTES) {
     for (let i = 0; i < bytes / EVENT_BYTES; i++) {
       writer.setData(PATH, null)
       member.settle()
-      wasPaused ||= writer.connection.isPausedFor(Pause.watchers)
+      wasPaused ||= writer.connection.isPausedFor(PauseReason.watchers)
       member.timers.ring()
     }
     return wasPaused
@@ -49,7 +49,7 @@ function resume(client: TestClient): void {
 }
 
 test('the watcher that is furthest behind is disconnected, and the others lose nothing', () => {
-  const { member, reasons, watchers, write } = setUp(SHARED_LEAST + 1)
+  const { member, reasons, watchers, write } = setUp(SHARED_WATCHERS_MIN + 1)
   const [first, second, reader] = watchers as [TestClient, TestClient, TestClient]
   const bystander = member.connect()
   stall(first, bystander)
@@ -80,7 +80,7 @@ test('the memory of waiting events does not grow with the number of watchers', (
 })
 
 test('events count until they are sent, also if a reply is queued behind them', () => {
-  const { watchers, write } = setUp(SHARED_LEAST)
+  const { watchers, write } = setUp(SHARED_WATCHERS_MIN)
   const client = watchers[0]!
   stall(client)
   write(LIMIT_BYTES * 0.75)
@@ -91,7 +91,7 @@ test('events count until they are sent, also if a reply is queued behind them', 
 })
 
 test('a single watcher has a limit, however much memory the member has', { tags: ['slow'] }, () => {
-  const { reasons, watchers, write } = setUp(SHARED_LEAST, 1 << 30)
+  const { reasons, watchers, write } = setUp(SHARED_WATCHERS_MIN, 1 << 30)
   stall(...watchers)
   write(UNREAD_REPLIES_MAX_BYTES * 0.9)
   assert.deepEqual(reasons, [])

@@ -6,12 +6,12 @@
  * on another member is out of reach, and must not depend on this member anyway. If the events still
  * pile up, the watchers that are furthest behind are disconnected.
  */
-import { shownBytes } from '../../../lib/base/amounts.ts'
+import { formatBytes } from '../../../lib/base/amounts.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import type { Cursor, EventFeed } from '../../tree/event-feed.ts'
+import type { EventFeed, FeedCursor } from '../../tree/event-feed.ts'
 import type { Connection } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import type { PipelinePorts } from '../ports.ts'
 import type { TurnTime } from '../turn.ts'
 import { UNREAD_REPLIES_MAX_BYTES } from './unread-replies.ts'
@@ -82,8 +82,8 @@ export class EventLag {
     const { nowMs } = this.#owner.time
     const waitMs = Math.min(Math.max(0, this.#paidUntilMs - nowMs) + owedMs, PAUSE_MAX_MS)
     this.#paidUntilMs = nowMs + waitMs
-    if (waitMs < 1 || writer.isPausedFor(Pause.watchers)) return
-    writer.pause(Pause.watchers)
+    if (waitMs < 1 || writer.isPausedFor(PauseReason.watchers)) return
+    writer.pause(PauseReason.watchers)
     const facts = { client: writer.client, session: writer.sessionId, path: this.#congestedPath }
     this.#warnings.warn(
       'a writer is slowed down until its watchers have caught up',
@@ -92,7 +92,7 @@ export class EventLag {
     )
     // The client's pings wait too, and it must not conclude that the member is dead.
     const pauseMs = Math.ceil(Math.min(waitMs, writer.session.timeoutMs / 4))
-    this.#owner.ports.timers.after(pauseMs, () => writer.resume(Pause.watchers))
+    this.#owner.ports.timers.after(pauseMs, () => writer.resume(PauseReason.watchers))
   }
 
   /** Call this at the end of a `Pipeline.turn`. */
@@ -156,9 +156,9 @@ export class EventLag {
       const [feed] = [...byFeed].reduce((most, each) => (each[1] > most[1] ? each : most))
       const limit =
         bytes > UNREAD_REPLIES_MAX_BYTES
-          ? `${shownBytes(UNREAD_REPLIES_MAX_BYTES)} for one client`
-          : `${shownBytes(maxBytes)} for all clients together`
-      const lag = `it is ${shownBytes(bytes)} of watch events behind, mostly of ${shownPath(feed)}`
+          ? `${formatBytes(UNREAD_REPLIES_MAX_BYTES)} for one client`
+          : `${formatBytes(maxBytes)} for all clients together`
+      const lag = `it is ${formatBytes(bytes)} of watch events behind, mostly of ${shownPath(feed)}`
       connection.refuse(`${lag}, and the limit is ${limit}`)
     }
   }
@@ -188,7 +188,7 @@ class FeedSizes {
 }
 
 /** The memory of the events that a cursor keeps alive. */
-function bytesFrom({ feed, run }: Cursor): number {
+function bytesFrom({ feed, run }: FeedCursor): number {
   return feed.totalBytes - run.position
 }
 

@@ -10,14 +10,14 @@ import { intAt } from '../../../lib/wire/reader.ts'
 import type { TxnBody } from '../../../lib/wire/records/txn.ts'
 
 /**
- * A write doesn't count towards the memory limits of `Lanes` if its estimated memory is at most
- * this many bytes. `globalOutstandingLimit` already limits the total memory of such small writes
- * well enough.
+ * A write doesn't count towards the memory limits of `WriteLanes` if its estimated memory is at
+ * most this many bytes. `globalOutstandingLimit` already limits the total memory of such small
+ * writes well enough.
  */
 export const UNWEIGHED_BYTES: number = 2 << 10
 /** Above this weight, a learner's writes also wait for its link (`FORWARDED_FULL_BYTES`). */
 export const LONG_WRITE_BYTES: number = 64 << 10
-export const HEAVY_BYTES: number = 128 << 10
+export const HEAVY_WRITE_BYTES: number = 128 << 10
 /**
  * The memory that each byte of a request needs after parsing. Each operation of a multi and each
  * ACL entry becomes several objects.
@@ -59,14 +59,14 @@ export function txnWeight(body: TxnBody, sizeBytes: number): number {
  * After parsing, a collection would free less, because the parsed operations would still be in use.
  */
 export function isHugeMulti(type: number, sizeBytes: number): boolean {
-  return type === OpCode.multi && sizeBytes > HEAVY_BYTES
+  return type === OpCode.multi && sizeBytes > HEAVY_WRITE_BYTES
 }
 
 function afterField(bytes: Uint8Array, at: number, end: number): number {
   return at + 4 > end ? end : Math.min(end, at + 4 + Math.max(0, intAt(bytes, at)))
 }
 
-export class Lanes {
+export class WriteLanes {
   #lightBytes = 0
   #heavyBytes = 0
 
@@ -75,7 +75,7 @@ export class Lanes {
   }
 
   isFull(weight: number, maxBytes: number): boolean {
-    return (weight > HEAVY_BYTES ? this.#heavyBytes : this.#lightBytes) >= maxBytes
+    return (weight > HEAVY_WRITE_BYTES ? this.#heavyBytes : this.#lightBytes) >= maxBytes
   }
 
   enter(weight: number): void {
@@ -88,7 +88,7 @@ export class Lanes {
   }
 
   #add(weight: number, bytes: number): void {
-    if (weight > HEAVY_BYTES) this.#heavyBytes += bytes
+    if (weight > HEAVY_WRITE_BYTES) this.#heavyBytes += bytes
     else this.#lightBytes += bytes
   }
 }

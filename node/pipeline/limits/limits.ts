@@ -4,18 +4,18 @@ import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'
 import type { Config } from '../../config/config.ts'
-import { type Connection, Phase } from '../connection.ts'
+import { type Connection, ConnectionPhase } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { Operation } from '../ops/operation.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import type { PipelinePorts } from '../ports.ts'
-import type { ForwardedWrite, Waiting, WriteRequest } from '../request.ts'
+import type { ForwardedWrite, WaitingRequest, WriteRequest } from '../request.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { ConnectionThrottle } from './connection-throttle.ts'
-import { Lanes, LONG_WRITE_BYTES, UNWEIGHED_BYTES } from './lanes.ts'
+import { LONG_WRITE_BYTES, UNWEIGHED_BYTES, WriteLanes } from './lanes.ts'
 import { SessionLimits } from './session-limits.ts'
 import { type ThrottledRequest, ThrottledRequests } from './throttled.ts'
-import { isUnread } from './unread-replies.ts'
+import { hasTooMuchUnreadOutput } from './unread-replies.ts'
 import { WritePace } from './write-pace.ts'
 
 /**
@@ -43,12 +43,13 @@ export const UNREAD_REQUESTS_PAUSE_BYTES: number = 1 << 20
  * An expensive read has a weight too if it is queued behind a write. Such a read is queued work as
  * well, because it runs as soon as the write is answered.
  */
-export const WEIGHT_MAX: number = 8 << 20
-const LONG_READ_WEIGHT: number = WEIGHT_MAX / 16
+export const IN_FLIGHT_WEIGHT_MAX: number = 8 << 20
+const LONG_READ_WEIGHT: number = IN_FLIGHT_WEIGHT_MAX / 16
 /**
- * Replaces `WEIGHT_MAX` while other connections wait in the `FairQueue`, so that no write is taken
- * behind an expensive read. A read between two writes can't wait for a turn, because it must not
- * see the second write. Hundreds of such reads would all run when the writes are committed.
+ * Replaces `IN_FLIGHT_WEIGHT_MAX` while other connections wait in the `FairQueue`, so that no write
+ * is taken behind an expensive read. A read between two writes can't wait for a turn, because it
+ * must not see the second write. Hundreds of such reads would all run when the writes are
+ * committed.
  */
 const BUSY_WEIGHT_MAX: number = LONG_READ_WEIGHT - 1
 
@@ -60,10 +61,10 @@ const ASKED_AGAIN_MS = 1000
  * accepted, which must wait, and which are refused. The code in `release.ts` resumes the waiting
  * requests.
  */
-export class Limits {
+export class PipelineLimits {
   readonly connections: ConnectionLimits
   readonly connectRequests: ConnectionThrottle
-  readonly lanes: Lanes = new Lanes()
+  readonly lanes: WriteLanes = new WriteLanes()
   readonly sessions: SessionLimits
   readonly pace: WritePace
   /** The number of requests that were accepted and haven't been answered yet. */
@@ -87,7 +88,7 @@ export class Limits {
   readonly heldBack: Set<Connection> = new Set()
   /**
    * True if one of the waiting requests in `throttled` might now be accepted. The function
-   * `release` looks at those requests only while this is true.
+   * `resumeHeldWork` looks at those requests only while this is true.
    */
   mayTakeThrottled = false
   /**
@@ -151,12 +152,12 @@ export class Limits {
   // ------------------------------------------------------------------------- requests in flight
 
   /** Counts a request as in flight until `answered` is called. */
-  taken(request: Waiting): void {
+  taken(request: WaitingRequest): void {
     this.outstanding++
     if (request.waits === 'forwarded') this.#forwardedBytes += request.sizeBytes
   }
 
-  answered(request: Waiting): void {
+  answered(request: WaitingRequest): void {
     this.outstanding--
     this.mayTakeThrottled = true
     invariant(this.outstanding >= 0, 'no request is answered twice')
@@ -176,7 +177,7 @@ export class Limits {
    * Handles a request whose connection has ended. A write that was forwarded to the leader keeps
    * counting towards the memory limit for writes in flight, because the leader still holds it.
    */
-  abandoned({ sessionId }: Connection, request: Waiting): void {
+  abandoned({ sessionId }: Connection, request: WaitingRequest): void {
     if (request.waits === 'forwarded' && request.heavy !== undefined) {
       const key = `${sessionId} ${request.xid}`
       this.#endOrphan(key)
@@ -201,11 +202,17 @@ export class Limits {
   }
 
   /**
-   * Adds a request's weight to its connection's total, until the request is answered. `WEIGHT_MAX`
-   * limits that total. A write also counts towards the member's memory limit for writes in flight
-   * (`lanes`). `bytes` is the estimated memory use of a write, or the size of any other request.
+   * Adds a request's weight to its connection's total, until the request is answered.
+   * `IN_FLIGHT_WEIGHT_MAX` limits that total. A write also counts towards the member's memory limit
+   * for writes in flight (`lanes`). `bytes` is the estimated memory use of a write, or the size of
+   * any other request.
    */
-  weigh(connection: Connection, request: Waiting, operation: Operation, bytes: number): void {
+  weigh(
+    connection: Connection,
+    request: WaitingRequest,
+    operation: Operation,
+    bytes: number,
+  ): void {
     const isLongRead = operation.mayTakeLong && operation.route !== 'write'
     const weight = isLongRead ? Math.max(bytes, LONG_READ_WEIGHT) : bytes
     if (weight <= UNWEIGHED_BYTES) return
@@ -314,7 +321,8 @@ export class Limits {
     if (!connection.isOpen) return false
     if (this.mustHold(connection)) this.hold(connection)
     if (!connection.isPaused) return true
-    if (connection.isPausedExceptFor(Pause.turn)) this.#metrics.request_throttle_wait_count.value++
+    if (connection.isPausedExceptFor(PauseReason.turn))
+      this.#metrics.request_throttle_wait_count.value++
     return false
   }
 
@@ -326,18 +334,18 @@ export class Limits {
    */
   mustHold(connection: Connection): boolean {
     const { phase, waiting } = connection
-    // Pause a connection whose requests in flight exceed `WEIGHT_MAX`, but only if its oldest
-    // request is a write or sync in progress. Writes and syncs complete even while the connection
-    // is paused. Any other request is answered only after the connection resumes, so the pause
-    // would never end.
-    const weightMax = this.#queue.length > 0 ? BUSY_WEIGHT_MAX : WEIGHT_MAX
+    // Pause a connection whose requests in flight exceed `IN_FLIGHT_WEIGHT_MAX`, but only if its
+    // oldest request is a write or sync in progress. Writes and syncs complete even while the
+    // connection is paused. Any other request is answered only after the connection resumes, so the
+    // pause would never end.
+    const weightMax = this.#queue.length > 0 ? BUSY_WEIGHT_MAX : IN_FLIGHT_WEIGHT_MAX
     if (connection.weight > weightMax && waitsForMember(waiting.peek())) return true
     if (this.throttled.size > 0 && this.throttled.has(connection)) return true
     if (this.waitsForRoom(connection)) return true
     // If the member has more outstanding requests than globalOutstandingLimit allows, pause the
     // connection. As above, do so only if its oldest request is a write or sync in progress.
     if (this.outstanding > this.outstandingLimit && waitsForMember(waiting.peek())) return true
-    return phase === Phase.attaching || isUnread(connection)
+    return phase === ConnectionPhase.attaching || hasTooMuchUnreadOutput(connection)
   }
 
   /**
@@ -361,10 +369,10 @@ export class Limits {
     return !this.#memory.hasRoom(this.#clock.monotonicMs() >= dueMs)
   }
 
-  /** Reads nothing more from this connection until `release` resumes it. */
+  /** Reads nothing more from this connection until `resumeHeldWork` resumes it. */
   hold(connection: Connection): void {
     this.heldBack.add(connection)
-    connection.pause(Pause.backPressure)
+    connection.pause(PauseReason.backPressure)
   }
 
   /**
@@ -372,7 +380,7 @@ export class Limits {
    * created.
    */
   holdIfFlooded(connection: Connection): void {
-    if (connection.phase !== Phase.attaching) return
+    if (connection.phase !== ConnectionPhase.attaching) return
     if (connection.unreadBytes > UNREAD_REQUESTS_PAUSE_BYTES) this.hold(connection)
   }
 
@@ -384,7 +392,7 @@ export class Limits {
   }
 }
 
-function waitsForMember(request: Waiting | undefined): boolean {
+function waitsForMember(request: WaitingRequest | undefined): boolean {
   if (request?.waits === 'sync') return !request.isAnswered
   return request?.waits === 'commit' || request?.waits === 'forwarded'
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { ByteStream } from '../../tree/streams.ts'
 import { fixedMemory } from '../memory/system-memory.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
 import { READ_AHEAD_MAX_BYTES, ReadAhead } from './read-ahead.ts'
@@ -115,12 +115,12 @@ test('the limit starts again whenever the client takes some output', t => {
 
 test('a member that drains or has no role stops reading ahead of a backlog', t => {
   t.mock.getter(ReadAhead.prototype, 'hasCredit', () => true)
-  for (const reason of [Pause.drain, Pause.noRole, Pause.requestRate]) {
+  for (const reason of [PauseReason.drain, PauseReason.noRole, PauseReason.requestRate]) {
     const client = new TestMember().connect()
     client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
     client.ping()
     client.ping()
     client.connection.pause(reason)
-    equal(client.isPaused, reason !== Pause.requestRate)
+    equal(client.isPaused, reason !== PauseReason.requestRate)
   }
 })

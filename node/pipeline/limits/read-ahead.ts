@@ -19,8 +19,8 @@ const CHUNK_BYTES: number = 64 << 10
 export class ReadAhead {
   readonly #stream = new ByteStream()
   /**
-   * `#takenBytes` is how much output the client had read in total when `add` was last called.
-   * `#addedBytes` is how many bytes the client has sent since it last read any output.
+   * `#outputMemoryBytes` is how much output the client had read in total when `add` was last
+   * called. `#addedBytes` is how many bytes the client has sent since it last read any output.
    */
   #takenBytes = 0
   #addedBytes = 0
@@ -41,8 +41,8 @@ export class ReadAhead {
   }
 
   /**
-   * Checks whether `READ_AHEAD_MAX_BYTES` has been reached. `takenBytes` is the total output that
-   * has left the member's socket for this client so far.
+   * Checks whether `READ_AHEAD_MAX_BYTES` has been reached. `outputMemoryBytes` is the total output
+   * that has left the member's socket for this client so far.
    */
   isFull(takenBytes: number): boolean {
     return takenBytes === this.#takenBytes && this.#addedBytes >= READ_AHEAD_MAX_BYTES

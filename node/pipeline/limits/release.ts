@@ -1,34 +1,34 @@
 /**
  * Resumes connections that had to wait, either in the `FairQueue` while other connections were
- * served, or because one of the `Limits` was reached.
+ * served, or because one of the `PipelineLimits` was reached.
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
-import { serveWaiting } from '../commit.ts'
+import { serveWaitingRequests } from '../commit.ts'
 import type { Connection } from '../connection.ts'
 import { beginSession } from '../handshake.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { executeFrame } from '../receive.ts'
-import { answerInTurn } from '../replies.ts'
+import { sendErrorInOrder } from '../replies.ts'
 import type { ThrottledRequest } from './throttled.ts'
 
 /**
  * Does the connection's pending work until the connection is blocked or has to yield to others. At
  * least one step is always done.
  */
-export function serve(pipeline: Pipeline, connection: Connection): void {
+export function serveConnection(pipeline: Pipeline, connection: Connection): void {
   const { output } = connection
   if (!connection.isOpen) return
   if (output.isPostponed) output.endPostponement()
   output.sendQueued()
   // While the member has no role in the ensemble, such as during an election, it accepts no
   // requests. The connection is woken again when the member has a role.
-  if (!connection.isPausedFor(Pause.noRole) && endHold(pipeline, connection)) {
+  if (!connection.isPausedFor(PauseReason.noRole) && endHold(pipeline, connection)) {
     // Some requests may have been held back until the client read its earlier replies. Answer those
     // requests first. The new replies may cause the connection to be paused again.
-    serveWaiting(pipeline, connection, true)
+    serveWaitingRequests(pipeline, connection, true)
     connection.takeFrames()
   }
   connection.adjustReading()
@@ -39,11 +39,11 @@ export function serve(pipeline: Pipeline, connection: Connection): void {
  * has to continue.
  */
 function endHold({ limits }: Pipeline, connection: Connection): boolean {
-  if (!connection.isPausedFor(Pause.backPressure)) return true
+  if (!connection.isPausedFor(PauseReason.backPressure)) return true
   if (limits.throttled.has(connection)) limits.mayTakeThrottled = true
   if (limits.mustHold(connection)) return false
   limits.heldBack.delete(connection)
-  connection.clearPause(Pause.backPressure)
+  connection.clearPause(PauseReason.backPressure)
   return true
 }
 
@@ -52,13 +52,13 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
  * it, and wakes each of the `connections` that no longer needs to be paused. The pipeline calls
  * this after handling an I/O event (`Pipeline.turn`).
  */
-export function release(pipeline: Pipeline, connections: readonly Connection[]): void {
+export function resumeHeldWork(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)
   for (const connection of connections) wakeIfAllowed(pipeline, connection)
 }
 
 function wakeIfAllowed(pipeline: Pipeline, connection: Connection): void {
-  if (!connection.isPausedFor(Pause.backPressure)) return
+  if (!connection.isPausedFor(PauseReason.backPressure)) return
   if (pipeline.limits.mustHold(connection)) connection.adjustReading()
   else pipeline.wake(connection)
 }
@@ -74,7 +74,8 @@ function releaseThrottled(pipeline: Pipeline): void {
   limits.mayTakeThrottled = false
   while (limits.throttled.size > 0 && !limits.isFull) {
     const next = limits.throttled.next(
-      each => !each.connection.isPausedFor(Pause.noRole) && !limits.isLaneFull(each.request.weight),
+      each =>
+        !each.connection.isPausedFor(PauseReason.noRole) && !limits.isLaneFull(each.request.weight),
     )
     if (next === undefined) break
     const { connection, request } = next
@@ -105,7 +106,7 @@ function proceed(pipeline: Pipeline, connection: Connection, request: ThrottledR
   const isLate = throttledOpWaitMs > 0 && waitedMs > throttledOpWaitMs
   if (isLate && !NEVER_LATE.has(intAt(bytes, 4))) {
     metrics.throttled_ops.value++
-    answerInTurn(pipeline, connection, intAt(bytes, 0), ErrorCode.throttledOp)
+    sendErrorInOrder(pipeline, connection, intAt(bytes, 0), ErrorCode.throttledOp)
   } else {
     executeFrame(pipeline, connection, bytes)
   }

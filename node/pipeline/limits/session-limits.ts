@@ -3,7 +3,7 @@ import type { Metrics } from '../../../lib/base/metrics.ts'
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
-import { fromWords, hex, NO_ZXID, type SessionId } from '../../../lib/wire/ids.ts'
+import { hex, int64FromWords, NO_ZXID, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Config } from '../../config/config.ts'
 import { NOT_FOUND } from '../../tree/data-tree.ts'
@@ -12,7 +12,7 @@ import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import type { WriteChecks } from '../write-checks.ts'
 import { BURST_MS, RateLimiter } from './rate-limiter.ts'
 
@@ -158,7 +158,7 @@ export class SessionLimits {
       this.#metrics.throttled_ops.value++
       return ErrorCode.throttledOp
     }
-    connection.pause(Pause.requestRate)
+    connection.pause(PauseReason.requestRate)
     this.#ports.timers.after(Math.ceil(waitMs), () => this.#wake(connection, limit))
     return ErrorCode.ok
   }
@@ -193,7 +193,7 @@ export class SessionLimits {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
       this.#onClosed()
     }
-    connection.resume(Pause.requestRate)
+    connection.resume(PauseReason.requestRate)
   }
 
   #warn(limit: string, session: SessionId, connection: Connection | undefined): void {
@@ -220,7 +220,8 @@ function pendingEphemerals({ changes, tree }: WriteChecks, session: SessionId): 
   let added = 0
   for (const path of paths) {
     const [future, now] = [changes.lookup(path), tree.find(path)]
-    if (future !== undefined && fromWords(future.ownerHigh, future.ownerLow) === session) added++
+    if (future !== undefined && int64FromWords(future.ownerHigh, future.ownerLow) === session)
+      added++
     if (now !== NOT_FOUND && tree.owner(now) === session) added--
   }
   return added

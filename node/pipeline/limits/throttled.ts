@@ -1,9 +1,9 @@
 /**
- * The requests that must wait because too much is already in flight (see `Limits.mustWait`). A
- * connection has at most one such request.
+ * The requests that must wait because too much is already in flight (see
+ * `PipelineLimits.mustWait`). A connection has at most one such request.
  */
 import type { Connection } from '../connection.ts'
-import { HEAVY_BYTES, LONG_WRITE_BYTES, UNWEIGHED_BYTES } from './lanes.ts'
+import { HEAVY_WRITE_BYTES, LONG_WRITE_BYTES, UNWEIGHED_BYTES } from './lanes.ts'
 
 export type ThrottledRequest = {
   /** The estimated memory use of a write (`writeWeight`), or 0 for any other request. */
@@ -19,7 +19,12 @@ export type ThrottledRequest = {
  * The highest weight in each line. The same limits apply to all requests of a line, so if its first
  * request has to wait, the others needn't be looked at.
  */
-const LINE_WEIGHTS = [UNWEIGHED_BYTES, LONG_WRITE_BYTES, HEAVY_BYTES, Number.POSITIVE_INFINITY]
+const LINE_WEIGHTS = [
+  UNWEIGHED_BYTES,
+  LONG_WRITE_BYTES,
+  HEAVY_WRITE_BYTES,
+  Number.POSITIVE_INFINITY,
+]
 
 interface Entry {
   readonly connection: Connection

@@ -15,7 +15,7 @@ export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
  * Notifications that the member is holding back (`SendGate`) don't count as unread. The member
  * sends them only after the client's next request, so that request must not wait for them.
  */
-export function isUnread({ output }: Connection): boolean {
+export function hasTooMuchUnreadOutput({ output }: Connection): boolean {
   if (output.isStreaming) return true
   const eventBytes = output.withholdsReply ? 0 : output.withheldBytes
   const bytes = output.unsentBytes - eventBytes
@@ -27,7 +27,7 @@ export function isUnread({ output }: Connection): boolean {
  * Flushes a connection's output early if a lot has piled up. Disconnects the client if too much is
  * still unsent after that.
  */
-export function limitUnread(connection: Connection): void {
+export function limitUnreadReplies(connection: Connection): void {
   const { output } = connection
   if (output.unsentBytes <= UNREAD_REPLIES_PAUSE_BYTES) return
   output.flush()

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
-import { WEIGHT_MAX } from './limits.ts'
+import { IN_FLIGHT_WEIGHT_MAX } from './limits.ts'
 
 function reads(client: TestClient, type: number, count: number): Uint8Array {
   const frame = (): Uint8Array =>
@@ -18,7 +18,7 @@ test('a write has only a few long writes of another connection before it', () =>
   const value = new Uint8Array(1_000_000)
   for (let i = 0; i < 20; i++) client.setData('/', value)
   other.create('/a')
-  assert.equal(member.undelivered, Math.ceil(WEIGHT_MAX / value.length) + 1)
+  assert.equal(member.undelivered, Math.ceil(IN_FLIGHT_WEIGHT_MAX / value.length) + 1)
   member.settle()
   assert.equal(client.replies.length, 20)
   assert.equal(client.connection.weight, 0)

@@ -5,7 +5,7 @@
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connection.ts'
-import { Pause } from '../pause.ts'
+import { PauseReason } from '../pause.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
 /**
@@ -76,7 +76,7 @@ export class WritePace {
     )
     this.#rate.take(connection, waitMs, nowMs)
     if (waitMs <= 0) return
-    connection.pause(Pause.writePace)
-    this.#timers.after(Math.ceil(waitMs), () => connection.resume(Pause.writePace))
+    connection.pause(PauseReason.writePace)
+    this.#timers.after(Math.ceil(waitMs), () => connection.resume(PauseReason.writePace))
   }
 }

@@ -6,16 +6,16 @@
  * Tracking the exact memory use would slow every request down. Instead, the size of each request
  * and reply is subtracted from a counter (`#creditBytes`), which starts at no more than the free
  * memory. When the counter drops below zero, `review` measures all connections, asks `policy.ts`
- * what to do, and carries out the decision. In this file, a connection is called a `Holder`.
+ * what to do, and carries out the decision. In this file, a connection is called a `MemoryHolder`.
  */
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { type MemoryShares, memoryShares } from '../../config/memory.ts'
 import type { Database } from '../../tree/database.ts'
-import { type Holder, Holding } from './holdings.ts'
+import { HeldMemory, type MemoryHolder } from './holdings.ts'
 import { KernelChecks } from './kernel-checks.ts'
-import { Offenders } from './offenders.ts'
-import { type Drop, decide, type MemoryDecision } from './policy.ts'
+import { MemoryOffenders } from './offenders.ts'
+import { type ClientToDrop, decideOnMemory, type MemoryDecision } from './policy.ts'
 import { SessionCount } from './session-count.ts'
 import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
@@ -61,21 +61,21 @@ interface Owner {
 
 export class MemoryBudget {
   readonly tree: TreeLimit
-  readonly offenders: Offenders
+  readonly offenders: MemoryOffenders
   readonly #sessions: SessionCount
   readonly #owner: Owner
   readonly #ports: Ports
   #shares: MemoryShares
   /** The memory use of each connection, in the order in which the connections were added. */
-  readonly #holdings = new Map<Holder, Holding>()
-  #dropped: { readonly holder: Holder; readonly reason: string }[] = []
+  readonly #holdings = new Map<MemoryHolder, HeldMemory>()
+  #dropped: { readonly holder: MemoryHolder; readonly reason: string }[] = []
   /**
    * The size of the unsent output of clients that were just disconnected. Their sockets release
    * this memory only at the end of the current iteration of the event loop.
    */
   #pinnedBytes = 0
   #creditBytes = 0
-  #decision: MemoryDecision<Holding>
+  #decision: MemoryDecision<HeldMemory>
   /**
    * How far the memory use of the process, including its socket buffers, is above the level that it
    * should stay below (`safeBytes`). The value is negative if the use is below that level.
@@ -92,7 +92,7 @@ export class MemoryBudget {
     this.#ports = ports
     this.#shares = memoryShares(owner.config, ports.memory.limitBytes())
     this.#decision = this.#decide(0)
-    this.offenders = new Offenders(ports)
+    this.offenders = new MemoryOffenders(ports)
     this.tree = new TreeLimit(this, owner, ports.memory.heapLimitBytes)
     this.#sessions = new SessionCount(this, owner)
   }
@@ -187,7 +187,7 @@ export class MemoryBudget {
    * that is already in the kernel's buffer. That output is included when memory is short and the
    * kernel's socket buffers are large.
    */
-  socketBytesOf(holder: Holder): number {
+  socketBytesOf(holder: MemoryHolder): number {
     if (!this.#areSocketsLarge || !this.isShortOfRoom) return holder.socketBytes()
     return this.#holdings.get(holder)?.undeliveredBytes ?? holder.socketBytes()
   }
@@ -198,7 +198,7 @@ export class MemoryBudget {
    * later. If too much memory is still waiting to be released, further disconnects wouldn't make
    * room in time. This method then disconnects `holder` itself.
    */
-  beforeLargeOutput(holder: Holder, bytes: number): void {
+  beforeLargeOutput(holder: MemoryHolder, bytes: number): void {
     const { pinnedMaxBytes, usedBytes } = this.#decision
     const client = this.#pinnedBytes > pinnedMaxBytes ? this.#holdings.get(holder) : undefined
     if (client === undefined || bytes <= 2 * this.allowanceBytes) return
@@ -206,14 +206,14 @@ export class MemoryBudget {
     this.#drop({ client, allBytes: usedBytes + this.#pinnedBytes, maxBytes: pinnedMaxBytes })
   }
 
-  add(holder: Holder): void {
-    this.#holdings.set(holder, new Holding(holder))
+  add(holder: MemoryHolder): void {
+    this.#holdings.set(holder, new HeldMemory(holder))
     this.#creditBytes -= holder.baseBytes()
     if (this.#creditBytes < 0) this.#owner.turn(() => this.review())
   }
 
   /** Stops tracking the memory of a connection whose socket has closed. */
-  forget(holder: Holder): void {
+  forget(holder: MemoryHolder): void {
     this.#holdings.delete(holder)
   }
 
@@ -227,7 +227,7 @@ export class MemoryBudget {
   }
 
   /** Checks whether the connection `holder` may set a new watch that needs `bytes` of memory. */
-  admitsWatch(holder: Holder, bytes: number): boolean {
+  admitsWatch(holder: MemoryHolder, bytes: number): boolean {
     if (this.#owner.database.watches.holdLessThan(this.watchesMaxBytes)) return true
     const { clientWatchesMaxBytes, exemptFromWatchLimit } = this.#decision.admission
     if (exemptFromWatchLimit.has(holder.remote.address)) return true
@@ -306,8 +306,8 @@ export class MemoryBudget {
     for (const { holder, reason } of dropped) holder.refuse(reason)
   }
 
-  #decide(dataBytes: number): MemoryDecision<Holding> {
-    return decide({
+  #decide(dataBytes: number): MemoryDecision<HeldMemory> {
+    return decideOnMemory({
       shares: this.#shares,
       unreadMaxBytes: this.unreadMaxBytes,
       dataBytes,
@@ -326,7 +326,7 @@ export class MemoryBudget {
       this.#areSocketsLarge || this.isShortOfRoom || checks.holdMuchOf(this.clientsMaxBytes)
     const isCheckDue = checks.isDue(isContested, nowMs)
     const byPeer = this.#areSocketsLarge || isCheckDue ? memory.socketBytesByPeer() : undefined
-    const behind: Holding[] = []
+    const behind: HeldMemory[] = []
     let kernelBytes = 0
     for (const each of this.#holdings.values()) {
       const queues = byPeer && (byPeer.get(each.holder.client) ?? EMPTY_QUEUES)
@@ -341,7 +341,7 @@ export class MemoryBudget {
     this.#excessBytes = memory.usedBytes(processMaxBytes) - processMaxBytes
   }
 
-  #drop({ client, allBytes, maxBytes }: Drop<Holding>): void {
+  #drop({ client, allBytes, maxBytes }: ClientToDrop<HeldMemory>): void {
     const { holder, replyBytes } = client
     this.#dropped.push({ holder, reason: this.offenders.disconnected(client, allBytes, maxBytes) })
     this.forget(holder)

@@ -8,9 +8,9 @@ import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { type MultiOp } from '../../../lib/wire/records/proto.ts'
 import { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
-import { type Holder, Holding } from './holdings.ts'
+import { HeldMemory, type MemoryHolder } from './holdings.ts'
 import { isLargeRead } from './large-reads.ts'
-import { STALLED_MS } from './policy.ts'
+import { CLIENT_STALLED_MS } from './policy.ts'
 import { SessionCount } from './session-count.ts'
 import { fixedMemory, type SystemMemory } from './system-memory.ts'
 
@@ -19,7 +19,7 @@ const MIB = 1 << 20
 function fakeHolder(address = 'a') {
   const state = { base: 0, watches: 0, requests: 0, queued: 0, sent: 0, socket: 0 }
   const calls: string[] = []
-  const holder: Holder = {
+  const holder: MemoryHolder = {
     client: `${address}:1`,
     remote: { address },
     sessionId: 0xabn,
@@ -33,7 +33,7 @@ function fakeHolder(address = 'a') {
     drop: () => calls.push('drop'),
     refuse: reason => calls.push(reason),
   }
-  return { state, calls, holder, holding: new Holding(holder) }
+  return { state, calls, holder, holding: new HeldMemory(holder) }
 }
 
 /** The tree is empty, so clients have almost 16 MiB. Half of that may be unread. */
@@ -90,7 +90,7 @@ test('a stalled client is dropped after two looks, and the status names it for t
   const { memory, review, add } = budget()
   const { calls } = add({ queued: 5 * MIB, sent: MIB, socket: MIB })
   review(1000)
-  review(STALLED_MS - 1)
+  review(CLIENT_STALLED_MS - 1)
   assert.equal(calls.length, 0)
   review(1)
   assert.deepEqual(calls, ['drop', memory.offenders.latest])

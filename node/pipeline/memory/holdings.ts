@@ -2,11 +2,11 @@
  * Measures how much of the member's memory each client occupies, and whether the client reads its
  * output.
  */
-import { hasBuffers, type MemoryUsage, STALLED_MS } from './policy.ts'
+import { CLIENT_STALLED_MS, hasBuffers, type MemoryUsage } from './policy.ts'
 import type { SocketQueues } from './system-memory.ts'
 
 /** A client connection, or an HTTP connection with an answer that is being sent. */
-export interface Holder {
+export interface MemoryHolder {
   /** The client's `address:port`. */
   readonly client: string
   readonly remote: { readonly address: string }
@@ -44,8 +44,8 @@ export interface Holder {
 }
 
 /** The memory that one connection used when it was last measured. */
-export class Holding implements MemoryUsage {
-  readonly holder: Holder
+export class HeldMemory implements MemoryUsage {
+  readonly holder: MemoryHolder
   readonly address: string
   baseBytes = 0
   watchBytes = 0
@@ -55,8 +55,8 @@ export class Holding implements MemoryUsage {
   stillMs = 0
   reader: MemoryUsage['reader'] = 'unknown'
   /**
-   * `#takenBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is the part
-   * of that output that was still in the kernel's send queue when the queue was last read.
+   * `#outputMemoryBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is the
+   * part of that output that was still in the kernel's send queue when the queue was last read.
    */
   #takenBytes = 0
   #sendQueueBytes: number | undefined = undefined
@@ -72,7 +72,7 @@ export class Holding implements MemoryUsage {
    */
   #suspectedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(holder: Holder) {
+  constructor(holder: MemoryHolder) {
     this.holder = holder
     this.address = holder.remote.address
   }
@@ -96,7 +96,7 @@ export class Holding implements MemoryUsage {
   /**
    * Measures the connection's memory. `queues` holds the sizes of the kernel's socket queues, or is
    * undefined if they weren't read this time. Returns true if the client has shown that it is
-   * alive, by reading waiting output or by sending more bytes (`Holder.onSignOfLife`).
+   * alive, by reading waiting output or by sending more bytes (`MemoryHolder.onSignOfLife`).
    */
   measure(queues: SocketQueues | undefined, countsKernel: boolean, nowMs: number): boolean {
     const { holder, requestBytes } = this
@@ -124,7 +124,7 @@ export class Holding implements MemoryUsage {
    */
   checkForStall(nowMs: number): void {
     if (this.#suspectedAtMs < this.#movedAtMs) this.#suspectedAtMs = nowMs
-    if (nowMs - this.#suspectedAtMs >= STALLED_MS) this.reader = 'stalled'
+    if (nowMs - this.#suspectedAtMs >= CLIENT_STALLED_MS) this.reader = 'stalled'
   }
 
   /**

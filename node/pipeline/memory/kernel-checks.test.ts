@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { TestMember } from '../testing/member.ts'
-import { Holding } from './holdings.ts'
+import { HeldMemory } from './holdings.ts'
 import { KernelChecks } from './kernel-checks.ts'
 import { fixedMemory } from './system-memory.ts'
 
@@ -40,7 +40,7 @@ test('the kernel is asked a few times per session timeout about a silent client'
 
 test('while memory is contested, the kernel is asked twice a second about still sockets', () => {
   const checks = new KernelChecks()
-  const holding = new Holding(new TestMember().connect().connection)
+  const holding = new HeldMemory(new TestMember().connect().connection)
   Object.assign(holding, { stillMs: 499, replyBytes: 60, requestBytes: 40 })
   checks.measured([holding], true, 0)
   equal(checks.isDue(true, 500), false)

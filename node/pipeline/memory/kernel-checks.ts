@@ -4,7 +4,7 @@
  * So we ask only if such a client is about to lose its session, or may be disconnected to free
  * memory.
  */
-import type { Holding } from './holdings.ts'
+import type { HeldMemory } from './holdings.ts'
 
 /**
  * A socket counts as "still" when its client has read nothing for this long. The kernel is asked
@@ -26,14 +26,14 @@ const CONTESTED_PART: number = 1 / 8
 
 export class KernelChecks {
   #checkedAtMs = Number.NEGATIVE_INFINITY
-  #still: readonly Holding[] = []
+  #still: readonly HeldMemory[] = []
 
   /**
    * Records which clients seem to have stopped reading. Call this each time that the member has
    * measured the clients' memory use. `hasChecked` is true if that measurement asked the kernel
    * about the sockets.
    */
-  measured(behind: readonly Holding[], hasChecked: boolean, nowMs: number): void {
+  measured(behind: readonly HeldMemory[], hasChecked: boolean, nowMs: number): void {
     this.#still = behind.filter(each => each.stillMs >= STILL_MS)
     if (hasChecked) this.#checkedAtMs = nowMs
   }

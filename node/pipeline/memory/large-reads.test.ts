@@ -6,11 +6,11 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../../lib/wire/records/proto.ts'
-import { PIECE_BYTES } from '../output.ts'
+import { OUTPUT_PIECE_BYTES } from '../output.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TimedMember } from '../testing/loop.ts'
 import { type Keys, TestMember } from '../testing/member.ts'
-import { STALLED_MS } from './policy.ts'
+import { CLIENT_STALLED_MS } from './policy.ts'
 import { fixedMemory, type SystemMemory } from './system-memory.ts'
 
 const MIB = 1 << 20
@@ -143,7 +143,7 @@ test('clients that stop reading are disconnected only if they are in the way', (
     const { memory, other, clients, pass } = crowded(count, {}, { minSessionTimeout: 40_000 })
     for (const client of clients) multiRead(client, '/tiny', 300)
     pass(0)
-    pass(STALLED_MS - 1)
+    pass(CLIENT_STALLED_MS - 1)
     assert.equal(memory.offenders.disconnections, 0)
     pass(1)
     pass(0)
@@ -220,7 +220,7 @@ test('a busy member sends a large value in turns, and an idle member sends it at
   assert.ok(client.connection.hasLongReply)
   for (let before = client.receivedBytes; !member.loop.isIdle; before = client.receivedBytes) {
     member.loop.endRound()
-    assert.ok(client.receivedBytes <= before + PIECE_BYTES)
+    assert.ok(client.receivedBytes <= before + OUTPUT_PIECE_BYTES)
   }
   assert.deepEqual(bodyOf(client, xid), whole)
   assert.equal(client.isPaused, false)

@@ -2,11 +2,11 @@
  * Reports which clients were refused or disconnected for lack of memory. The reports appear in the
  * log and in the member's status.
  */
-import { shownBytes } from '../../../lib/base/amounts.ts'
+import { formatBytes } from '../../../lib/base/amounts.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { Holder, Holding } from './holdings.ts'
+import type { HeldMemory, MemoryHolder } from './holdings.ts'
 
 /**
  * After a client was refused or disconnected, the member's status reports that client for this
@@ -14,7 +14,7 @@ import type { Holder, Holding } from './holdings.ts'
  */
 const SHOWN_MS = 10_000
 
-export class Offenders {
+export class MemoryOffenders {
   /** The number of watches refused since the start. */
   #refusedWatches = 0
   #disconnections = 0
@@ -44,7 +44,7 @@ export class Offenders {
     return this.#clock.monotonicMs() - atMs < SHOWN_MS ? text : undefined
   }
 
-  refusedWatch(holder: Holder): void {
+  refusedWatch(holder: MemoryHolder): void {
     this.#refusedWatches++
     this.#refused(watchesText(holder), holder.client)
   }
@@ -55,7 +55,7 @@ export class Offenders {
   }
 
   /** Records a disconnect, and returns the reason that is logged when the connection ends. */
-  disconnected(holding: Holding, allBytes: number, maxBytes: number): string {
+  disconnected(holding: HeldMemory, allBytes: number, maxBytes: number): string {
     this.#disconnections++
     const kinds: [number, string][] = [
       [holding.baseBytes, 'its connection'],
@@ -66,8 +66,8 @@ export class Offenders {
     ]
     const [bytes, kind] = kinds.reduce((a, b) => (b[0] > a[0] ? b : a))
     const text =
-      `${nameOf(holding.holder)} held ${shownBytes(bytes)} for ${kind}, and was disconnected: ` +
-      `all clients held ${shownBytes(allBytes)}, and the limit is ${shownBytes(maxBytes)}`
+      `${nameOf(holding.holder)} held ${formatBytes(bytes)} for ${kind}, and was disconnected: ` +
+      `all clients held ${formatBytes(allBytes)}, and the limit is ${formatBytes(maxBytes)}`
     this.#latest = { text, atMs: this.#clock.monotonicMs() }
     return text
   }
@@ -78,11 +78,11 @@ export class Offenders {
   }
 }
 
-export function watchesText(holder: Holder): string {
-  const size = shownBytes(holder.watchBytes())
+export function watchesText(holder: MemoryHolder): string {
+  const size = formatBytes(holder.watchBytes())
   return `the watches of ${nameOf(holder)} need ${size}: its new watches are refused`
 }
 
-function nameOf({ client, sessionId }: Holder): string {
+function nameOf({ client, sessionId }: MemoryHolder): string {
   return sessionId === 0n ? `client ${client}` : `session ${hex(sessionId)} from ${client}`
 }

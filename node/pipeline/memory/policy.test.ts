@@ -4,12 +4,12 @@ import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { memoryShares } from '../../config/memory.ts'
 import { testConfig } from '../testing/member.ts'
 import {
-  decide,
-  type Measurements,
+  CLIENT_STALLED_MS,
+  decideOnMemory,
   type MemoryDecision,
+  type MemoryMeasurements,
   type MemoryUsage,
   SMALL_OUTPUT_BYTES,
-  STALLED_MS,
 } from './policy.ts'
 
 const MIB = 1 << 20
@@ -33,7 +33,7 @@ const sum = (all: readonly MemoryUsage[], of: (each: MemoryUsage) => number) =>
   all.reduce((bytes, each) => bytes + of(each), 0)
 
 /** A few groups of similar clients, with sizes of every order of magnitude. */
-function anyMeasurements(random: TestRandom): Measurements<MemoryUsage> {
+function anyMeasurements(random: TestRandom): MemoryMeasurements<MemoryUsage> {
   const shares = memoryShares(testConfig(), random.pick([256, 512, 1024]) * MIB)
   const size = () => (random.oneIn(2) ? 1 : 2 ** (8 + random.int(16)))
   const clients = [BYSTANDER]
@@ -50,7 +50,7 @@ function anyMeasurements(random: TestRandom): Measurements<MemoryUsage> {
         requestBytes: random.int(most.request),
         replyBytes: random.int(most.reply),
         kernelBytes: random.int(most.kernel),
-        stillMs: random.int(STALLED_MS) + (reader === 'stalled' ? STALLED_MS : 0),
+        stillMs: random.int(CLIENT_STALLED_MS) + (reader === 'stalled' ? CLIENT_STALLED_MS : 0),
         reader,
       })
     }
@@ -66,13 +66,13 @@ function anyMeasurements(random: TestRandom): Measurements<MemoryUsage> {
 }
 
 interface Case extends MemoryDecision<MemoryUsage> {
-  readonly measured: Measurements<MemoryUsage>
+  readonly measured: MemoryMeasurements<MemoryUsage>
   readonly left: readonly MemoryUsage[]
 }
 
 const CASES = Array.from({ length: SEEDS }, (_, i): Case => {
   const measured = anyMeasurements(new TestRandom(i + 1))
-  const decision = decide(measured)
+  const decision = decideOnMemory(measured)
   const dropped = new Set(decision.drops.map(({ client }) => client))
   return { ...decision, measured, left: measured.clients.filter(each => !dropped.has(each)) }
 })
@@ -135,7 +135,7 @@ property(
     left.every(({ reader }) => reader !== 'stalled'),
   ({ allowanceBytes, creditBytes, isCritical, measured }) => {
     const reply = { ...BYSTANDER, baseBytes: 0, replyBytes: allowanceBytes + creditBytes }
-    const next = decide({ ...measured, clients: [...measured.clients, reply] })
+    const next = decideOnMemory({ ...measured, clients: [...measured.clients, reply] })
     return creditBytes > 0 && (isCritical || next.drops.length === 0)
   },
 )
@@ -145,11 +145,11 @@ property(
   ({ largeReads }) => largeReads !== 'served',
   ({ measured }) => {
     const stalled = measured.clients.map(
-      (each): MemoryUsage => ({ ...each, reader: 'stalled', stillMs: STALLED_MS }),
+      (each): MemoryUsage => ({ ...each, reader: 'stalled', stillMs: CLIENT_STALLED_MS }),
     )
     let clients = stalled
     for (;;) {
-      const { drops, largeReads } = decide({ ...measured, clients, pinnedBytes: 0 })
+      const { drops, largeReads } = decideOnMemory({ ...measured, clients, pinnedBytes: 0 })
       if (drops.length === 0) return largeReads === 'served'
       const dropped = new Set(drops.map(({ client }) => client))
       clients = clients.filter(each => !dropped.has(each))
@@ -160,10 +160,10 @@ property(
 /** Beside the full tree, clients have 8 MiB. The process should stay 16 MiB below its limit. */
 function decided(
   clients: readonly Partial<MemoryUsage>[],
-  more: Partial<Measurements<MemoryUsage>> = {},
+  more: Partial<MemoryMeasurements<MemoryUsage>> = {},
 ) {
   const none = { ...BYSTANDER, baseBytes: 0, watchBytes: 0, requestBytes: 0, replyBytes: 0 }
-  return decide({
+  return decideOnMemory({
     shares: memoryShares(testConfig(), 64 * MIB),
     unreadMaxBytes: 8 * MIB,
     dataBytes: 8 * MIB,
@@ -175,7 +175,7 @@ function decided(
 }
 
 test('clients get what the tree and the process leave, and at least half of their share', () => {
-  const maxMib = (more: Partial<Measurements<MemoryUsage>>) =>
+  const maxMib = (more: Partial<MemoryMeasurements<MemoryUsage>>) =>
     decided([{ baseBytes: MIB }], more).maxBytes / MIB
   assert.equal(maxMib({ dataBytes: 3 * MIB }), 13)
   assert.equal(maxMib({ dataBytes: 15 * MIB }), 4)
@@ -209,7 +209,7 @@ const crowd = (mib: number, more: Partial<MemoryUsage> = {}) =>
 
 const DROPS: Record<
   string,
-  readonly [Partial<MemoryUsage>[], dropped: number[], Partial<Measurements<MemoryUsage>>?]
+  readonly [Partial<MemoryUsage>[], dropped: number[], Partial<MemoryMeasurements<MemoryUsage>>?]
 > = {
   'the largest holder of watches': [[{ watchBytes: 3 * MIB }, { watchBytes: 4 * MIB }], [1]],
   'the newest of a crowd, until there is some slack': [

@@ -5,9 +5,10 @@
  * only because of memory use that can't be postponed: watches, connections, notifications, and
  * requests that have already arrived.
  *
- * In `decide`, each call of `clients.limit` enforces one limit by disconnecting clients. Two more
- * limits are enforced elsewhere, because they can't wait for the next call of `decide`:
- * - `limitUnread` limits the output of a single client.
+ * In `decideOnMemory`, each call of `clients.limit` enforces one limit by disconnecting clients.
+ * Two more limits are enforced elsewhere, because they can't wait for the next call of
+ * `decideOnMemory`:
+ * - `limitUnreadReplies` limits the output of a single client.
  * - `MemoryBudget.beforeLargeOutput` disconnects a client that is about to get a large output, if
  *   disconnecting other clients wouldn't free memory soon enough.
  */
@@ -19,7 +20,7 @@ import type { MemoryShares } from '../../config/memory.ts'
  */
 export const SMALL_OUTPUT_BYTES: number = 16 << 10
 /** A client that has taken none of its output for this long has stopped reading. */
-export const STALLED_MS = 5000
+export const CLIENT_STALLED_MS = 5000
 
 /**
  * When replies fill this share of the memory available to them, further large replies are streamed
@@ -85,7 +86,7 @@ const TRIVIAL_BYTES: number = 4 << 10
 /**
  * When the member chooses clients to disconnect, old buffers weigh more than new ones. The weight
  * of a client's buffers starts at 1, and grows by 1 each time the client reads nothing for this
- * long. It stops growing after `STALLED_MS`.
+ * long. It stops growing after `CLIENT_STALLED_MS`.
  */
 const AGE_STEP_MS = 250
 
@@ -115,7 +116,7 @@ export interface MemoryUsage {
   readonly reader: 'reading' | 'stalled' | 'unknown'
 }
 
-export interface Measurements<Client extends MemoryUsage> {
+export interface MemoryMeasurements<Client extends MemoryUsage> {
   readonly shares: MemoryShares
   readonly unreadMaxBytes: number
   /** The memory of the tree and the sessions. */
@@ -134,7 +135,7 @@ export interface Measurements<Client extends MemoryUsage> {
   readonly clients: readonly Client[]
 }
 
-export interface Drop<Client> {
+export interface ClientToDrop<Client> {
   readonly client: Client
   /**
    * How much memory all clients used together. It exceeded the limit `maxBytes`, which is why this
@@ -169,7 +170,7 @@ export interface MemoryAdmission {
 }
 
 export interface MemoryDecision<Client> {
-  readonly drops: readonly Drop<Client>[]
+  readonly drops: readonly ClientToDrop<Client>[]
   /**
    * `usedBytes` is the memory that clients still use after those in `drops` have been disconnected.
    * `maxBytes` is the limit for that memory.
@@ -202,8 +203,8 @@ export interface MemoryDecision<Client> {
   readonly creditBytes: number
 }
 
-export function decide<Client extends MemoryUsage>(
-  measured: Measurements<Client>,
+export function decideOnMemory<Client extends MemoryUsage>(
+  measured: MemoryMeasurements<Client>,
 ): MemoryDecision<Client> {
   const { excessBytes, pinnedBytes, shares, unreadMaxBytes } = measured
   const clients = new Clients(measured.clients)
@@ -285,11 +286,11 @@ const BYTES: Readonly<Record<Kind, (client: MemoryUsage) => number>> = {
 }
 
 /**
- * Tracks which clients stay connected during one call of `decide`, and how much memory they use
- * together.
+ * Tracks which clients stay connected during one call of `decideOnMemory`, and how much memory they
+ * use together.
  */
 class Clients<Client extends MemoryUsage> {
-  readonly drops: Drop<Client>[] = []
+  readonly drops: ClientToDrop<Client>[] = []
   readonly sums = { retained: 0, output: 0, unread: 0, stalled: 0, all: 0 }
   left: readonly Client[]
 
@@ -342,12 +343,12 @@ function byBuffers<Client extends MemoryUsage>(
   giantBytes: number = Number.POSITIVE_INFINITY,
 ): Client[] {
   const aged = (bytes: number, leastBytes: number, ms: number): number =>
-    bytes > leastBytes ? bytes * (1 + Math.min(ms, STALLED_MS) / AGE_STEP_MS) : 0
+    bytes > leastBytes ? bytes * (1 + Math.min(ms, CLIENT_STALLED_MS) / AGE_STEP_MS) : 0
   return descending(
     all,
     client =>
       aged(BYTES[kind](client), TRIVIAL_BYTES, client.stillMs) +
-      aged(BYTES.retained(client), giantBytes, STALLED_MS),
+      aged(BYTES.retained(client), giantBytes, CLIENT_STALLED_MS),
   )
 }
 

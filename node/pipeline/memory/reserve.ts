@@ -63,7 +63,7 @@ interface Grant {
 
 type Use = 'ephemeral' | 'parent' | 'existing'
 
-export class Reserve {
+export class MemoryReserve {
   readonly sizeBytes: number
   readonly startBytes: number
   readonly #accounts = new Map<SessionId, Account>()

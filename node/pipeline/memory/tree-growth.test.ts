@@ -16,7 +16,7 @@ import { PendingChanges } from '../pending-changes.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { TestMember } from '../testing/member.ts'
-import { PATH_MAX_BYTES, Reserve, TINY_VALUE_MAX_BYTES } from './reserve.ts'
+import { MemoryReserve, PATH_MAX_BYTES, TINY_VALUE_MAX_BYTES } from './reserve.ts'
 
 /** Leaves 7.5 MiB for the tree, and 512 KiB as the reserve. */
 const SMALL = { memoryLimitInMb: 64 }
@@ -313,7 +313,7 @@ function reserveGrants(path: string, valueBytes: number, ownerLow = 0, usedBytes
     0,
     ownerLow,
   )
-  return new Reserve(1e9, 2 << 20).grants(sessionId(1n), changes, 1e9 + usedBytes)
+  return new MemoryReserve(1e9, 2 << 20).grants(sessionId(1n), changes, 1e9 + usedBytes)
 }
 
 test('quotas and ephemerals have their own size limits in a large reserve', () => {

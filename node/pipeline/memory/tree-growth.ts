@@ -7,7 +7,7 @@
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
 import type { PendingChanges } from '../pending-changes.ts'
-import { Reserve } from './reserve.ts'
+import { MemoryReserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 
 /**
@@ -27,7 +27,7 @@ export class TreeGrowth {
    * The extra memory that is set aside for locks and other coordination. It is defined only while
    * the tree is full or nearly full.
    */
-  #reserve: Reserve | undefined = undefined
+  #reserve: MemoryReserve | undefined = undefined
 
   constructor(tree: DataTree, changes: PendingChanges, limit: TreeLimit) {
     this.#tree = tree
@@ -75,7 +75,7 @@ export class TreeGrowth {
       // rule, each change of a fluctuating limit would grant a fresh reserve, and the tree would
       // keep growing.
       const formerBytes = Math.max(limitBytes, this.#reserve?.startBytes ?? startBytes)
-      this.#reserve = new Reserve(Math.min(startBytes, formerBytes), reserveBytes)
+      this.#reserve = new MemoryReserve(Math.min(startBytes, formerBytes), reserveBytes)
     }
     return this.#reserve.grants(session, this.#changes, sizeBytes)
   }

@@ -4,11 +4,11 @@
  */
 import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
 import type { ExpiryCause } from '../../../lib/wire/records/client-notes.ts'
-import type { Sighting } from './whereabouts.ts'
+import type { LastConnection } from './whereabouts.ts'
 
 const EXPIRIES_KEPT = 200
 
-export interface Expiry {
+export interface SessionExpiry {
   /** When the session expired, by the wall clock. */
   readonly atMs: number
   readonly session: SessionId
@@ -28,18 +28,18 @@ export interface Expiry {
 }
 
 export class RecentExpiries {
-  readonly #expiries: Expiry[] = []
+  readonly #expiries: SessionExpiry[] = []
 
   /** The recent expiries, newest first. */
-  get all(): readonly Expiry[] {
+  get all(): readonly SessionExpiry[] {
     return this.#expiries.toReversed()
   }
 
   add(
-    facts: Pick<Expiry, 'atMs' | 'ephemerals' | 'session' | 'timeoutMs'>,
-    sighting: Sighting | undefined,
-  ): Expiry {
-    const expiry: Expiry = {
+    facts: Pick<SessionExpiry, 'atMs' | 'ephemerals' | 'session' | 'timeoutMs'>,
+    sighting: LastConnection | undefined,
+  ): SessionExpiry {
+    const expiry: SessionExpiry = {
       ...facts,
       client: sighting?.address,
       identity: sighting?.identity || undefined,
@@ -52,7 +52,7 @@ export class RecentExpiries {
   }
 }
 
-function causeText(sighting: Sighting | undefined): string {
+function causeText(sighting: LastConnection | undefined): string {
   if (sighting === undefined) {
     return 'no member has reported the client, so it was last connected to an earlier leader, or to a server that runs Apache or a release before 0.5'
   }

@@ -4,21 +4,21 @@
  * shows up, under the root of their subtree. A busy path almost always has its own slot, because it
  * is likely to be used before the table is full.
  */
-import { FIGURES, type PathRates } from '../../../lib/wire/top.ts'
+import { LOAD_FIGURES, type PathRates } from '../../../lib/wire/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
-import { Tally } from './tally.ts'
+import { LoadTally } from './tally.ts'
 
 /**
  * The maximum number of paths that are counted separately. Once this limit is reached, paths in the
  * top two levels of the tree are still added, up to twice the limit. That way, one deep subtree
  * can't take all slots and hide the other subtrees.
  */
-export const BRANCHES_MAX = 4096
+export const TALLIED_PATHS_MAX = 4096
 const CHILDREN_MAX = 256
 const PATH_MAX_BYTES = 500
 /**
  * A path gets its own row in the result if it accounts for at least this share of the total in any
- * measure of load (`FIGURES`), such as requests or bytes. Otherwise its load is added to its
+ * measure of load (`LOAD_FIGURES`), such as requests or bytes. Otherwise its load is added to its
  * parent's row.
  */
 const ROW_PART: number = 1 / 50
@@ -28,8 +28,8 @@ class Branch {
   readonly path: string
   readonly parent: Branch | undefined
   children = 0
-  readonly own: Tally = new Tally()
-  readonly below: Tally = new Tally()
+  readonly own: LoadTally = new LoadTally()
+  readonly below: LoadTally = new LoadTally()
 
   constructor(path: string, parent: Branch | undefined) {
     this.path = path
@@ -53,7 +53,7 @@ export class PathTallies {
    * Returns the tally for the path in bytes[start, start + length). A path that is already in the
    * table isn't decoded into a string.
    */
-  of(bytes: Uint8Array, start: number, length: number): Tally {
+  of(bytes: Uint8Array, start: number, length: number): LoadTally {
     let branch = this.#root
     if (length === 0 || bytes[start] !== SLASH) return branch.below
     if (length === 1) return branch.own
@@ -84,15 +84,15 @@ export class PathTallies {
    */
   rows(seconds: number): readonly PathRates[] {
     const all = [this.#root, ...this.#branches.values()]
-    const sum = new Tally()
+    const sum = new LoadTally()
     for (const { own, below } of all) {
       sum.add(own)
       sum.add(below)
     }
     const rows: PathRates[] = []
-    const place = ({ path, parent }: Branch, tally: Tally, below: boolean): void => {
+    const place = ({ path, parent }: Branch, tally: LoadTally, below: boolean): void => {
       const part = parent === undefined ? 0 : ROW_PART
-      if (FIGURES.some(name => tally[name] > 0 && tally[name] >= sum[name] * part)) {
+      if (LOAD_FIGURES.some(name => tally[name] > 0 && tally[name] >= sum[name] * part)) {
         rows.push({ path, below, ...tally.per(seconds) })
       } else parent?.below.add(tally)
     }
@@ -106,6 +106,6 @@ export class PathTallies {
   }
 
   #hasSpace({ children }: Branch, depth: number): boolean {
-    return children < CHILDREN_MAX && this.size < BRANCHES_MAX * (depth <= 2 ? 2 : 1)
+    return children < CHILDREN_MAX && this.size < TALLIED_PATHS_MAX * (depth <= 2 ? 2 : 1)
   }
 }

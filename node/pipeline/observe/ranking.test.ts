@@ -5,16 +5,16 @@ import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
 import { type MultiOp } from '../../../lib/wire/records/proto.ts'
-import { COUNTS_FOR_MS, type MemberTop, shownPath } from '../../../lib/wire/top.ts'
+import { LOAD_MEASURING_MS, type MemberLoadRanking, shownPath } from '../../../lib/wire/top.ts'
 import { decodeUtf8, utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { TestMember } from '../testing/member.ts'
-import { BRANCHES_MAX, PathTallies } from './path-tallies.ts'
-import { CONNECTIONS_MAX, Counts } from './ranking.ts'
-import { pathsOf } from './request-paths.ts'
+import { PathTallies, TALLIED_PATHS_MAX } from './path-tallies.ts'
+import { LoadCounts, RANKED_CONNECTIONS_MAX } from './ranking.ts'
+import { pathsInRequest } from './request-paths.ts'
 
 /** The rates of two seconds with this work. */
-function measured(member: TestMember, work: () => void): MemberTop {
+function measured(member: TestMember, work: () => void): MemberLoadRanking {
   assert.equal(member.pipeline.ranking.ask().seconds, 0)
   work()
   member.settle()
@@ -89,7 +89,7 @@ test('a member counts only while it is asked, and malformed requests do no harm'
   })
   assert.deepEqual([top.clients[0]?.requests, top.paths.map(shownPath)], [2.5, ['/*']])
   assert.equal(ranking.ask(), top, 'a second viewer gets the same period')
-  member.clock.nowMs += COUNTS_FOR_MS - 1
+  member.clock.nowMs += LOAD_MEASURING_MS - 1
   member.timers.ring()
   assert.notEqual(ranking.counts, undefined)
   member.clock.nowMs += 1
@@ -110,7 +110,7 @@ test('very many paths need little memory, and show their subtree beside a busy p
     if (i % 10 === 5) count('/users/admin')
     if (i >= 25_000) count(`/late/queue/item-${i}`)
   }
-  assert.ok(tallies.size <= 2 * BRANCHES_MAX, `${tallies.size}`)
+  assert.ok(tallies.size <= 2 * TALLIED_PATHS_MAX, `${tallies.size}`)
   assert.deepEqual(
     tallies
       .rows(1)
@@ -121,13 +121,13 @@ test('very many paths need little memory, and show their subtree beside a busy p
 })
 
 test('connections that have ended, or that are too many, count for their address', () => {
-  const counts = new Counts(0)
+  const counts = new LoadCounts(0)
   const ask = (address: string, port: number, isOpen: boolean): void => {
     const client = { remote: { address, port }, sessionId: 1n as never, isOpen }
     counts.request(client, OpCode.whoAmI, false, new Uint8Array(0), 0, 0, 0)
   }
   for (let port = 0; port < 100; port++) ask('10.0.0.1', port, false)
-  for (let port = 0; port < CONNECTIONS_MAX; port++) ask('10.0.0.2', port, true)
+  for (let port = 0; port < RANKED_CONNECTIONS_MAX; port++) ask('10.0.0.2', port, true)
   for (let i = 0; i < 5000; i++) ask(`10.1.${i}`, 1, true)
   const { clients } = counts.top(1)
   assert.ok(clients.length <= 50)
@@ -145,7 +145,7 @@ test('the paths of every part and of every list of watches are found', () => {
   const found = ({ type, write }: MultiOp) => {
     const out = new Writer()
     write(out)
-    return pathsOf(type, out.bytes, 0, out.length)
+    return pathsInRequest(type, out.bytes, 0, out.length)
       .map(
         ({ start, length, setsWatch }) =>
           decodeUtf8(out.bytes, start, start + length) + (setsWatch ? '!' : ''),
@@ -192,7 +192,7 @@ test('rare paths count for their parent, and a busy one keeps its row', () => {
 
 test('restored watches count as watches of their paths, and as one request of their client', () => {
   const { connection } = new TestMember().connect()
-  const counts = new Counts(0)
+  const counts = new LoadCounts(0)
   const record = new Writer().long(0n).int(2).string('/a').string('/b').copy()
   for (const type of [OpCode.setWatches, OpCode.setWatches2, OpCode.ping])
     counts.request(connection, type, false, record, 0, record.length, 16)
@@ -204,8 +204,8 @@ test('restored watches count as watches of their paths, and as one request of th
 })
 
 test("a user's load includes closed connections, and those beyond the limit", () => {
-  const counts = new Counts(0, ({ remote }) => (remote.port % 2 === 0 ? 'ann' : ''))
-  const count = CONNECTIONS_MAX + 100
+  const counts = new LoadCounts(0, ({ remote }) => (remote.port % 2 === 0 ? 'ann' : ''))
+  const count = RANKED_CONNECTIONS_MAX + 100
   for (let port = 0; port < count; port++) {
     const client = { remote: { address: '10.0.0.1', port }, sessionId: 1n, isOpen: port % 3 > 0 }
     counts.request(client as never, OpCode.closeSession, false, new Uint8Array(0), 0, 0, 0)

@@ -3,25 +3,25 @@
  * after a query. At other times `counts` is undefined, and a request costs just one comparison.
  */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
-import { largest } from '../../../lib/base/largest.ts'
+import { largestItems } from '../../../lib/base/largest.ts'
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { intAt } from '../../../lib/wire/reader.ts'
 import {
-  CLIENTS_MAX,
   type ClientRates,
-  COUNTS_FOR_MS,
-  FIGURES,
-  type MemberTop,
+  LOAD_FIGURES,
+  LOAD_MEASURING_MS,
+  type MemberLoadRanking,
+  RANKED_CLIENTS_MAX,
   UNKNOWN_USER,
   type UserRates,
 } from '../../../lib/wire/top.ts'
 import { PathTallies } from './path-tallies.ts'
-import { pathsOf } from './request-paths.ts'
-import { Tally } from './tally.ts'
+import { pathsInRequest } from './request-paths.ts'
+import { LoadTally } from './tally.ts'
 
-/** The fields of a client connection that `Ranking` uses. */
+/** The fields of a client connection that `LoadRanker` uses. */
 interface Client {
   readonly remote: { readonly address: string; readonly port: number }
   readonly sessionId: SessionId
@@ -32,7 +32,7 @@ interface Client {
  * The maximum number of connections whose load is counted separately. The load of any further
  * connection is counted under its IP address. Addresses beyond `ADDRESSES_MAX` share one row.
  */
-export const CONNECTIONS_MAX = 4096
+export const RANKED_CONNECTIONS_MAX = 4096
 const ADDRESSES_MAX = 1024
 const OTHER_ADDRESSES = 'other addresses'
 /** The shortest period that is measured. A query that comes sooner gets the previous answer. */
@@ -44,7 +44,7 @@ const EVENT_PATH_AT = 28
 /** The size of a request's frame length, xid and type. */
 const REQUEST_HEAD_BYTES = 12
 
-const NOTHING: MemberTop = { seconds: 0, clients: [], users: [], paths: [] }
+const NOTHING: MemberLoadRanking = { seconds: 0, clients: [], users: [], paths: [] }
 
 /** Returns the names under which a client has logged in, or '' if it hasn't. */
 type UserOf = (client: Client) => string
@@ -55,16 +55,16 @@ interface Group {
   readonly user: string
 }
 
-export class Ranking {
+export class LoadRanker {
   /**
    * The load that has been counted since `ask()` last computed the rates. Undefined if nobody has
    * called `ask()` recently, because nothing is counted then.
    */
-  counts: Counts | undefined = undefined
+  counts: LoadCounts | undefined = undefined
   readonly #clock: Clock
   readonly #timers: Pick<Timers, 'after'>
   readonly #userOf: UserOf
-  #last: MemberTop = NOTHING
+  #last: MemberLoadRanking = NOTHING
   #askedAtMs = 0
 
   constructor(
@@ -80,19 +80,19 @@ export class Ranking {
    * Returns the request rates of the latest measuring period, which lasts from one call to the
    * next. The first call only starts the counting, and returns no rows.
    */
-  ask(): MemberTop {
+  ask(): MemberLoadRanking {
     const nowMs = this.#clock.monotonicMs()
     const { counts } = this
     this.#askedAtMs = nowMs
     if (counts === undefined) this.#endIfUnasked()
     else if (nowMs - counts.beganMs < MEASURED_MIN_MS) return this.#last
     else this.#last = counts.top((nowMs - counts.beganMs) / 1000)
-    this.counts = new Counts(nowMs, this.#userOf)
+    this.counts = new LoadCounts(nowMs, this.#userOf)
     return this.#last
   }
 
   #endIfUnasked(): void {
-    const leftMs = this.#askedAtMs + COUNTS_FOR_MS - this.#clock.monotonicMs()
+    const leftMs = this.#askedAtMs + LOAD_MEASURING_MS - this.#clock.monotonicMs()
     if (leftMs > 0) {
       this.#timers.after(Math.ceil(leftMs), () => this.#endIfUnasked())
       return
@@ -103,11 +103,11 @@ export class Ranking {
 }
 
 /** The load that is counted during one measuring period, by client and by path. */
-export class Counts {
+export class LoadCounts {
   readonly beganMs: number
   readonly paths: PathTallies = new PathTallies()
-  readonly #connections = new Map<Client, Tally>()
-  readonly #addresses = new Map<string, [Group, Tally]>()
+  readonly #connections = new Map<Client, LoadTally>()
+  readonly #addresses = new Map<string, [Group, LoadTally]>()
   readonly #userOf: UserOf
 
   constructor(beganMs: number, userOf: UserOf = () => '') {
@@ -134,7 +134,7 @@ export class Counts {
     own.requests++
     own.writes += writes
     own.bytes += REQUEST_HEAD_BYTES + end - start + replyBytes
-    const mentions = pathsOf(type, bytes, start, end)
+    const mentions = pathsInRequest(type, bytes, start, end)
     const isRestoring = type === OpCode.setWatches || type === OpCode.setWatches2
     for (const { start, length, sizeBytes, setsWatch } of mentions) {
       const tally = this.paths.of(bytes, start, length)
@@ -167,17 +167,19 @@ export class Counts {
   }
 
   /** Returns the ranking of the period. Call this only once. */
-  top(seconds: number): MemberTop {
-    const tallies: [Client | Group, Tally][] = []
+  top(seconds: number): MemberLoadRanking {
+    const tallies: [Client | Group, LoadTally][] = []
     for (const [client, tally] of this.#connections) {
       // Count the load of a closed connection under its IP address. A client may open thousands of
       // short connections. Each of them is too small to appear in the ranking, but their total can
       // appear.
       if (client.isOpen) tallies.push([client, tally])
-      else this.#ofAddress(client, CONNECTIONS_MAX).add(tally)
+      else this.#ofAddress(client, RANKED_CONNECTIONS_MAX).add(tally)
     }
     tallies.push(...this.#addresses.values())
-    const first = FIGURES.flatMap(name => largest(tallies, CLIENTS_MAX, ([, each]) => each[name]))
+    const first = LOAD_FIGURES.flatMap(name =>
+      largestItems(tallies, RANKED_CLIENTS_MAX, ([, each]) => each[name]),
+    )
     const clients = [...new Set(first)].map(([client, tally]): ClientRates => {
       const rates = tally.per(seconds)
       const name = this.#nameOf(client)
@@ -196,15 +198,17 @@ export class Counts {
   }
 
   /** Adds up the load of each user. Many small clients of one application only show up here. */
-  #users(tallies: readonly [Client | Group, Tally][], seconds: number): UserRates[] {
-    const sums = new Map<string, Tally>()
+  #users(tallies: readonly [Client | Group, LoadTally][], seconds: number): UserRates[] {
+    const sums = new Map<string, LoadTally>()
     for (const [client, tally] of tallies) {
       const name = this.#nameOf(client)
-      if (!sums.has(name)) sums.set(name, new Tally())
+      if (!sums.has(name)) sums.set(name, new LoadTally())
       sums.get(name)?.add(tally)
     }
     const all = [...sums]
-    const first = FIGURES.flatMap(name => largest(all, CLIENTS_MAX, ([, each]) => each[name]))
+    const first = LOAD_FIGURES.flatMap(name =>
+      largestItems(all, RANKED_CLIENTS_MAX, ([, each]) => each[name]),
+    )
     return [...new Set(first)].map(([user, sum]) => ({ user: user || null, ...sum.per(seconds) }))
   }
 
@@ -212,11 +216,11 @@ export class Counts {
     return 'address' in client ? client.user : this.#userOf(client)
   }
 
-  #of(client: Client): Tally {
+  #of(client: Client): LoadTally {
     let tally = this.#connections.get(client)
     if (tally !== undefined) return tally
-    if (this.#connections.size >= CONNECTIONS_MAX) return this.#ofAddress(client, 0)
-    this.#connections.set(client, (tally = new Tally()))
+    if (this.#connections.size >= RANKED_CONNECTIONS_MAX) return this.#ofAddress(client, 0)
+    this.#connections.set(client, (tally = new LoadTally()))
     return tally
   }
 
@@ -224,7 +228,7 @@ export class Counts {
    * Returns the counters for the client's IP address and user. Only `ADDRESSES_MAX` of these get
    * their own counters, and all others share one set. `more` raises that limit for this call.
    */
-  #ofAddress(client: Client, more: number): Tally {
+  #ofAddress(client: Client, more: number): LoadTally {
     const addresses = this.#addresses
     const [{ address }, user] = [client.remote, this.#userOf(client)]
     const own = user === '' ? address : `${address} ${user}`
@@ -233,7 +237,7 @@ export class Counts {
     let entry = addresses.get(key)
     if (entry === undefined) {
       const group = fits ? { address, user } : { address: OTHER_ADDRESSES, user: UNKNOWN_USER }
-      addresses.set(key, (entry = [group, new Tally()]))
+      addresses.set(key, (entry = [group, new LoadTally()]))
     }
     return entry[1]
   }

@@ -3,7 +3,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 
 /** A path in a request. It is located at bytes[start, start + length). */
-export interface Mention {
+export interface PathInRequest {
   readonly start: number
   readonly length: number
   /**
@@ -20,8 +20,13 @@ const reader = new Reader(undefined, 2 ** 31 - 1)
  * Returns the paths in the request at bytes[start, end). If the request is malformed, returns the
  * paths that were found before the error.
  */
-export function pathsOf(type: number, bytes: Uint8Array, start: number, end: number): Mention[] {
-  const found: Mention[] = []
+export function pathsInRequest(
+  type: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): PathInRequest[] {
+  const found: PathInRequest[] = []
   reader.reset(bytes, start, end)
   try {
     if (type === OpCode.multi || type === OpCode.multiRead) readParts(found)
@@ -41,7 +46,7 @@ const WITHOUT_PATH: ReadonlySet<number> = new Set([
   OpCode.closeSession,
 ])
 
-function readParts(found: Mention[]): void {
+function readParts(found: PathInRequest[]): void {
   for (;;) {
     const type = reader.int()
     if (reader.boolean()) return
@@ -51,7 +56,7 @@ function readParts(found: Mention[]): void {
   }
 }
 
-function readLists(found: Mention[]): void {
+function readLists(found: PathInRequest[]): void {
   reader.long()
   while (reader.remaining > 0) {
     for (let left = reader.int(); left > 0; left--) {
@@ -62,7 +67,7 @@ function readLists(found: Mention[]): void {
 }
 
 /** Reads one of the records that a multi can contain, all the way to its end. */
-function readRecord(type: number): Mention {
+function readRecord(type: number): PathInRequest {
   const from = reader.position
   const length = Math.max(0, reader.range())
   const start = reader.rangeStart

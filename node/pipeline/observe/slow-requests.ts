@@ -4,10 +4,10 @@ import { errorName } from '../../../lib/wire/errors.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import type { Connection } from '../connection.ts'
-import type { ForwardedWrite, Waiting, WriteRequest } from '../request.ts'
-import { pathsOf } from './request-paths.ts'
+import type { ForwardedWrite, WaitingRequest, WriteRequest } from '../request.ts'
+import { pathsInRequest } from './request-paths.ts'
 
-export type Stage = 'queue' | 'execution' | 'order' | 'log' | 'quorum' | 'leader' | 'apply'
+export type RequestStage = 'queue' | 'execution' | 'order' | 'log' | 'quorum' | 'leader' | 'apply'
 
 type Role = 'standalone' | 'leader' | 'learner' | 'readOnly'
 
@@ -25,7 +25,7 @@ interface Before {
  * A write or a sync may be slow because it waited for the disk or for other members. This table
  * gives the name that the log uses for that wait, depending on the member's role.
  */
-export const WAITS_FOR: Readonly<Record<Role, Stage>> = {
+export const WAITS_FOR: Readonly<Record<Role, RequestStage>> = {
   standalone: 'log',
   leader: 'quorum',
   learner: 'leader',
@@ -70,7 +70,7 @@ export class SlowRequests {
   readonly #before = new WeakMap<object, Before>()
   #notedAtMs: number = Number.NEGATIVE_INFINITY
   #logWrite = { endedAtMs: Number.NEGATIVE_INFINITY, durationMs: 0 }
-  readonly #lines = new Map<Stage, number>()
+  readonly #lines = new Map<RequestStage, number>()
   #periodFromMs: number = Number.NEGATIVE_INFINITY
   #unlogged = 0
 
@@ -91,7 +91,7 @@ export class SlowRequests {
    * Records how long a request spent in the queue, and how long the member then took to check it.
    * The methods `read` and `written` use these times if the request turns out to be slow.
    */
-  taken(request: Waiting, queue: number, execution: number): void {
+  taken(request: WaitingRequest, queue: number, execution: number): void {
     if (request.waits === 'answer') return
     const isRead = request.waits === 'turn' || request.waits === 'sync'
     this.#before.set(isRead ? request.bytes : request, { queue, execution })
@@ -106,7 +106,7 @@ export class SlowRequests {
     connection: Connection,
     type: number,
     [bytes, start, end]: readonly [Uint8Array, number, number],
-    waited: Stage,
+    waited: RequestStage,
     totalMs: number,
     execution: number,
   ): void {
@@ -150,10 +150,10 @@ export class SlowRequests {
   #write(
     { client, sessionId }: Connection,
     type: number,
-    stages: Partial<Record<Stage, number>>,
+    stages: Partial<Record<RequestStage, number>>,
     facts: () => Facts,
   ): void {
-    const times = Object.entries(stages) as [Stage, number][]
+    const times = Object.entries(stages) as [RequestStage, number][]
     const [stage, stageMs] = times.reduce((most, each) => (each[1] > most[1] ? each : most))
     if (!this.#mayLog(stage)) return
     const { path, error } = facts()
@@ -171,7 +171,7 @@ export class SlowRequests {
     this.#unlogged = 0
   }
 
-  #mayLog(stage: Stage): boolean {
+  #mayLog(stage: RequestStage): boolean {
     const nowMs = this.#clock.monotonicMs()
     if (nowMs - this.#periodFromMs >= PERIOD_MS) {
       this.#lines.clear()
@@ -206,6 +206,6 @@ function factsOf(request: WriteRequest | ForwardedWrite): Facts {
 }
 
 function firstPath(type: number, bytes: Uint8Array, from: number, end: number): string | undefined {
-  const [first] = pathsOf(type, bytes, from, end)
+  const [first] = pathsInRequest(type, bytes, from, end)
   return first && decodeUtf8(bytes, first.start, first.start + first.length)
 }

@@ -1,14 +1,14 @@
-import { FIGURES, type Rates } from '../../../lib/wire/top.ts'
+import { LOAD_FIGURES, type LoadRates } from '../../../lib/wire/top.ts'
 
 /** Adds up the load that a client or a path has caused so far. */
-export class Tally implements Rates {
+export class LoadTally implements LoadRates {
   requests = 0
   writes = 0
   bytes = 0
   watches = 0
   events = 0
 
-  add(other: Rates): void {
+  add(other: LoadRates): void {
     this.requests += other.requests
     this.writes += other.writes
     this.bytes += other.bytes
@@ -17,8 +17,8 @@ export class Tally implements Rates {
   }
 
   /** Returns the rates per second, rounded to tenths. */
-  per(seconds: number): Rates {
-    const rates = FIGURES.map(name => [name, Math.round((this[name] / seconds) * 10) / 10])
-    return Object.fromEntries(rates) as Rates
+  per(seconds: number): LoadRates {
+    const rates = LOAD_FIGURES.map(name => [name, Math.round((this[name] / seconds) * 10) / 10])
+    return Object.fromEntries(rates) as LoadRates
   }
 }

@@ -13,8 +13,8 @@ import {
 } from '../../../lib/wire/records/client-notes.ts'
 
 /** The reasons for which a member closes the connection of a silent client. */
-export const NO_REQUEST = 'no request within the session timeout'
-export const NO_DATA = 'no data within the session timeout'
+export const NO_REQUEST_CLOSE_REASON = 'no request within the session timeout'
+export const NO_DATA_CLOSE_REASON = 'no data within the session timeout'
 /**
  * The maximum number of notes about client connections in one ping reply. The remaining notes are
  * sent with later ping replies.
@@ -27,7 +27,7 @@ const REPORT_MAX = 500
 const AFTER_STALL_MS = 2000
 
 /** A session's newest connection. `connectedAtMs` is a time of this member's monotonic clock. */
-export interface Sighting extends Omit<ClientNote, 'connectedAgoMs' | 'session'> {
+export interface LastConnection extends Omit<ClientNote, 'connectedAgoMs' | 'session'> {
   readonly connectedAtMs: number
   /** The link on which another member has reported this connection. */
   readonly link?: number | undefined
@@ -47,13 +47,13 @@ interface WhereaboutsOptions {
   readonly isAlive: (session: SessionId) => boolean
 }
 
-export class Whereabouts {
+export class LastConnections {
   readonly #options: WhereaboutsOptions
   /**
    * The newest known connection of each session. This member's open connections have no entry,
    * because they can be looked up.
    */
-  readonly #sightings = new Map<SessionId, Sighting>()
+  readonly #sightings = new Map<SessionId, LastConnection>()
   /**
    * The sessions whose connection has changed since the last report to the leader. Undefined unless
    * this member is a learner.
@@ -103,7 +103,10 @@ export class Whereabouts {
     const { clock, isAlive, me } = this.#options
     if (!isAlive(session)) return
     const wasStalled = clock.monotonicMs() - this.#stalledAtMs < AFTER_STALL_MS
-    const ofClient = reason === NO_REQUEST || reason === NO_DATA ? 'silent' : 'disconnected'
+    const ofClient =
+      reason === NO_REQUEST_CLOSE_REASON || reason === NO_DATA_CLOSE_REASON
+        ? 'silent'
+        : 'disconnected'
     const cause: ExpiryCause = wasStalled || !isServing ? 'member' : ofClient
     this.#keep(session, {
       ...connection,
@@ -134,7 +137,7 @@ export class Whereabouts {
     this.#unreported?.delete(session)
   }
 
-  of(session: SessionId): Sighting | undefined {
+  of(session: SessionId): LastConnection | undefined {
     const { attached, me } = this.#options
     const open = attached(session)
     const other = this.#sightings.get(session)
@@ -165,7 +168,7 @@ export class Whereabouts {
    * have a newer connection on another member. That can happen because a member's report may arrive
    * long after the client has moved away.
    */
-  #keep(session: SessionId, sighting: Sighting): void {
+  #keep(session: SessionId, sighting: LastConnection): void {
     const known = this.#sightings.get(session)
     const isOther = known !== undefined && known.member !== sighting.member
     if (isOther && known.connectedAtMs > sighting.connectedAtMs) return
@@ -173,7 +176,7 @@ export class Whereabouts {
     this.#unreported?.add(session)
   }
 
-  #lose(session: SessionId, sighting: Sighting): void {
+  #lose(session: SessionId, sighting: LastConnection): void {
     const cause = sighting.reason === '' ? 'member' : sighting.cause
     this.#keep(session, { ...sighting, cause, link: undefined })
   }

@@ -6,7 +6,7 @@
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
-import { pathFault } from '../../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import type { CheckTxn } from '../../../lib/wire/records/txn.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
 import { type DeleteRequest, deleteZnode } from './delete.ts'
@@ -25,7 +25,7 @@ function prepare(
 ): CheckTxn | ErrorCode {
   const sessionErr = checks.checkSession(requester)
   if (sessionErr !== ErrorCode.ok) return sessionErr
-  if (path === null || pathFault(path) !== undefined) return ErrorCode.badArguments
+  if (path === null || invalidPathReason(path) !== undefined) return ErrorCode.badArguments
   const node = checks.changes.lookup(path)
   if (node === undefined) return ErrorCode.noNode
   if (!checks.may(requester, node.acl, Perms.read)) return ErrorCode.noAuth

@@ -3,11 +3,11 @@
  * expires (client.md "Rules of each operation").
  */
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
-import { fromWords, type SessionId } from '../../../lib/wire/ids.ts'
+import { int64FromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { CloseSessionTxn, DeleteTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
-import type { Preparation, WriteOperation } from './operation.ts'
+import type { WriteOperation, WritePreparation } from './operation.ts'
 
 export const closeSession: WriteOperation<void, CloseSessionTxn> = {
   route: 'write',
@@ -18,7 +18,7 @@ export const closeSession: WriteOperation<void, CloseSessionTxn> = {
 }
 
 /** Deletes one batch of an ending session's ephemeral znodes (see `session-closer.ts`). */
-export const deleteEphemerals: Preparation<readonly [SessionId, most: number], MultiTxn> = {
+export const deleteEphemerals: WritePreparation<readonly [SessionId, most: number], MultiTxn> = {
   prepare(checks, _requester, [sessionId, most]) {
     const txns: DeleteTxn[] = []
     let lengthLeft = checks.config.limits.maxBufferBytes / 3
@@ -60,7 +60,8 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
  */
 function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: string): boolean {
   const node = changes.lookup(path)
-  if (node === undefined || fromWords(node.ownerHigh, node.ownerLow) !== sessionId) return false
+  if (node === undefined || int64FromWords(node.ownerHigh, node.ownerLow) !== sessionId)
+    return false
   const parent = changes.parentOf(node)
   if (parent === undefined) return false
   changes.childChanged(parent, -1)

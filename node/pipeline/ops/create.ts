@@ -7,7 +7,7 @@
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { CreateMode, OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { isPlainPath, parentLength } from '../../../lib/wire/path-bytes.ts'
-import { pathFault } from '../../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import { CreateTxn } from '../../../lib/wire/records/create.ts'
 import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
 import {
@@ -126,7 +126,7 @@ function prepare(
   if (parent === undefined) return ErrorCode.noNode
   if (!checks.may(requester, parent.acl, Perms.create)) return ErrorCode.noAuth
   const znode = isSequentialMode(flags) ? withSuffix(asked, sequenceSuffix(parent.cversion)) : asked
-  if (!isPlain && pathFault(znode.path) !== undefined) return ErrorCode.badArguments
+  if (!isPlain && invalidPathReason(znode.path) !== undefined) return ErrorCode.badArguments
   const { view, pathStart, pathLength, dataLength } = znode
   if (changes.lookupBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists
   if (changes.kindOf(parent) === OwnerKind.ephemeral) return ErrorCode.noChildrenForEphemerals

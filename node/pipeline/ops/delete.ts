@@ -1,6 +1,6 @@
 /**
  * The operations delete (2) and deleteContainer (20), which are described in client.md "Rules of
- * each operation". deleteContainer is requested only by the server's `Reaper`, which cleans up
+ * each operation". deleteContainer is requested only by the server's `ZnodeReaper`, which cleans up
  * container and TTL znodes. A delete request has these fields:
  *
  *   path; int version
@@ -11,7 +11,7 @@ import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../../lib/wir
 import type { DeleteTxn } from '../../../lib/wire/records/txn.ts'
 import { OwnerKind } from '../../tree/owner.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
-import type { Preparation, WriteOperation } from './operation.ts'
+import type { WriteOperation, WritePreparation } from './operation.ts'
 
 export interface DeleteRequest {
   readonly path: string | null
@@ -35,7 +35,7 @@ export const deleteZnode: WriteOperation<DeleteRequest, DeleteTxn> = {
 }
 
 /** Deletes an empty container or an expired TTL znode. Only the reaper requests it. */
-export const deleteContainer: Preparation<string, DeleteTxn> = {
+export const deleteContainer: WritePreparation<string, DeleteTxn> = {
   prepare: (checks, _requester, path) => prepareDeleteContainer(checks, path),
 }
 

@@ -143,7 +143,7 @@ function prepare(
  * The error of a refused write, or the first error of a failed multi. It is undefined if the write
  * succeeded.
  */
-export function failureOf(body: TxnBody): ErrorTxn | undefined {
+export function firstErrorOf(body: TxnBody): ErrorTxn | undefined {
   if (body.type === OpCode.multi) return body.txns.find(isFailure)
   return body.type === OpCode.error ? body : undefined
 }
@@ -161,7 +161,7 @@ function isFailure(part: SingleTxn): part is ErrorTxn {
  * tree must not grow any further. In a multi, the error is reported for the first operation that
  * can add data.
  */
-export function refusedGrowth(body: TxnBody, err: ErrorCode): TxnBody {
+export function refusedGrowthTxn(body: TxnBody, err: ErrorCode): TxnBody {
   const error: ErrorTxn = { type: OpCode.error, err }
   if (body.type !== OpCode.multi) return error
   const skipped: ErrorTxn = { type: OpCode.error, err: ErrorCode.runtimeInconsistency }

@@ -44,7 +44,7 @@ export interface ReadOperation {
  * transaction.
  */
 export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBody>
-  extends Preparation<Request, Body> {
+  extends WritePreparation<Request, Body> {
   readonly route: 'write'
   readonly name: string
   readonly mayTakeLong: boolean
@@ -59,7 +59,7 @@ export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBod
    * Returns the permission that enableEagerACLCheck checks early. Without this method, nothing is
    * checked early.
    */
-  neededRight?(request: Request): NeededRight | undefined
+  neededRight?(request: Request): RequiredPermission | undefined
   /** The operation's name in the audit log. Without it, the operation isn't audited. */
   readonly audit?: AuditOperation
   /** Further details for the audit log, from the request and from its transaction. */
@@ -67,7 +67,7 @@ export interface WriteOperation<Request = unknown, Body extends TxnBody = TxnBod
   auditTxn?(txn: Body): AuditDetails
 }
 
-export interface Preparation<Request = unknown, Body extends TxnBody = TxnBody> {
+export interface WritePreparation<Request = unknown, Body extends TxnBody = TxnBody> {
   /**
    * Checks the request against the tree and the pending changes of earlier requests. If the request
    * is valid, adds its changes to the pending ones and returns the transaction. Otherwise returns
@@ -82,7 +82,7 @@ export type PartOperation<Request = unknown> = Pick<
   'read' | 'prepare'
 >
 
-export interface NeededRight {
+export interface RequiredPermission {
   readonly path: string | null
   /**
    * The required permission. The permissions `create` and `delete` are checked on the parent znode.

@@ -24,7 +24,7 @@ import { SharedStream } from '../../tree/shared-bytes.ts'
 import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import type { Connection } from '../connection.ts'
-import { PIECE_BYTES, STREAM_BYTES } from '../output.ts'
+import { OUTPUT_PIECE_BYTES, STREAM_OVERHEAD_BYTES } from '../output.ts'
 import type { ReadHandler } from './operation.ts'
 
 /**
@@ -37,11 +37,14 @@ const requested = new EncodedPath()
 
 /**
  * Returns how many bytes of a list of znode names are copied into the reply at once. The remaining
- * names are streamed by a `Listing`. A `Listing` itself needs memory, namely one bit for each znode
- * in the tree. So streaming is worthwhile only for a list that is larger than that.
+ * names are streamed by a `ListingStream`. A `ListingStream` itself needs memory, namely one bit
+ * for each znode in the tree. So streaming is worthwhile only for a list that is larger than that.
  */
 function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
-  return Math.min(LIST_MAX_BYTES, Math.max(output.roomBytes, STREAM_BYTES + columns.idLimit / 8))
+  return Math.min(
+    LIST_MAX_BYTES,
+    Math.max(output.roomBytes, STREAM_OVERHEAD_BYTES + columns.idLimit / 8),
+  )
 }
 
 /**
@@ -50,7 +53,7 @@ function listMaxBytes({ columns }: DataTree, { output }: Connection): number {
  * limit for output allows it.
  */
 function isCopied(output: Connection['output'], length: number): boolean {
-  return length <= STREAM_BYTES || length <= Math.min(PIECE_BYTES, output.roomBytes)
+  return length <= STREAM_OVERHEAD_BYTES || length <= Math.min(OUTPUT_PIECE_BYTES, output.roomBytes)
 }
 
 export function writeValue(tree: DataTree, { output }: Connection, out: Writer, id: number): void {

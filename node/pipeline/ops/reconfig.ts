@@ -4,10 +4,10 @@
  *   ustring joiningServers; ustring leavingServers; ustring newMembers; long curConfigId
  */
 import {
-  addLine,
+  addMembershipLine,
   ConfigStringError,
   completeMembership,
-  emptyDraft,
+  emptyMembershipDraft,
   hasAddressClash,
   type Membership,
   NoParticipantError,
@@ -121,7 +121,7 @@ function incremental(
   multiAddress: boolean,
 ): Membership | ErrorCode {
   if (committed.groups.length > 0) return ErrorCode.badArguments
-  const draft = emptyDraft()
+  const draft = emptyMembershipDraft()
   for (const member of committed.members) draft.members.set(member.id, member)
   for (const text of items(request.leaving)) {
     if (!/^[+-]?\d+$/.test(text)) return ErrorCode.marshallingError
@@ -135,7 +135,7 @@ function incremental(
     if (!/^[+-]?\d+$/.test(id)) return ErrorCode.marshallingError
     // The line of a joining member must include a client address.
     if (!value.includes(';')) return ErrorCode.badArguments
-    addLine(draft, `server.${id}`, value, multiAddress)
+    addMembershipLine(draft, `server.${id}`, value, multiAddress)
   }
   return withoutClash(completeMembership(draft))
 }

@@ -6,7 +6,7 @@
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
-import { pathFault } from '../../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
 import type { SetAclTxn } from '../../../lib/wire/records/txn.ts'
 import { aclText, fixUpAcl, INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
@@ -47,7 +47,7 @@ function prepare(
   const { path, version } = request
   const sessionErr = checks.checkSession(requester)
   if (sessionErr !== ErrorCode.ok) return sessionErr
-  if (path === null || pathFault(path) !== undefined) return ErrorCode.badArguments
+  if (path === null || invalidPathReason(path) !== undefined) return ErrorCode.badArguments
   const { maxBufferBytes } = checks.config.limits
   const acl = fixUpAcl(checks.schemes, request.acl, requester.ids, maxBufferBytes)
   if (acl === INVALID_ACL) return ErrorCode.invalidAcl

@@ -5,7 +5,7 @@
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
-import { pathFault } from '../../../lib/wire/paths.ts'
+import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import { readSetDataRecord, SetDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../write-checks.ts'
@@ -41,7 +41,7 @@ function prepare(
   // always valid.
   const node = pathLength > 0 ? changes.lookupBytes(view, pathStart, pathLength) : undefined
   if (node === undefined) {
-    return pathFault(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments
+    return invalidPathReason(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments
   }
   if (!checks.may(requester, node.acl, Perms.write)) return ErrorCode.noAuth
   const difference = Math.max(0, znode.dataLength) - changes.dataLength(node)

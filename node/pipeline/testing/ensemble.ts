@@ -9,11 +9,11 @@ import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket, UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
 import { deliverEntry } from '../commit.ts'
 import { adoptSessions } from '../expiry.ts'
-import { onForwarded, onTouches, syncConfirmed } from '../leader.ts'
-import { onAnswer } from '../learner.ts'
+import { onForwardedPacket, onSessionTouches, syncConfirmed } from '../leader.ts'
+import { onLeaderAnswer } from '../learner.ts'
 import type { EnsemblePort } from '../ports.ts'
 import type { WriteRequest } from '../request.ts'
-import { assume, loseRole, startServing, suspend } from '../role-change.ts'
+import { assumeRole, loseRole, startServing, suspendRequests } from '../role-change.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './member.ts'
 
 /**
@@ -146,7 +146,7 @@ export class TestEnsemble {
     const { pipeline } = member
     for (const what of this.#toLearner[link]!.splice(0, count)) {
       if (what.is === 'commit') this.#deliver(member, what.entry)
-      else pipeline.turn(() => onAnswer(pipeline, what.packet))
+      else pipeline.turn(() => onLeaderAnswer(pipeline, what.packet))
     }
   }
 
@@ -155,8 +155,8 @@ export class TestEnsemble {
     const { pipeline } = this.leader
     for (const what of this.#toLeader[link]!.splice(0, count)) {
       pipeline.turn(() => {
-        if (what.is === 'packet') onForwarded(pipeline, this.#linkIds[link]!, what.packet)
-        else onTouches(pipeline, this.#linkIds[link]!, what.data)
+        if (what.is === 'packet') onForwardedPacket(pipeline, this.#linkIds[link]!, what.packet)
+        else onSessionTouches(pipeline, this.#linkIds[link]!, what.data)
       })
     }
   }
@@ -202,7 +202,7 @@ export class TestEnsemble {
    * are the leader's answers that are still in flight.
    */
   handOver(to: number = this.#leading): void {
-    suspend(this.leader.pipeline)
+    suspendRequests(this.leader.pipeline)
     this.commit(Number.POSITIVE_INFINITY)
     this.#changeLeader(0, to)
   }
@@ -258,7 +258,7 @@ export class TestEnsemble {
 
   #assume({ pipeline }: TestMember): void {
     const role = pipeline === this.leader.pipeline ? 'leader' : 'learner'
-    assume(pipeline, role, { epoch: this.#epoch, isHistoryWhole: true })
+    assumeRole(pipeline, role, { epoch: this.#epoch, isHistoryWhole: true })
   }
 
   /**

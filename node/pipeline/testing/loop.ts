@@ -1,5 +1,5 @@
 import type { EventLoop } from '../../../lib/base/ports.ts'
-import { SLICE_MS } from '../fair-queue.ts'
+import { TIME_SLICE_MS } from '../fair-queue.ts'
 import { TestMember, type TestMemberSettings } from './member.ts'
 
 /** An event loop that the test advances by hand, one iteration ("round") at a time. */
@@ -69,7 +69,7 @@ export class TimedMember extends TestMember {
   /** Uses up the current time slice, so that all further work has to wait for `endRound`. */
   useUpSlice(): void {
     this.pipeline.queue.hasTime()
-    this.loop.spentMs += SLICE_MS
+    this.loop.spentMs += TIME_SLICE_MS
   }
 
   /** Runs the event loop until every logged transaction is durable and no work is queued. */

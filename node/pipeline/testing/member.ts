@@ -7,25 +7,25 @@
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
 import { makeMetrics } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Hash, Log } from '../../../lib/base/ports.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { readTxn, writeTxn } from '../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import type { ClientSasl } from '../../auth/sasl.ts'
-import { Schemes, saslScheme } from '../../auth/schemes.ts'
+import { AuthSchemes, saslScheme } from '../../auth/schemes.ts'
 import type { Config } from '../../config/config.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import { Database } from '../../tree/database.ts'
 import { TREE_OPTIONS } from '../../tree/testing/model.ts'
-import { deliver } from '../commit.ts'
+import { deliverUpTo } from '../commit.ts'
 import { expireSessions } from '../expiry.ts'
 import { fixedMemory } from '../memory/system-memory.ts'
 import { Pipeline } from '../pipeline.ts'
-import type { PipelinePorts, Proposals } from '../ports.ts'
+import type { PipelinePorts, ProposalPort } from '../ports.ts'
 import type { WriteRequest } from '../request.ts'
-import { STAGES } from '../stages.ts'
+import { PIPELINE_STAGES } from '../stages.ts'
 import { TestClient } from './client.ts'
 
 /** Keys of zoo.cfg. */
@@ -127,7 +127,7 @@ class TestTimers {
  * An in-memory transaction log. It serializes and keeps each proposal, and counts how many have
  * been flushed.
  */
-class TestLog implements Proposals {
+class TestLog implements ProposalPort {
   readonly entries: WriteRequest[] = []
   /**
    * The number of entries that have been flushed. An entry can't become durable before it is
@@ -186,7 +186,7 @@ export class TestMember {
     this.database = settings.database ?? new Database({ ...TREE_OPTIONS, extendedTypes })
     this.durableZxid = this.database.lastZxid
     this.log = new TestLog(this.database.lastZxid)
-    const schemes = new Schemes({
+    const schemes = new AuthSchemes({
       hash: settings.hash ?? COUNTING_HASH,
       digestEnabled: true,
       digestAlgorithm: 'SHA1',
@@ -203,11 +203,19 @@ export class TestMember {
       log: NO_LOG,
       memory: fixedMemory(2 ** 33),
       fourLetterWord: word => (word === 'ruok' ? ['imok'] : undefined),
-      slices: new Slices(settings.ports?.clock ?? this.clock, this.timers),
+      slices: new TimeSlicer(settings.ports?.clock ?? this.clock, this.timers),
       ...settings.ports,
     }
     const metrics = makeMetrics()
-    this.pipeline = new Pipeline(STAGES, this.database, config, schemes, metrics, this.log, ports)
+    this.pipeline = new Pipeline(
+      PIPELINE_STAGES,
+      this.database,
+      config,
+      schemes,
+      metrics,
+      this.log,
+      ports,
+    )
     this.pipeline.isServing = true
   }
 
@@ -246,7 +254,7 @@ export class TestMember {
     if (upTo === this.durableCount || last === undefined) return
     this.durableCount = upTo
     this.durableZxid = last.zxid
-    deliver(this.pipeline, last.zxid)
+    deliverUpTo(this.pipeline, last.zxid)
   }
 
   /** Runs until nothing is in flight. */

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Ancestry, encodeAncestry, PacketType } from '../../../lib/wire/records/quorum.ts'
-import { checksumOf } from '../../../lib/wire/records/txn-identity.ts'
-import { Core, packet } from '../core.ts'
-import type { Step } from '../effects.ts'
+import { txnChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
+import { PeerCore, quorumPacket } from '../core.ts'
+import type { DiskStep } from '../effects.ts'
 import type { DurableState } from '../inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { membership } from '../testing/configs.ts'
@@ -30,7 +30,7 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
     lineage: { terms: termsOf('1a:9'), recovery: undefined },
     ...past,
   }
-  const core = new Core(
+  const core = new PeerCore(
     { ...DEFAULT_ZAB_OPTIONS, me: 1, isReconfigEnabled: true },
     state,
     config,
@@ -38,13 +38,13 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
   )
   const vote = { leader: 2n, zxid: zxid(0n), round: 1n, peerEpoch: 1n }
   const admission = new DiskAdmission(core, { ...vote, isEstablished: true, ensembleId: 0n })
-  const steps = (): readonly Step[] => {
-    const all: Step[] = []
+  const steps = (): readonly DiskStep[] => {
+    const all: DiskStep[] = []
     admission.addSteps(all)
     return all
   }
   const hear = (common: Zxid, ancestry: Ancestry): void => {
-    admission.onAncestry(packet(PacketType.ancestry, common, encodeAncestry(ancestry)))
+    admission.onAncestry(quorumPacket(PacketType.ancestry, common, encodeAncestry(ancestry)))
   }
   const meet = (disk: DiskReport, common: Zxid, checksum = 0): void => {
     hear(common, { ensembleId: disk.ensembleId, checksum, disk })
@@ -55,7 +55,7 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
 test('a learner with a prefix of the history joins by a DIFF, also with another identity', () => {
   for (const [terms, checksum] of [
     ['1a:20', 0],
-    ['1?:20', checksumOf(LAST.bytes)],
+    ['1?:20', txnChecksumOf(LAST.bytes)],
   ] as const) {
     const { admission, meet, steps } = learner()
     meet(diskOf(terms, { ensembleId: OTHER_ID }), LAST.zxid, checksum)
@@ -99,7 +99,7 @@ test('a learner stays out of a leader that lacks its acknowledged changes, and s
 
 test('another transaction under the same zxid is a conflict, although the terms agree', () => {
   const { core, meet } = learner()
-  meet(diskOf('1a:20'), LAST.zxid, checksumOf(LAST.bytes) + 1)
+  meet(diskOf('1a:20'), LAST.zxid, txnChecksumOf(LAST.bytes) + 1)
   assert.match(core.survey.question?.text ?? '', /^the leader has another history/)
 })
 
@@ -239,13 +239,13 @@ test('an oracle overrules acknowledged writes only within one ensemble, and they
     const core = coreOf({ hasOracle: true }, undefined, { ensembleId: ID })
     const admission = new DiskAdmission(core, { ...voteFor(2), isEstablished: true })
     admission.onAncestry(
-      packet(
+      quorumPacket(
         PacketType.ancestry,
         NO_ZXID,
         encodeAncestry({ ensembleId, checksum: 0, disk: diskOf('2b:1', { ensembleId }) }),
       ),
     )
-    const steps: Step[] = [{ step: 'reset' }]
+    const steps: DiskStep[] = [{ step: 'reset' }]
     admission.addSteps(steps)
     assert.deepEqual(
       [core.isLeaving, steps[0]?.step],

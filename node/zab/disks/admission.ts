@@ -9,26 +9,31 @@
  */
 
 import { unreachable } from '../../../lib/base/invariant.ts'
-import type { DiskReport, Recovery } from '../../../lib/wire/disk-report.ts'
+import type { DiskReport, RecoveryDecision } from '../../../lib/wire/disk-report.ts'
 import { counterOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
 import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
 import { matchesAncestry } from '../../../lib/wire/records/txn-identity.ts'
-import type { Core } from '../core.ts'
-import type { Step } from '../effects.ts'
+import type { PeerCore } from '../core.ts'
+import type { DiskStep } from '../effects.ts'
 import { EPOCH_MAX, isAhead } from '../epochs.ts'
-import type { Input } from '../inputs.ts'
+import type { PeerInput } from '../inputs.ts'
 import type { SyncKind } from '../sync-buffer.ts'
-import type { Decision } from '../vote.ts'
+import type { ElectionResult } from '../vote.ts'
 import {
   type AncestryFinding,
-  entryAt,
+  findLogEntry,
   holdsLastWrite,
   judgeAncestry,
   needsSnapshot,
 } from './ancestry.ts'
-import { isForeign, isSameEnsemble, NO_ID, proposedId } from './ensemble-id.ts'
-import { contains } from './terms.ts'
-import { acknowledgedOf, lacksAcknowledged, replaces } from './verdict.ts'
+import {
+  isForeignEnsemble,
+  isSameEnsemble,
+  NO_ENSEMBLE_ID,
+  proposedEnsembleId,
+} from './ensemble-id.ts'
+import { historyContains } from './terms.ts'
+import { acknowledgedZxidOf, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 
 const LACKS = 'the leader lacks acknowledged changes that this member holds'
 const DIFFERS = 'the leader has another history'
@@ -36,8 +41,8 @@ const UNPROVEN = 'the leader cannot prove that it has this history'
 const RECOVERED = 'a recovery chose another history'
 
 export class DiskAdmission {
-  readonly #core: Core
-  readonly #decision: Decision
+  readonly #core: PeerCore
+  readonly #decision: ElectionResult
   /** This member's disk before the synchronisation. */
   readonly #own: DiskReport
   /** The epoch that the leader announced in LEADERINFO. */
@@ -65,7 +70,7 @@ export class DiskAdmission {
    */
   #isOnTrial: boolean
 
-  constructor(core: Core, decision: Decision) {
+  constructor(core: PeerCore, decision: ElectionResult) {
     this.#core = core
     this.#decision = decision
     this.#own = core.report()
@@ -82,7 +87,8 @@ export class DiskAdmission {
     // our history is obsolete, or lacks acknowledged writes. In that case, ask for a snapshot
     // instead.
     if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
-      const isSuperseded = lacksAcknowledged(this.#own, leader) || replaces(leader, this.#own)
+      const isSuperseded =
+        lacksAcknowledgedWrites(this.#own, leader) || replacesByRecovery(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
     }
     this.#setAside = disk.resync?.setAside
@@ -99,7 +105,7 @@ export class DiskAdmission {
     const { ensembleId } = this.#own
     if (this.#leaderId !== undefined && this.hasLeaderId) return this.#leaderId
     if (this.#leaderId === undefined && !this.#isSnapshot) return ensembleId
-    return this.#setAside === undefined ? proposedId(ensembleId) : NO_ID
+    return this.#setAside === undefined ? proposedEnsembleId(ensembleId) : NO_ENSEMBLE_ID
   }
 
   /**
@@ -107,14 +113,14 @@ export class DiskAdmission {
    * it can become final only under a leader that has an id.
    */
   get hasLeaderId(): boolean {
-    return (this.#leaderId ?? NO_ID) !== NO_ID
+    return (this.#leaderId ?? NO_ENSEMBLE_ID) !== NO_ENSEMBLE_ID
   }
 
   /**
    * The latest recovery (`zk recover`) in the history that this member will have after the
    * synchronisation.
    */
-  get recovery(): Recovery | undefined {
+  get recovery(): RecoveryDecision | undefined {
     return (this.#leader ?? this.#own).recovery
   }
 
@@ -170,7 +176,11 @@ export class DiskAdmission {
     // asks for a snapshot doesn't tell the leader where its log really ends. The leader then can't
     // know the last shared zxid, so we ignore the one in the packet.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
-    const isSameTxn = matchesAncestry(entryAt(this.#core.history, common), checksum, this.#features)
+    const isSameTxn = matchesAncestry(
+      findLogEntry(this.#core.history, common),
+      checksum,
+      this.#features,
+    )
     const { hasNoRecord } = this.#core.disk
     const evidence = { own, hasNoRecord, leaderId: ensembleId, leader, common, isSameTxn }
     const finding = judgeAncestry(evidence)
@@ -205,7 +215,7 @@ export class DiskAdmission {
   }
 
   get #isRecovered(): boolean {
-    return this.#leader !== undefined && replaces(this.#leader, this.#own)
+    return this.#leader !== undefined && replacesByRecovery(this.#leader, this.#own)
   }
 
   /**
@@ -219,13 +229,13 @@ export class DiskAdmission {
   }
 
   /** Whether a snapshot may replace the local tree. */
-  mayInstall(continues: Extract<Input, { on: 'snapshot' }>['continues']): boolean {
+  mayInstall(continues: Extract<PeerInput, { on: 'snapshot' }>['continues']): boolean {
     const { ensembleId, last, terms, znodes } = this.#own
     // `isHeld` is true if the leader has this member's last write. The two trees may then still
     // differ harmlessly, if our log ends with extra transactions that the leader lacks. `isPrefix`
     // is true if we know of no such extra transactions. In that case, a difference between the
     // trees has no harmless explanation.
-    const isPrefix = contains(this.#leader?.terms ?? [], terms, last) !== false
+    const isPrefix = historyContains(this.#leader?.terms ?? [], terms, last) !== false
     const isHeld = holdsLastWrite(this.#leader, this.#own)
     if (znodes === 0 || (isHeld && !(continues === 'no' && isPrefix))) return true
     if (this.#isRecovered) return this.#object(DIFFERS, true)
@@ -237,8 +247,8 @@ export class DiskAdmission {
       // because we compare only a sample. So save a copy of the local data.
       if (counterOf(this.#core.members.committed.version as Zxid) === 0) this.#setAside ??= UNPROVEN
     }
-    const isOurs = isSameEnsemble(this.#leaderId ?? NO_ID, ensembleId)
-    const hasForeignId = isForeign(this.#leaderId ?? NO_ID, ensembleId)
+    const isOurs = isSameEnsemble(this.#leaderId ?? NO_ENSEMBLE_ID, ensembleId)
+    const hasForeignId = isForeignEnsemble(this.#leaderId ?? NO_ENSEMBLE_ID, ensembleId)
     const isRepair = this.#core.disk.resync?.isOnTrial === false
     if (!isRepair && (continues === 'no' || (hasForeignId && continues !== 'yes'))) {
       return this.#object(DIFFERS, true)
@@ -277,7 +287,7 @@ export class DiskAdmission {
     const { committed, hasNoRecord } = this.#core.disk
     const upTo = hasNoRecord ? this.#own.last : committed
     if (this.#leaderId !== undefined || start >= upTo) return
-    const acknowledged = acknowledgedOf(this.#own, this.#own)
+    const acknowledged = acknowledgedZxidOf(this.#own, this.#own)
     if (this.#isOfOtherVoters && start < acknowledged && counterOf(acknowledged) !== 0) {
       this.#refuse(LACKS, false)
       return
@@ -291,7 +301,7 @@ export class DiskAdmission {
    * as storing the ensemble id. If the local data must be saved first, that step is put at the
    * front. Call this after the leader's history has replaced the local one in memory.
    */
-  addSteps(steps: Step[]): void {
+  addSteps(steps: DiskStep[]): void {
     const { history } = this.#core
     const { ensembleId, recovery } = this
     history.learnPast(this.#leader?.terms ?? [])
@@ -329,7 +339,7 @@ export class DiskAdmission {
    * loss is allowed if a quorum of the committed voters follows it.
    */
   #object(what: string, isDifferent: boolean): boolean {
-    const hasForeignId = isForeign(this.#leaderId ?? NO_ID, this.#own.ensembleId)
+    const hasForeignId = isForeignEnsemble(this.#leaderId ?? NO_ENSEMBLE_ID, this.#own.ensembleId)
     const isRecovered = this.#isRecovered
     const { isEstablished, peerEpoch } = this.#decision
     // To be sure that a quorum follows the leader, also check that the epoch in the votes equals

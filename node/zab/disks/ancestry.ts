@@ -8,10 +8,10 @@
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
-import type { History } from '../history.ts'
-import { areDifferentIds, isConfirmed } from './ensemble-id.ts'
-import { contains } from './terms.ts'
-import { acknowledgedOf, lacksAcknowledged } from './verdict.ts'
+import type { LogHistory } from '../history.ts'
+import { areDifferentIds, isConfirmedId } from './ensemble-id.ts'
+import { historyContains } from './terms.ts'
+import { acknowledgedZxidOf, lacksAcknowledgedWrites } from './verdict.ts'
 
 /** The newest transaction in the leader's history that the learner may also have. */
 export interface CommonPoint {
@@ -29,16 +29,16 @@ export const NO_COMMON_POINT: CommonPoint = { zxid: UNUSED_ZXID, entry: undefine
  * Finds the newest transaction that the leader and a learner may have in common. `peer` is the last
  * zxid in the learner's log. `max` is the last zxid that the leader will send to the learner.
  */
-export function commonPoint(history: History, peer: Zxid, max: Zxid): CommonPoint {
+export function commonPoint(history: LogHistory, peer: Zxid, max: Zxid): CommonPoint {
   const newest = peer < max ? peer : max
   if (newest < history.base) return NO_COMMON_POINT
   const index = history.indexAfter(newest) - 1
   const zxid = index < 0 ? history.base : history.zxidAt(index)
-  return { zxid, entry: entryAt(history, zxid) }
+  return { zxid, entry: findLogEntry(history, zxid) }
 }
 
 /** Returns a transaction's log entry, if the history still has it in memory. */
-export function entryAt(history: History, zxid: Zxid): Uint8Array | undefined {
+export function findLogEntry(history: LogHistory, zxid: Zxid): Uint8Array | undefined {
   const index = history.indexAfter(zxid) - 1
   return index < 0 || history.zxidAt(index) !== zxid ? undefined : history.at(index).bytes
 }
@@ -86,8 +86,9 @@ export function judgeAncestry(evidence: AncestryEvidence): AncestryFinding {
   const { common, hasNoRecord, isSameTxn, leader, own } = evidence
   const isTruncated = (zxid: Zxid): boolean =>
     common !== UNUSED_ZXID && common < zxid && counterOf(zxid) !== 0
-  if (isTruncated(acknowledgedOf(own, leader ?? own))) return 'would truncate acknowledged writes'
-  if (leader !== undefined && lacksAcknowledged(leader, own)) {
+  if (isTruncated(acknowledgedZxidOf(own, leader ?? own)))
+    return 'would truncate acknowledged writes'
+  if (leader !== undefined && lacksAcknowledgedWrites(leader, own)) {
     return 'leader lacks acknowledged writes'
   }
   if (isSameTxn === false && !holdsLastWrite(leader, own, epochOf(common))) {
@@ -124,7 +125,7 @@ export function holdsLastWrite(
 ): boolean {
   if (znodes === 0) return true
   if (leader === undefined || epochOf(lastWrite) >= epoch) return false
-  return contains(leader.terms, terms, lastWrite) === true
+  return historyContains(leader.terms, terms, lastWrite) === true
 }
 
 /**
@@ -135,10 +136,10 @@ export function holdsLastWrite(
  */
 function isUnproven(evidence: AncestryEvidence): boolean {
   const { common, isSameTxn, leaderId, own } = evidence
-  if (!isConfirmed(own.ensembleId) || !areDifferentIds(leaderId, own.ensembleId)) return false
+  if (!isConfirmedId(own.ensembleId) || !areDifferentIds(leaderId, own.ensembleId)) return false
   return common === UNUSED_ZXID || (isSameTxn ?? haveSameTerm(evidence)) !== true
 }
 
 function haveSameTerm({ common, leader, own }: AncestryEvidence): boolean | undefined {
-  return leader && contains(leader.terms, own.terms, common)
+  return leader && historyContains(leader.terms, own.terms, common)
 }

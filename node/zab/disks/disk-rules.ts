@@ -4,14 +4,14 @@
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
-import type { Core } from '../core.ts'
-import type { Decision, Vote } from '../vote.ts'
-import { isForeign } from './ensemble-id.ts'
-import { lacksAcknowledged, replaces, type Verdict } from './verdict.ts'
+import type { PeerCore } from '../core.ts'
+import type { ElectionResult, Vote } from '../vote.ts'
+import { isForeignEnsemble } from './ensemble-id.ts'
+import { type DiskVerdict, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 
 export class DiskRules {
-  readonly #core: Core
-  #verdict: Verdict
+  readonly #core: PeerCore
+  #verdict: DiskVerdict
   readonly #confirming = new Set<PeerId>()
   /**
    * The voters that may not vote, because their disks are empty or have lost transactions while
@@ -21,12 +21,12 @@ export class DiskRules {
   /** The votes that this member received while it wasn't allowed to vote itself. */
   readonly #overheard = new Map<PeerId, Notification>()
 
-  constructor(core: Core) {
+  constructor(core: PeerCore) {
     this.#core = core
     this.#verdict = core.judge()
   }
 
-  get verdict(): Verdict {
+  get verdict(): DiskVerdict {
     return this.#verdict
   }
 
@@ -136,7 +136,7 @@ export class DiskRules {
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
     if (chosen?.recovery?.epoch !== Number(peerEpoch) || Number(leader) !== from) return false
-    if (!replaces(chosen, this.#core.report())) return false
+    if (!replacesByRecovery(chosen, this.#core.report())) return false
     const wasBlank = disk.isBlank
     disk.acceptLoss()
     return wasBlank && !disk.isBlank
@@ -158,7 +158,9 @@ export class DiskRules {
     // If no voter has the transactions that this member has lost, an election would certainly lose
     // acknowledged writes. In that case this member must not vote until an administrator has chosen
     // a history with `zk recover`.
-    const isDecided = [...survey.reports.values()].some(each => replaces(each, this.#core.report()))
+    const isDecided = [...survey.reports.values()].some(each =>
+      replacesByRecovery(each, this.#core.report()),
+    )
     if (!isDecided && disk.hasHoleBeyond(lasts)) return undefined
     disk.hearAll()
     this.#core.note('votes without its lost history', { why: 'every other voter was heard' })
@@ -172,13 +174,13 @@ export class DiskRules {
    * changes, because the leader's notification may just be old. `DiskAdmission` decides all other
    * cases after connecting, using the leader's current state.
    */
-  staysOut(ballot: Omit<Decision, 'isEstablished'>): boolean {
+  staysOut(ballot: Omit<ElectionResult, 'isEstablished'>): boolean {
     const { options, survey } = this.#core
     const leader = survey.reports.get(Number(ballot.leader))
     const own = this.#core.report()
-    if (leader === undefined || replaces(leader, own)) return false
-    if (options.hasOracle && !isForeign(leader.ensembleId, own.ensembleId)) return false
-    if (!lacksAcknowledged(leader, own) || !lacksAcknowledged(own, leader)) return false
+    if (leader === undefined || replacesByRecovery(leader, own)) return false
+    if (options.hasOracle && !isForeignEnsemble(leader.ensembleId, own.ensembleId)) return false
+    if (!lacksAcknowledgedWrites(leader, own) || !lacksAcknowledgedWrites(own, leader)) return false
     this.#core.stayOut({ ...ballot, isEstablished: true }, 'the leader has another history', false)
     return true
   }

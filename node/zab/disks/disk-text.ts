@@ -3,7 +3,7 @@
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { Disks } from './verdict.ts'
+import type { DiskReports } from './verdict.ts'
 
 const REMEDY =
   'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of member N ' +
@@ -16,7 +16,7 @@ const TIME_MAX_MS = 8.64e15
  * Builds the message that asks an administrator which member's data to keep. `what` is its first
  * sentence, without the full stop.
  */
-export function questionText(what: string, disks: Disks): string {
+export function adminQuestionText(what: string, disks: DiskReports): string {
   const held = [...disks].sort(([a], [b]) => a - b).map(([id, disk]) => diskText(id, disk))
   return `${what}. On disk: ${held.join('; ')}. ${REMEDY}`
 }
@@ -52,8 +52,8 @@ export function foreignMemberText(id: number, theirs: bigint, own: bigint): stri
 
 export function otherVotersText(ids: readonly number[], voters: readonly number[]): string {
   return (
-    `a second ensemble was formed by ${named(ids)}, with voters that no reconfig of this history ` +
-    `has chosen. The voters here are ${voters.join(', ')}: start them, and stop ${named(ids)} ` +
+    `a second ensemble was formed by ${memberListText(ids)}, with voters that no reconfig of this history ` +
+    `has chosen. The voters here are ${voters.join(', ')}: start them, and stop ${memberListText(ids)} ` +
     '(docs/troubleshooting/split-brain.md)'
   )
 }
@@ -70,7 +70,7 @@ export function giveUpText(whom: string): string {
   )
 }
 
-export function splitText(
+export function splitBrainText(
   ownLeader: number,
   otherLeader: number,
   rivals: readonly number[],
@@ -78,17 +78,17 @@ export function splitText(
 ): string {
   const page = '(docs/troubleshooting/split-brain.md)'
   const remedy = areApache
-    ? `To keep the data here, stop ${named(rivals)} and all others of that side. Prepare their ` +
+    ? `To keep the data here, stop ${memberListText(rivals)} and all others of that side. Prepare their ` +
       `return before you start them ${page}. ` +
       giveUpText('each member of this side')
     : 'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of ' +
       `member N ${page}`
   return (
     `the members are split into two ensembles, and both accept writes. Member ${ownLeader} leads ` +
-    `here, and member ${otherLeader} leads the other one (heard from ${named(rivals)}). ${remedy}`
+    `here, and member ${otherLeader} leads the other one (heard from ${memberListText(rivals)}). ${remedy}`
   )
 }
 
-export function named(ids: readonly number[]): string {
+export function memberListText(ids: readonly number[]): string {
   return `member${ids.length > 1 ? 's' : ''} ${ids.join(', ')}`
 }

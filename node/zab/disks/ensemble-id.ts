@@ -12,7 +12,7 @@
  * Stands for "no ensemble id". Apache members use this value, and so do members that never had a
  * zkcluster leader.
  */
-export const NO_ID = 0n
+export const NO_ENSEMBLE_ID = 0n
 
 const CONFIRMED = 1n
 
@@ -20,29 +20,31 @@ const CONFIRMED = 1n
  * Returns a provisional ensemble id, made from an earlier ensemble id or from a random number. It
  * clears the lowest bit, which marks an id as final.
  */
-export function proposedId(id: bigint): bigint {
+export function proposedEnsembleId(id: bigint): bigint {
   return id & ~CONFIRMED
 }
 
-export function confirmedId(id: bigint): bigint {
-  return id === NO_ID ? NO_ID : id | CONFIRMED
+export function confirmedEnsembleId(id: bigint): bigint {
+  return id === NO_ENSEMBLE_ID ? NO_ENSEMBLE_ID : id | CONFIRMED
 }
 
-export function isConfirmed(id: bigint): boolean {
+export function isConfirmedId(id: bigint): boolean {
   return (id & CONFIRMED) !== 0n
 }
 
 /** Whether both ids are known to belong to the same ensemble. */
 export function isSameEnsemble(a: bigint, b: bigint): boolean {
-  return isConfirmed(a) && isConfirmed(b) && a === b
+  return isConfirmedId(a) && isConfirmedId(b) && a === b
 }
 
 /** Whether the ids are known to belong to different ensembles. */
-export function isForeign(a: bigint, b: bigint): boolean {
-  return isConfirmed(a) && isConfirmed(b) && a !== b
+export function isForeignEnsemble(a: bigint, b: bigint): boolean {
+  return isConfirmedId(a) && isConfirmedId(b) && a !== b
 }
 
 /** Whether both ids are set and differ, whether or not they are final. */
 export function areDifferentIds(a: bigint, b: bigint): boolean {
-  return a !== NO_ID && b !== NO_ID && proposedId(a) !== proposedId(b)
+  return (
+    a !== NO_ENSEMBLE_ID && b !== NO_ENSEMBLE_ID && proposedEnsembleId(a) !== proposedEnsembleId(b)
+  )
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { printMembership } from '../../../lib/wire/config-string.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
-import { Members } from '../members.ts'
+import { MembershipTracker } from '../members.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
 import { OtherVoters } from './other-voters.ts'
@@ -13,7 +13,7 @@ const RECONFIG = makeZxid(2, 7)
 
 function ofFiveVoters(version: Zxid = makeZxid(1, 9)): OtherVoters {
   const config = { ...membership(5, 0), version }
-  return new OtherVoters(new Members(config, config, true))
+  return new OtherVoters(new MembershipTracker(config, config, true))
 }
 
 function naming(voters: number, version: Zxid): Notification {

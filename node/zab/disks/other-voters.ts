@@ -12,14 +12,14 @@
  */
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
-import { hasSameVoters, type Members, parseConfig } from '../members.ts'
+import { hasSameVoters, type MembershipTracker, parseConfig } from '../members.ts'
 import { isQuorum, quorumRule } from '../quorum.ts'
 
 /** The maximum number of members to track. No ensemble has this many. */
 const CLAIMS_MAX = 1024
 
 export class OtherVoters {
-  readonly #members: Members
+  readonly #members: MembershipTracker
   /**
    * The members that report a different set of voters than ours. Each id maps to the configuration
    * version that the member last sent.
@@ -32,7 +32,7 @@ export class OtherVoters {
    */
   readonly #refuted = new Set<bigint>()
 
-  constructor(members: Members) {
+  constructor(members: MembershipTracker) {
     this.#members = members
   }
 

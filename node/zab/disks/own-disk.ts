@@ -4,15 +4,15 @@
  * preconditions assert them.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
-import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
+import type { DiskReport, Lineage, RecoveryDecision } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
-import type { History } from '../history.ts'
+import type { LogHistory } from '../history.ts'
 import type { DurableState, TreeFacts } from '../inputs.ts'
-import { confirmedId, NO_ID } from './ensemble-id.ts'
-import { endingAt } from './terms.ts'
+import { confirmedEnsembleId, NO_ENSEMBLE_ID } from './ensemble-id.ts'
+import { truncateTerms } from './terms.ts'
 
 /** A requirement that the next synchronisation with a leader must use a snapshot. */
-export interface Resync {
+export interface SnapshotRequirement {
   /**
    * If true, the member examines the snapshot first, and installs it only if it turns out to be a
    * later state of the member's own data.
@@ -26,7 +26,7 @@ export interface Resync {
 }
 
 export class OwnDisk {
-  readonly #history: History
+  readonly #history: LogHistory
   readonly #isEmptyTrusted: boolean
   /**
    * The newest epoch that this member has accepted from a leader or proposed as one. It is never
@@ -34,8 +34,8 @@ export class OwnDisk {
    */
   #acceptedEpoch = 0
   #currentEpoch = 0
-  #ensembleId = NO_ID
-  #recovery: Recovery | undefined = undefined
+  #ensembleId = NO_ENSEMBLE_ID
+  #recovery: RecoveryDecision | undefined = undefined
   /**
    * The last zxid that is known to be committed. It can be beyond the end of the log only while
    * `#isIncomplete` is true.
@@ -61,7 +61,7 @@ export class OwnDisk {
    */
   #isLossAccepted = false
   #isRecoverySuspended = false
-  #resync: Resync | undefined = undefined
+  #resync: SnapshotRequirement | undefined = undefined
   #observedEpoch: number | undefined = undefined
   /**
    * The last epoch in which this member fetched a snapshot because its tree differed from the
@@ -70,7 +70,7 @@ export class OwnDisk {
   #repairedEpoch = -1
 
   /** `ZabOptions` explains `isEmptyTrusted`. */
-  constructor(history: History, isEmptyTrusted: boolean) {
+  constructor(history: LogHistory, isEmptyTrusted: boolean) {
     this.#history = history
     this.#isEmptyTrusted = isEmptyTrusted
   }
@@ -88,7 +88,7 @@ export class OwnDisk {
     return this.#ensembleId
   }
 
-  get recovery(): Recovery | undefined {
+  get recovery(): RecoveryDecision | undefined {
     return this.#recovery
   }
 
@@ -113,7 +113,7 @@ export class OwnDisk {
     return this.#committed
   }
 
-  get resync(): Resync | undefined {
+  get resync(): SnapshotRequirement | undefined {
     return this.#resync
   }
 
@@ -132,7 +132,7 @@ export class OwnDisk {
    * transactions, and that every transaction on it may have been committed.
    */
   get hasNoRecord(): boolean {
-    return this.#ensembleId === NO_ID && this.#committed === NO_ZXID
+    return this.#ensembleId === NO_ENSEMBLE_ID && this.#committed === NO_ZXID
   }
 
   /**
@@ -216,7 +216,7 @@ export class OwnDisk {
 
   /** Returns the recent epochs of the history up to `last`, together with its last recovery. */
   lineage(last: Zxid): Lineage {
-    return { terms: endingAt(this.#history.terms, last), recovery: this.#recovery }
+    return { terms: truncateTerms(this.#history.terms, last), recovery: this.#recovery }
   }
 
   /**
@@ -307,7 +307,7 @@ export class OwnDisk {
    * Records that this disk durably has the history of the leader of `epoch`, which may be this
    * member.
    */
-  enter(epoch: number, ensembleId: bigint, recovery: Recovery | undefined): void {
+  enter(epoch: number, ensembleId: bigint, recovery: RecoveryDecision | undefined): void {
     invariant(epoch <= this.#acceptedEpoch, 'an epoch is accepted before it begins')
     const isAnotherHistory = this.#resync !== undefined || ensembleId !== this.#ensembleId
     if (isAnotherHistory || this.#committed > this.#history.last) this.#committed = NO_ZXID
@@ -323,7 +323,7 @@ export class OwnDisk {
    * Records that an administrator has chosen this member's history with a recovery. This method
    * doesn't update the accepted and current epochs. The next call of `load` does that.
    */
-  recover(ensembleId: bigint, recovery: Recovery): void {
+  recover(ensembleId: bigint, recovery: RecoveryDecision): void {
     invariant(recovery.epoch > this.#acceptedEpoch, 'a recovery takes an epoch of its own')
     if (this.#committed > this.#history.last) this.#committed = this.#history.last
     this.#ensembleId = ensembleId
@@ -349,7 +349,7 @@ export class OwnDisk {
    */
   confirmIdentity(): boolean {
     const former = this.#ensembleId
-    this.#ensembleId = confirmedId(former)
+    this.#ensembleId = confirmedEnsembleId(former)
     return this.#ensembleId !== former
   }
 
@@ -369,7 +369,7 @@ export class OwnDisk {
    * local data is saved first, even if a later call omits `setAside`. These requirements last until
    * the data is replaced, or until `endTrial` cancels them.
    */
-  requireSnapshot({ isOnTrial, setAside }: Resync): void {
+  requireSnapshot({ isOnTrial, setAside }: SnapshotRequirement): void {
     this.#resync = { isOnTrial, setAside: this.#resync?.setAside ?? setAside }
   }
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { votersOf } from '../../../lib/wire/config-string.ts'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
-import { parseReport, printReport } from '../../../lib/wire/disk-report.ts'
+import { parseDiskReport, printDiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, type PeerId } from '../../../lib/wire/ids.ts'
 import { SenderState } from '../../../lib/wire/notification.ts'
 import { EPOCH_MAX } from '../epochs.ts'
-import { Members } from '../members.ts'
+import { MembershipTracker } from '../members.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { Peer } from '../peer.ts'
 import { membership } from '../testing/configs.ts'
@@ -14,14 +14,14 @@ import { diskOf, termsOf } from '../testing/disks.ts'
 import { coreOf, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
 import {
+  configWithChosenRoles,
   mustEndSessions,
   planRecovery,
+  type RecoverySituation,
   recoveryRefusal,
-  type Situation,
   stateToken,
-  withRoles,
 } from './recovery.ts'
-import { replaces } from './verdict.ts'
+import { replacesByRecovery } from './verdict.ts'
 
 const CONFIG = membership(3, 1)
 const WALL_MS = Date.UTC(2026, 0, 2)
@@ -29,10 +29,10 @@ const WALL_MS = Date.UTC(2026, 0, 2)
 function plan(
   voters: readonly PeerId[] | undefined,
   isReconfigEnabled: boolean,
-  situation: Partial<Situation> = {},
+  situation: Partial<RecoverySituation> = {},
 ) {
   const heard = [diskOf('1b:9', { ensembleId: 0xcdn, lastWriteMs: WALL_MS + 5 })]
-  const members = new Members(CONFIG, CONFIG, isReconfigEnabled)
+  const members = new MembershipTracker(CONFIG, CONFIG, isReconfigEnabled)
   const order = { voters, wallMs: WALL_MS, id: 2n, sessions: 3 }
   const known = { heard, isLeading: false, isCutOff: false, ...situation }
   return planRecovery({ ...order, ...known }, diskOf('1a:9'), members)
@@ -108,7 +108,10 @@ test('a later leader ends the sessions that the first one left, and no new ones'
 test('the recovery of a member that was cut off replaces no later write', () => {
   const replacesWriteAt = (lastWriteMs: number, isCutOff: boolean): boolean => {
     const chosen = diskOf('1a:9', { recovery: plan([1], false, { isCutOff }).recovery })
-    return replaces(parseReport(printReport(chosen))!, diskOf('1a:20', { lastWriteMs }))
+    return replacesByRecovery(
+      parseDiskReport(printDiskReport(chosen))!,
+      diskOf('1a:20', { lastWriteMs }),
+    )
   }
   assert.ok(replacesWriteAt(WALL_MS, true))
   assert.ok(replacesWriteAt(WALL_MS + 100, false))
@@ -118,7 +121,7 @@ test('the recovery of a member that was cut off replaces no later write', () => 
 test('a recovery does not replace a later one with a lower epoch', () => {
   const { recovery } = plan(undefined, false)
   const later = { ...recovery, epoch: recovery.epoch - 1, timeMs: recovery.timeMs + 1 }
-  assert.ok(!replaces(diskOf('1a:9', { recovery }), diskOf('1a:20', { recovery: later })))
+  assert.ok(!replacesByRecovery(diskOf('1a:9', { recovery }), diskOf('1a:20', { recovery: later })))
 })
 
 test('a member writes a recovery between two roles, and reports it once that is durable', () => {
@@ -192,7 +195,7 @@ test('the token of a decision changes with the data that was shown, but not with
 test('groups and weights end when a recovery changes a role', () => {
   const config = membership(3, 0, 'group.1=1:2:3\nweight.1=0')
   const after = (voters: number[], observers: number[]) =>
-    withRoles(config, { epoch: 20, timeMs: 9, replaced: [], voters, observers })
+    configWithChosenRoles(config, { epoch: 20, timeMs: 9, replaced: [], voters, observers })
   const { groups, weights } = after([1], [2, 3])
   assert.deepEqual([groups, weights.size], [[], 0])
   assert.equal(after([1, 2, 3], []), config)

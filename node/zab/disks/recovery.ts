@@ -2,8 +2,8 @@
  * Plans a recovery, which is an administrator's decision that this member's data is the right
  * history (`zk recover`).
  */
-import { type Membership, memberOf, votersOf } from '../../../lib/wire/config-string.ts'
-import type { DiskReport, Lineage, Recovery } from '../../../lib/wire/disk-report.ts'
+import { findMember, type Membership, votersOf } from '../../../lib/wire/config-string.ts'
+import type { DiskReport, Lineage, RecoveryDecision } from '../../../lib/wire/disk-report.ts'
 import {
   counterOf,
   epochOf,
@@ -15,10 +15,10 @@ import {
   zxid,
 } from '../../../lib/wire/ids.ts'
 import type { RecoveryOrder } from '../inputs.ts'
-import type { Members } from '../members.ts'
-import { giveUpText, named } from './disk-text.ts'
-import { NO_ID, proposedId } from './ensemble-id.ts'
-import type { Disks } from './verdict.ts'
+import type { MembershipTracker } from '../members.ts'
+import { giveUpText, memberListText } from './disk-text.ts'
+import { NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'
+import type { DiskReports } from './verdict.ts'
 
 /**
  * The maximum number of ids in a recovery's list of replaced ensembles. If there are more, the ids
@@ -27,13 +27,13 @@ import type { Disks } from './verdict.ts'
 const REPLACED_MAX = 32
 
 export interface RecoveryPlan {
-  readonly recovery: Recovery
+  readonly recovery: RecoveryDecision
   /** The configuration that applies after the recovery. */
   readonly membership: Membership
 }
 
 /** What the member knew at the moment when it received `zk recover`. */
-export interface Situation {
+export interface RecoverySituation {
   readonly heard: readonly DiskReport[]
   /** True if the member was the leader and had a quorum. */
   readonly isLeading: boolean
@@ -75,10 +75,12 @@ export function mustEndSessions({ recovery, terms }: Lineage): boolean {
  * this member hears of. New writes change it only if the member isn't serving. This member's disk
  * must come first in `disks`.
  */
-export function stateToken(disks: Disks, isServing: boolean): string {
+export function stateToken(disks: DiskReports, isServing: boolean): string {
   const [own] = disks.values()
   const recovered = Math.max(0, ...[...disks.values()].map(({ recovery }) => recovery?.epoch ?? 0))
-  return [hex(own?.ensembleId ?? NO_ID), recovered, isServing ? 'serves' : own?.last].join('.')
+  return [hex(own?.ensembleId ?? NO_ENSEMBLE_ID), recovered, isServing ? 'serves' : own?.last].join(
+    '.',
+  )
 }
 
 /**
@@ -87,8 +89,8 @@ export function stateToken(disks: Disks, isServing: boolean): string {
  */
 export function apacheRefusal(me: PeerId, ids: readonly PeerId[]): string {
   return (
-    `Apache ZooKeeper ignores a recovery, and would keep serving its own data on ${named(ids)}. ` +
-    `To keep the data of member ${me}, stop ${named(ids)} first, and wait ten ticks. ` +
+    `Apache ZooKeeper ignores a recovery, and would keep serving its own data on ${memberListText(ids)}. ` +
+    `To keep the data of member ${me}, stop ${memberListText(ids)} first, and wait ten ticks. ` +
     giveUpText(`member ${me}`)
   )
 }
@@ -99,7 +101,7 @@ export function recoveryRefusal(
   voters: readonly PeerId[] | undefined,
   membership: Membership,
 ): string | undefined {
-  const unknown = voters?.find(id => memberOf(membership, id) === undefined)
+  const unknown = voters?.find(id => findMember(membership, id) === undefined)
   if (unknown !== undefined) {
     return `member ${me} has no server line for ${unknown}: correct the id, or add the line and restart member ${me}`
   }
@@ -110,9 +112,9 @@ export function recoveryRefusal(
 }
 
 export function planRecovery(
-  { heard, isCutOff, isLeading, sessions, voters, wallMs }: RecoveryOrder & Situation,
+  { heard, isCutOff, isLeading, sessions, voters, wallMs }: RecoveryOrder & RecoverySituation,
   own: DiskReport,
-  members: Members,
+  members: MembershipTracker,
 ): RecoveryPlan {
   const disks = [own, ...heard]
   const epochs = disks.map(({ acceptedEpoch }) => acceptedEpoch)
@@ -125,7 +127,9 @@ export function planRecovery(
     ...disks.flatMap(({ lastWriteMs, terms }) => [lastWriteMs, terms.at(-1)?.timeMs ?? 0]),
     ...disks.map(({ recovery }) => recovery?.timeMs ?? 0),
   )
-  const ids = new Set(disks.map(disk => proposedId(disk.ensembleId)).filter(id => id !== NO_ID))
+  const ids = new Set(
+    disks.map(disk => proposedEnsembleId(disk.ensembleId)).filter(id => id !== NO_ENSEMBLE_ID),
+  )
   const replaced = [...new Set([...ids, ...(own.recovery?.replaced ?? [])])].slice(0, REPLACED_MAX)
   const { committed, filed, isReconfigEnabled } = members
   const former = votersOf(committed).map(({ id }) => id)
@@ -146,7 +150,7 @@ export function planRecovery(
     ...(isBlind ? {} : { heard: ids.size }),
   }
   const decided = { epoch, timeMs, replaced, voters: roles, observers: others, scope }
-  const membership = withRoles(isReconfigEnabled ? committed : filed, decided)
+  const membership = configWithChosenRoles(isReconfigEnabled ? committed : filed, decided)
   const isRecorded = !isReconfigEnabled && membership !== filed
   const recovery = isRecorded ? decided : { ...decided, voters: [], observers: [] }
   const version = isReconfigEnabled ? makeZxid(epoch, 0) : filed.version
@@ -158,7 +162,10 @@ export function planRecovery(
  * weights are dropped, because they were meant for the former voters. The configuration is returned
  * unchanged if no role differs, or if zoo.cfg no longer lists any of the recovery's voters.
  */
-export function withRoles(membership: Membership, recovery: Recovery | undefined): Membership {
+export function configWithChosenRoles(
+  membership: Membership,
+  recovery: RecoveryDecision | undefined,
+): Membership {
   if (recovery === undefined) return membership
   const members = membership.members.map(member => {
     if (recovery.voters.includes(member.id)) return { ...member, role: 'participant' as const }

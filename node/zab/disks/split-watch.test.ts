@@ -2,19 +2,19 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NO_ZXID } from '../../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
-import { Core } from '../core.ts'
+import { PeerCore } from '../core.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { membership } from '../testing/configs.ts'
 import { emptyState } from '../testing/state.ts'
-import { SplitWatch } from './split-watch.ts'
+import { SplitBrainWatch } from './split-watch.ts'
 
 const [OURS, FOREIGN] = [0xabn, 0xcdn]
 const OPTIONS = { ...DEFAULT_ZAB_OPTIONS, me: 1, initLimitTicks: 10, syncLimitTicks: 5 }
 
-function watchOf(leader: number): SplitWatch {
+function watchOf(leader: number): SplitBrainWatch {
   const config = membership(3, 1)
-  return new SplitWatch(
-    new Core(OPTIONS, { ...emptyState(1), ensembleId: OURS }, config, config),
+  return new SplitBrainWatch(
+    new PeerCore(OPTIONS, { ...emptyState(1), ensembleId: OURS }, config, config),
     leader,
   )
 }
@@ -25,7 +25,7 @@ function following(leader: bigint, ensembleId: bigint): Notification {
 }
 
 /** Member 2 is a learner, and member 3 gives this answer. Returns the members that were asked. */
-function pass(watch: SplitWatch, ticks: number, answer?: Notification): readonly number[] {
+function pass(watch: SplitBrainWatch, ticks: number, answer?: Notification): readonly number[] {
   const asked = Array.from({ length: 2 * ticks }, () => {
     const ids = watch.onHalfTick([2])
     if (answer !== undefined && ids.includes(3)) watch.hear(3, answer)
@@ -51,7 +51,10 @@ test('a member of this ensemble that lags behind is no split, however long it ta
   const config = membership(3, 1)
   const rivals = [false, true].map(hasOracle => {
     const state = { ...emptyState(1), ensembleId: OURS, acceptedEpoch: 2, currentEpoch: 2 }
-    const watch = new SplitWatch(new Core({ ...OPTIONS, hasOracle }, state, config, config), 1)
+    const watch = new SplitBrainWatch(
+      new PeerCore({ ...OPTIONS, hasOracle }, state, config, config),
+      1,
+    )
     pass(watch, 100, following(4n, OURS))
     return watch.rivals
   })
@@ -85,7 +88,7 @@ test('an observer that a master serves in this epoch may name a former leader', 
   const options = { ...OPTIONS, hasObserverMasters: true }
   const rivals = [1n, 2n].map(peerEpoch => {
     const state = { ...emptyState(1), ensembleId: OURS }
-    const watch = new SplitWatch(new Core(options, state, config, config), 1)
+    const watch = new SplitBrainWatch(new PeerCore(options, state, config, config), 1)
     pass(watch, 20, { ...following(2n, OURS), state: SenderState.observing, peerEpoch })
     return watch.rivals
   })

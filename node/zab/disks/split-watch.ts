@@ -6,9 +6,9 @@
  */
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
-import type { Core } from '../core.ts'
-import { splitText } from './disk-text.ts'
-import { isForeign, isSameEnsemble } from './ensemble-id.ts'
+import type { PeerCore } from '../core.ts'
+import { splitBrainText } from './disk-text.ts'
+import { isForeignEnsemble, isSameEnsemble } from './ensemble-id.ts'
 
 /**
  * These three times are in half ticks:
@@ -32,7 +32,7 @@ const QUESTION = { leader: NO_VOTE, zxid: NO_ZXID, round: 0n, peerEpoch: NO_VOTE
  * leader is. The sender isn't really looking for a leader. Its next notification names its own
  * leader.
  */
-export function isQuestion({ leader, round }: Notification): boolean {
+export function isQuestionVote({ leader, round }: Notification): boolean {
   return leader === QUESTION.leader && round === QUESTION.round
 }
 
@@ -48,8 +48,8 @@ interface Sighting {
   readonly isRival: boolean
 }
 
-export class SplitWatch {
-  readonly #core: Core
+export class SplitBrainWatch {
+  readonly #core: PeerCore
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()
   /**
@@ -60,7 +60,7 @@ export class SplitWatch {
   #halfTicks = 0
   #askedAt = 0
 
-  constructor(core: Core, leader: PeerId) {
+  constructor(core: PeerCore, leader: PeerId) {
     this.#core = core
     this.#leader = leader
   }
@@ -76,7 +76,9 @@ export class SplitWatch {
     if (this.#sightings.size === 0) return undefined
     const { rivals } = this
     const other = this.#sightings.get(rivals[0] ?? -1)?.leader
-    return other === undefined ? undefined : splitText(this.#leader, other, rivals, this.areApache)
+    return other === undefined
+      ? undefined
+      : splitBrainText(this.#leader, other, rivals, this.areApache)
   }
 
   /**
@@ -146,7 +148,7 @@ export class SplitWatch {
    */
   #isSameThroughMaster({ ensembleId, peerEpoch, state }: Notification): boolean {
     const { disk, isObserver, options } = this.#core
-    if (!options.hasObserverMasters || isForeign(ensembleId, disk.ensembleId)) return false
+    if (!options.hasObserverMasters || isForeignEnsemble(ensembleId, disk.ensembleId)) return false
     return (
       (isObserver || state === SenderState.observing) && Number(peerEpoch) === disk.currentEpoch
     )
@@ -167,7 +169,7 @@ export class SplitWatch {
   #isOfOtherHistory(from: PeerId, { ensembleId, peerEpoch }: Notification): boolean {
     const { disk, otherVoters } = this.#core
     return (
-      isForeign(ensembleId, disk.ensembleId) ||
+      isForeignEnsemble(ensembleId, disk.ensembleId) ||
       otherVoters.isIgnored(from) ||
       (disk.recovery !== undefined && peerEpoch < disk.recovery.epoch)
     )

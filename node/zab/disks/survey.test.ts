@@ -4,7 +4,7 @@ import { printMembership } from '../../../lib/wire/config-string.ts'
 import { zxid } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, SenderState } from '../../../lib/wire/notification.ts'
 import { AlarmName } from '../inputs.ts'
-import { Members } from '../members.ts'
+import { MembershipTracker } from '../members.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { Peer } from '../peer.ts'
 import { membership } from '../testing/configs.ts'
@@ -16,7 +16,7 @@ import { DiskSurvey } from './survey.ts'
 const THREE = membership(3, 0)
 
 test('a refused candidate gets another try once a person has chosen its disk', () => {
-  const survey = new DiskSurvey(new Members(THREE, THREE, false))
+  const survey = new DiskSurvey(new MembershipTracker(THREE, THREE, false))
   const disk = diskOf('1a:9')
   const vote = { leader: 3n, zxid: disk.last, round: 1n, peerEpoch: 1n }
   survey.refuse({ ...vote, isEstablished: false, ensembleId: 0n }, true)

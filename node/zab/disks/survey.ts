@@ -2,15 +2,15 @@
  * Holds what this member knows about the disks of the other members, and any question that an
  * administrator has to decide. `verdict.ts` uses this knowledge to decide who may lead.
  */
-import { isAnyHost, type Membership, memberOf } from '../../../lib/wire/config-string.ts'
+import { findMember, isAnyHost, type Membership } from '../../../lib/wire/config-string.ts'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
-import { type Members, parseConfig } from '../members.ts'
-import type { Decision, Vote } from '../vote.ts'
-import { isForeign } from './ensemble-id.ts'
+import { type MembershipTracker, parseConfig } from '../members.ts'
+import type { ElectionResult, Vote } from '../vote.ts'
+import { isForeignEnsemble } from './ensemble-id.ts'
 import { haveCommonTerm } from './terms.ts'
-import { type Disks, replaces } from './verdict.ts'
+import { type DiskReports, replacesByRecovery } from './verdict.ts'
 
 /** The maximum number of members whose reports are kept. No ensemble is this large. */
 const REPORTS_MAX = 1024
@@ -23,7 +23,7 @@ export interface AdminQuestion {
 }
 
 interface Refusal {
-  readonly decision: Decision
+  readonly decision: ElectionResult
   /**
    * True if the leader's history has diverged from this member's, rather than just being shorter.
    */
@@ -31,7 +31,7 @@ interface Refusal {
 }
 
 export class DiskSurvey {
-  readonly #members: Members
+  readonly #members: MembershipTracker
   /**
    * The latest disk report of each member. A report is kept even after its sender has stopped,
    * because the members may have conflicting histories. If the running members forgot what the
@@ -53,11 +53,11 @@ export class DiskSurvey {
   #question: AdminQuestion | undefined = undefined
   #isStarting = true
 
-  constructor(members: Members) {
+  constructor(members: MembershipTracker) {
     this.#members = members
   }
 
-  get reports(): Disks {
+  get reports(): DiskReports {
     return this.#reports
   }
 
@@ -94,7 +94,7 @@ export class DiskSurvey {
    * alone. Version 0.1.0 does the same: it ignores every member with a different ensemble id.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
-    if (!isForeign(ensembleId, own.ensembleId)) return false
+    if (!isForeignEnsemble(ensembleId, own.ensembleId)) return false
     if (disk === undefined) return true
     if (haveCommonTerm(disk.terms, own.terms)) return false
     const theirs = parseConfig(config ?? '')
@@ -126,7 +126,7 @@ export class DiskSurvey {
     }
   }
 
-  refuse(decision: Decision, isDifferent: boolean): void {
+  refuse(decision: ElectionResult, isDifferent: boolean): void {
     this.#refusals.set(Number(decision.leader), { decision, isDifferent })
   }
 
@@ -187,7 +187,7 @@ export class DiskSurvey {
    */
   forgetFollowers(own: DiskReport): void {
     for (const [id, report] of this.#reports) {
-      if (!report.staysOut && !replaces(report, own)) this.#reports.delete(id)
+      if (!report.staysOut && !replacesByRecovery(report, own)) this.#reports.delete(id)
     }
   }
 
@@ -215,7 +215,7 @@ export class DiskSurvey {
  */
 function hasOtherAddresses(theirs: Membership, ours: Membership): boolean {
   return theirs.members.some(({ id, addresses }) => {
-    const known = memberOf(ours, id)?.addresses ?? addresses
+    const known = findMember(ours, id)?.addresses ?? addresses
     return !addresses.some(a =>
       known.some(b => {
         const isSameHost = a.host === b.host || isAnyHost(a.host) || isAnyHost(b.host)

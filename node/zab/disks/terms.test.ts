@@ -1,13 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseReport, printReport } from '../../../lib/wire/disk-report.ts'
+import { parseDiskReport, printDiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
-import { History } from '../history.ts'
+import { LogHistory } from '../history.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
-import { areDifferent, contains, reportFor, withPast } from './terms.ts'
+import {
+  diskReportForPeer,
+  haveConflictingTerms,
+  historyContains,
+  withOlderTerms,
+} from './terms.ts'
 
-function historyOf(...zxids: Zxid[]): History {
-  const history = new History({ count: 1, maxBytes: 0, mostBytes: 64 << 20 }, NO_ZXID)
+function historyOf(...zxids: Zxid[]): LogHistory {
+  const history = new LogHistory({ count: 1, maxBytes: 0, mostBytes: 64 << 20 }, NO_ZXID)
   for (const zxid of zxids)
     history.append({ zxid, bytes: new Uint8Array(32).fill(Number(zxid % 7n)) })
   return history
@@ -27,31 +32,31 @@ test('terms outlive the entries, and follow a truncation', () => {
 test('only the newest terms are kept', () => {
   const { terms } = historyOf(...Array.from({ length: 100 }, (_, i) => makeZxid(i + 1, 1)))
   assert.equal(terms.length, 64)
-  assert.equal(contains(terms, terms, makeZxid(5, 1)), undefined)
-  assert.equal(contains(terms, terms, makeZxid(50, 1)), true)
+  assert.equal(historyContains(terms, terms, makeZxid(5, 1)), undefined)
+  assert.equal(historyContains(terms, terms, makeZxid(50, 1)), true)
 })
 
 test('a record extends the terms only if it is of the same history and reaches them', () => {
   const own = termsOf('3?:9 4d:2')
-  assert.deepEqual(withPast(own, termsOf('1a:5 3c:0')), termsOf('1a:5 3c:9 4d:2'))
-  assert.deepEqual(withPast(own, termsOf('1a:5 2b:0')), own)
-  assert.deepEqual(withPast(own, termsOf('1a:5 3c:9 4x:0')), own)
+  assert.deepEqual(withOlderTerms(own, termsOf('1a:5 3c:0')), termsOf('1a:5 3c:9 4d:2'))
+  assert.deepEqual(withOlderTerms(own, termsOf('1a:5 2b:0')), own)
+  assert.deepEqual(withOlderTerms(own, termsOf('1a:5 3c:9 4x:0')), own)
 })
 
 const TERM = { last: makeZxid(1, 9), timeMs: 5000, checksum: 7 }
 
 test('terms differ by time and header, and never by the checksum of the whole entry', () => {
   const own = [{ ...TERM, headerChecksum: 1 }]
-  assert.ok(!areDifferent(own, [{ ...TERM, checksum: 8 }]))
-  assert.ok(!areDifferent(own, [{ ...TERM, checksum: 8, headerChecksum: 1 }]))
-  assert.ok(areDifferent(own, [{ ...TERM, timeMs: 5001 }]))
-  assert.ok(areDifferent(own, [{ ...TERM, headerChecksum: 2 }]))
+  assert.ok(!haveConflictingTerms(own, [{ ...TERM, checksum: 8 }]))
+  assert.ok(!haveConflictingTerms(own, [{ ...TERM, checksum: 8, headerChecksum: 1 }]))
+  assert.ok(haveConflictingTerms(own, [{ ...TERM, timeMs: 5001 }]))
+  assert.ok(haveConflictingTerms(own, [{ ...TERM, headerChecksum: 2 }]))
 })
 
 test('an older member is sent a different checksum only for a term that really differs', () => {
   const own = diskOf('', { terms: [TERM] })
   const sentTo = (...terms: (typeof TERM)[]) =>
-    reportFor(own, diskOf('', { terms })).terms[0]?.checksum
+    diskReportForPeer(own, diskOf('', { terms })).terms[0]?.checksum
   assert.equal(sentTo({ ...TERM, checksum: 8 }), 8)
   assert.equal(sentTo({ ...TERM, checksum: 8, timeMs: 5001 }), 7)
   assert.equal(sentTo(), 0)
@@ -63,8 +68,8 @@ test('header checksums travel in a report, except after a recovery in an older f
   const scope = { cutOffAt: NO_ZXID, closings: 0, heard: 0 }
   for (const recovery of [undefined, { ...older, scope }]) {
     const report = diskOf('', { terms, recovery })
-    assert.deepEqual(parseReport(printReport(report)), report)
+    assert.deepEqual(parseDiskReport(printDiskReport(report)), report)
   }
-  const read = parseReport(printReport(diskOf('', { terms, recovery: older })))
+  const read = parseDiskReport(printDiskReport(diskOf('', { terms, recovery: older })))
   assert.deepEqual([read?.recovery, read?.terms[0]], [older, TERM])
 })

@@ -7,8 +7,8 @@
 import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
-import { checksumOf, headerOf } from '../../../lib/wire/records/txn-identity.ts'
-import type { Entry } from '../inputs.ts'
+import { txnChecksumOf, txnHeaderOf } from '../../../lib/wire/records/txn-identity.ts'
+import type { TxnEntry } from '../inputs.ts'
 
 /**
  * The maximum number of terms that a member remembers, at one term per epoch. Older terms are
@@ -20,7 +20,7 @@ const TIME_OFFSET = 20
 
 export type Terms = readonly Term[]
 
-export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
+export function termOfZxid(terms: Terms, zxid: Zxid): Term | undefined {
   return terms.find(({ last }) => epochOf(last) === epochOf(zxid))
 }
 
@@ -29,8 +29,8 @@ export function termOf(terms: Terms, zxid: Zxid): Term | undefined {
  * If there is no term for the epoch of `last`, nothing is known about the earlier history. The
  * result is then a single placeholder term for that epoch.
  */
-export function endingAt(terms: Terms, last: Zxid): Terms {
-  const term = termOf(terms, last)
+export function truncateTerms(terms: Terms, last: Zxid): Terms {
+  const term = termOfZxid(terms, last)
   if (term === undefined) return last < 0n ? [] : [{ last, timeMs: 0, checksum: 0 }]
   return [...terms.slice(0, terms.indexOf(term)), { ...term, last }]
 }
@@ -39,15 +39,17 @@ export function endingAt(terms: Terms, last: Zxid): Terms {
  * Returns `terms` with a new term added. `first` is the new term's first log entry, and `previous`
  * is the zxid before that entry.
  */
-export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
-  const before = endingAt(terms, previous).filter(({ last }) => epochOf(last) < epochOf(first.zxid))
+export function withNewTerm(terms: Terms, previous: Zxid, first: TxnEntry): Terms {
+  const before = truncateTerms(terms, previous).filter(
+    ({ last }) => epochOf(last) < epochOf(first.zxid),
+  )
   const time = new Reader(first.bytes.subarray(TIME_OFFSET))
   const timeMs = time.remaining < 8 ? 0 : time.longAsNumber()
   const term = {
     last: first.zxid,
     timeMs,
-    checksum: checksumOf(first.bytes),
-    headerChecksum: checksumOf(headerOf(first.bytes)),
+    checksum: txnChecksumOf(first.bytes),
+    headerChecksum: txnChecksumOf(txnHeaderOf(first.bytes)),
   }
   return [...before, term].slice(-TERMS_MAX)
 }
@@ -57,11 +59,11 @@ export function withTerm(terms: Terms, previous: Zxid, first: Entry): Terms {
  * should describe the same history, and comes from the file `lineage` or from a leader. If it
  * contradicts `own`, or lacks the epoch in which `own` begins, `own` is returned unchanged.
  */
-export function withPast(own: Terms, record: Terms): Terms {
+export function withOlderTerms(own: Terms, record: Terms): Terms {
   const [first, ...rest] = own
-  if (first === undefined || termOf(record, first.last) === undefined) return own
-  if (areDifferent(own, record)) return own
-  const past = endingAt(record, first.last)
+  if (first === undefined || termOfZxid(record, first.last) === undefined) return own
+  if (haveConflictingTerms(own, record)) return own
+  const past = truncateTerms(record, first.last)
   return [...past.slice(0, -1), first.timeMs === 0 ? past.at(-1)! : first, ...rest].slice(
     -TERMS_MAX,
   )
@@ -71,12 +73,12 @@ export function withPast(own: Terms, record: Terms): Terms {
  * Whether two histories began the same epoch with different transactions, which can't happen within
  * one ensemble.
  */
-export function areDifferent(a: Terms, b: Terms): boolean {
-  return a.some(term => isSameTerm(term, termOf(b, term.last)) === false)
+export function haveConflictingTerms(a: Terms, b: Terms): boolean {
+  return a.some(term => isSameTerm(term, termOfZxid(b, term.last)) === false)
 }
 
 export function haveCommonTerm(a: Terms, b: Terms): boolean {
-  return a.some(term => isSameTerm(term, termOf(b, term.last)) === true)
+  return a.some(term => isSameTerm(term, termOfZxid(b, term.last)) === true)
 }
 
 /**
@@ -84,13 +86,13 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
  * search, and `source` describes the history that the transaction comes from. Returns undefined if
  * the terms don't hold enough information.
  */
-export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
+export function historyContains(terms: Terms, source: Terms, zxid: Zxid): boolean | undefined {
   if (zxid <= 0n) return true
   // A zxid whose counter is 0 isn't a transaction, so we can't look it up. Apache reports such a
   // zxid when an epoch has begun but has no transactions yet.
   if (counterOf(zxid) === 0) return undefined
-  const term = termOf(terms, zxid)
-  if (term !== undefined) return zxid <= term.last && isSameTerm(term, termOf(source, zxid))
+  const term = termOfZxid(terms, zxid)
+  if (term !== undefined) return zxid <= term.last && isSameTerm(term, termOfZxid(source, zxid))
   const [oldest] = terms
   return oldest !== undefined && zxid < oldest.last ? undefined : false
 }
@@ -102,9 +104,9 @@ export function contains(terms: Terms, source: Terms, zxid: Zxid): boolean | und
  * the same term, it is sent with the recipient's checksum. A term that the recipient hasn't
  * reported is sent without a checksum.
  */
-export function reportFor(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
+export function diskReportForPeer(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
   const terms = own.terms.map(term => {
-    const other = termOf(theirs?.terms ?? [], term.last)
+    const other = termOfZxid(theirs?.terms ?? [], term.last)
     const isSame = isSameTerm(term, other)
     if (isSame === false) return term
     return { ...term, checksum: isSame === true ? other!.checksum : 0 }

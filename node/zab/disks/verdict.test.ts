@@ -5,7 +5,7 @@ import { counterOf, makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
 import { quorumRule } from '../quorum.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf } from '../testing/disks.ts'
-import { acknowledgedOf, judgeDisks, judgeRecovery, replaces } from './verdict.ts'
+import { acknowledgedZxidOf, judgeDisks, judgeRecovery, replacesByRecovery } from './verdict.ts'
 
 const OTHER = { ensembleId: 0xcdn }
 const SESSIONS = { znodes: 0, lastWrite: NO_ZXID }
@@ -134,7 +134,10 @@ const RECOVERIES = [
 for (const [row, [finding, isReplaced, disk, scope]] of RECOVERIES.entries()) {
   test(`recovery ${row}: ${finding}`, () => {
     const chosen = diskOf('1a:5', { ...OTHER, recovery: { ...RECOVERY, ...scope } })
-    assert.deepEqual([judgeRecovery(chosen, disk), replaces(chosen, disk)], [finding, isReplaced])
+    assert.deepEqual(
+      [judgeRecovery(chosen, disk), replacesByRecovery(chosen, disk)],
+      [finding, isReplaced],
+    )
   })
 }
 
@@ -142,7 +145,7 @@ test('towards another history or identity, even the uncommitted end of a log cou
   const own = diskOf('1a:9', { committed: makeZxid(1, 5) })
   const others = [diskOf('1a:5'), diskOf('1b:5'), diskOf('1a:5', { ensembleId: 7n })]
   assert.deepEqual(
-    others.map(other => counterOf(acknowledgedOf(own, other))),
+    others.map(other => counterOf(acknowledgedZxidOf(own, other))),
     [5, 9, 9],
   )
 })

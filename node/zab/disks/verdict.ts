@@ -10,8 +10,8 @@
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { isQuorumOfAll, type QuorumRule } from '../quorum.ts'
-import { isForeign, NO_ID, proposedId } from './ensemble-id.ts'
-import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
+import { isForeignEnsemble, NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'
+import { haveCommonTerm, haveConflictingTerms, historyContains, termOfZxid } from './terms.ts'
 
 /**
  * The time that the news of a `zk recover` may need to reach the other members. Members that are
@@ -19,9 +19,9 @@ import { areDifferent, contains, haveCommonTerm, termOf } from './terms.ts'
  */
 const NOTICE_MS = 10_000
 
-export type Disks = ReadonlyMap<PeerId, DiskReport>
+export type DiskReports = ReadonlyMap<PeerId, DiskReport>
 
-export interface Verdict {
+export interface DiskVerdict {
   /** Members that must not lead. */
   readonly unfit: ReadonlySet<PeerId>
   /**
@@ -35,15 +35,19 @@ export interface Verdict {
  * Decides from the disk reports which members must not lead, and which are in conflict. `disks`
  * must include the report of `me`.
  */
-export function judgeDisks(disks: Disks, me: PeerId, rules: readonly QuorumRule[]): Verdict {
+export function judgeDisks(
+  disks: DiskReports,
+  me: PeerId,
+  rules: readonly QuorumRule[],
+): DiskVerdict {
   const all = [...disks.values()]
-  const valid = [...disks].filter(([, disk]) => !all.some(other => replaces(other, disk)))
+  const valid = [...disks].filter(([, disk]) => !all.some(other => replacesByRecovery(other, disk)))
   const unfit = new Set([...disks.keys()].filter(id => !valid.some(([each]) => each === id)))
   const inConflict = new Set<PeerId>()
   const lacks = ([id, disk]: [PeerId, DiskReport], [otherId, other]: [PeerId, DiskReport]) =>
     disk.differsFrom.includes(otherId) ||
     other.differsFrom.includes(id) ||
-    lacksAcknowledged(disk, other) ||
+    lacksAcknowledgedWrites(disk, other) ||
     lacksWriteOfQuorum(disk, other, disks, rules)
   const own = valid.find(([id]) => id === me)
   // A member with a conflicting history may have refused to join a leader, and a quorum may have
@@ -81,7 +85,7 @@ export type RecoveryFinding =
  * Checks whether an administrator has decided, with `zk recover`, that the history of `chosen`
  * replaces that of `disk`.
  */
-export function replaces(chosen: DiskReport, disk: DiskReport): boolean {
+export function replacesByRecovery(chosen: DiskReport, disk: DiskReport): boolean {
   const finding = judgeRecovery(chosen, disk)
   return finding === 'covered by the decision' || finding === 'disk has no znodes'
 }
@@ -109,10 +113,10 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
   if (wasCutOff && !disk.isStarting && disk.lastWrite > cutOffAt) {
     return 'served writes while the chosen member was cut off'
   }
-  const id = proposedId(disk.ensembleId)
-  const isAmong = (ids: readonly bigint[]): boolean => id === NO_ID || ids.includes(id)
+  const id = proposedEnsembleId(disk.ensembleId)
+  const isAmong = (ids: readonly bigint[]): boolean => id === NO_ENSEMBLE_ID || ids.includes(id)
   const isUnheard = heard !== undefined && !isAmong(recovery.replaced.slice(0, heard))
-  if (isUnheard && !disk.isStarting && lacksAcknowledged(chosen, disk)) {
+  if (isUnheard && !disk.isStarting && lacksAcknowledgedWrites(chosen, disk)) {
     return 'served writes that the chosen member has not heard of'
   }
   if (!isAmong(recovery.replaced) && !haveCommonTerm(chosen.terms, disk.terms)) {
@@ -124,7 +128,7 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
   // later than they were, the recovery may not apply, and an administrator has to decide again. If
   // they seem earlier, writes made after the decision may be replaced, but the member first moves
   // its data to another folder.
-  const termMs = termOf(disk.terms, disk.lastWrite)?.timeMs ?? 0
+  const termMs = termOfZxid(disk.terms, disk.lastWrite)?.timeMs ?? 0
   if (termMs > recovery.timeMs) return 'term began after the decision'
   const noticeMs = wasCutOff ? 0 : NOTICE_MS
   if (disk.lastWriteMs > recovery.timeMs + noticeMs) return 'written after the decision'
@@ -133,11 +137,11 @@ export function judgeRecovery(chosen: DiskReport, disk: DiskReport): RecoveryFin
 
 /**
  * Checks whether `disk` is known to lack an acknowledged znode change that the disk `other` has.
- * `acknowledgedOf` decides which changes count as acknowledged.
+ * `acknowledgedZxidOf` decides which changes count as acknowledged.
  */
-export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean {
-  const zxid = acknowledgedOf(other, disk)
-  const isThere = contains(disk.terms, other.terms, zxid)
+export function lacksAcknowledgedWrites(disk: DiskReport, other: DiskReport): boolean {
+  const zxid = acknowledgedZxidOf(other, disk)
+  const isThere = historyContains(disk.terms, other.terms, zxid)
   return isThere === undefined ? disk.lastWrite === 0n && zxid === other.lastWrite : !isThere
 }
 
@@ -149,13 +153,13 @@ export function lacksAcknowledged(disk: DiskReport, other: DiskReport): boolean 
  * every change on `disk` counts, even one that isn't known to be committed. We can't safely drop
  * such a change, because only a leader of its own ensemble could prove that it was never committed.
  */
-export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
+export function acknowledgedZxidOf(disk: DiskReport, towards: DiskReport): Zxid {
   const { committed, ensembleId, lastWrite, terms, znodes } = disk
   if (znodes === 0) return NO_ZXID
   const isOtherEnsemble =
-    isForeign(ensembleId, towards.ensembleId) || areDifferent(terms, towards.terms)
+    isForeignEnsemble(ensembleId, towards.ensembleId) || haveConflictingTerms(terms, towards.terms)
   if (isOtherEnsemble || lastWrite < committed) return lastWrite
-  if (contains(terms, terms, committed) !== false) return committed
+  if (historyContains(terms, terms, committed) !== false) return committed
   // The transaction `committed` isn't in the disk's history any more, because a snapshot has
   // replaced that history. Fall back to the end of the last epoch that the disk has before
   // `committed`.
@@ -170,14 +174,14 @@ export function acknowledgedOf(disk: DiskReport, towards: DiskReport): Zxid {
 function lacksWriteOfQuorum(
   disk: DiskReport,
   { lastWrite, terms, znodes }: DiskReport,
-  disks: Disks,
+  disks: DiskReports,
   rules: readonly QuorumRule[],
 ): boolean {
   if (znodes === 0 || epochOf(disk.last) <= epochOf(lastWrite)) return false
-  if (contains(disk.terms, terms, lastWrite) !== false) return false
+  if (historyContains(disk.terms, terms, lastWrite) !== false) return false
   return isQuorumOfAll(rules, id => {
     const holder = disks.get(id)
-    if (holder === undefined || termOf(holder.terms, lastWrite) === undefined) return false
-    return contains(holder.terms, terms, lastWrite) !== false
+    if (holder === undefined || termOfZxid(holder.terms, lastWrite) === undefined) return false
+    return historyContains(holder.terms, terms, lastWrite) !== false
   })
 }

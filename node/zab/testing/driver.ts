@@ -8,12 +8,12 @@ import { SenderState } from '../../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import {
   encodeLearnerInfo,
-  Feature,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  ProtocolFeature,
   packetName,
 } from '../../../lib/wire/records/quorum.ts'
-import { Core, packet } from '../core.ts'
+import { PeerCore, quorumPacket } from '../core.ts'
 import type { Effect } from '../effects.ts'
 import type { DurableState, LinkId, RoleInput } from '../inputs.ts'
 import { AlarmName } from '../inputs.ts'
@@ -25,20 +25,25 @@ import { emptyState } from './state.ts'
 export const TXN: Uint8Array = new Uint8Array(32)
 
 /**
- * Returns the `Core` of member 1, whose log holds the transactions 1:1 and 1:2 (epoch:counter). A
- * tick is one second, initLimit is 10 and syncLimit is 5.
+ * Returns the `PeerCore` of member 1, whose log holds the transactions 1:1 and 1:2 (epoch:counter).
+ * A tick is one second, initLimit is 10 and syncLimit is 5.
  */
 export function coreOf(
   options: Partial<ZabOptions> = {},
   config: Membership = membership(3, 1),
   state: Partial<DurableState> = {},
-): Core {
+): PeerCore {
   const entries = [1, 2].map(n => ({ zxid: makeZxid(1, n), bytes: TXN }))
   const last = makeZxid(1, 2)
   const log = { lastLogged: last, delivered: last, recent: { base: NO_ZXID, entries } }
   const disk = { ...emptyState(1), ...log, committed: makeZxid(1, 1), ...state }
-  const all = { ...DEFAULT_ZAB_OPTIONS, me: 1, tickTimeMs: 1000, features: Feature.handOver }
-  return new Core({ ...all, ...options }, disk, config, config)
+  const all = {
+    ...DEFAULT_ZAB_OPTIONS,
+    me: 1,
+    tickTimeMs: 1000,
+    features: ProtocolFeature.handOver,
+  }
+  return new PeerCore({ ...all, ...options }, disk, config, config)
 }
 
 export function infoOf(
@@ -49,18 +54,18 @@ export function infoOf(
     serverId: BigInt(id),
     protocolVersion: LEARNER_PROTOCOL_VERSION,
     configVersion: 0n,
-    features: Feature.handOver,
+    features: ProtocolFeature.handOver,
     ensembleId: 0n,
     ...rest,
   })
 }
 
 export class Driver<R extends { on(input: RoleInput): void }> {
-  readonly core: Core
+  readonly core: PeerCore
   readonly role: R
   readonly #effects: Effect[] = []
 
-  constructor(core: Core, role: R) {
+  constructor(core: PeerCore, role: R) {
     this.core = core
     this.role = role
   }
@@ -86,7 +91,7 @@ export class Driver<R extends { on(input: RoleInput): void }> {
   }
 
   from(link: LinkId, type: keyof typeof PacketType, at?: Zxid, data?: Uint8Array): string {
-    return this.on({ on: 'packets', link, packets: [packet(PacketType[type], at, data)] })
+    return this.on({ on: 'packets', link, packets: [quorumPacket(PacketType[type], at, data)] })
   }
 
   alarm(name: AlarmName): string {

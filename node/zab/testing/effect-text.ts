@@ -5,7 +5,7 @@ import { unreachable } from '../../../lib/base/invariant.ts'
 import { hex, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import { packetName } from '../../../lib/wire/records/quorum.ts'
-import type { Effect, Step } from '../effects.ts'
+import type { DiskStep, Effect } from '../effects.ts'
 import type { LinkId } from '../inputs.ts'
 
 export type DiskJob = Extract<Effect, { do: 'append' | 'persist' | 'settle' }>
@@ -31,7 +31,7 @@ export function jobText(job: DiskJob, links: ReadonlyMap<LinkId, PeerId>): strin
   return `persists ${[steps === '' ? 'nothing' : steps, ...sends].join(', then ')}`
 }
 
-function stepText(step: Step): string {
+function stepText(step: DiskStep): string {
   switch (step.step) {
     case 'append':
       return `append ${step.entries.map(entry => hex(entry.zxid)).join(' ')}`

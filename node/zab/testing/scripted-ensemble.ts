@@ -24,9 +24,9 @@ import {
 import type { Notification } from '../../../lib/wire/notification.ts'
 import { PacketType, packetName, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
-import { packet } from '../core.ts'
-import type { Effect, Step } from '../effects.ts'
-import type { AlarmName, Entry, Input, LinkId } from '../inputs.ts'
+import { quorumPacket } from '../core.ts'
+import type { DiskStep, Effect } from '../effects.ts'
+import type { AlarmName, LinkId, PeerInput, TxnEntry } from '../inputs.ts'
 import { Peer } from '../peer.ts'
 import { membership, reconfigTxn } from './configs.ts'
 import { type DiskJob, effectText, jobText, voteText } from './effect-text.ts'
@@ -180,7 +180,7 @@ export class ScriptedEnsemble {
   }
 
   #start(member: Member): void {
-    const entries: Entry[] = []
+    const entries: TxnEntry[] = []
     const epoch = epochOf(member.lastLogged)
     const count = member.lastLogged > 0n ? counterOf(member.lastLogged) : 0
     for (let i = 1; i <= count; i++) {
@@ -259,7 +259,7 @@ export class ScriptedEnsemble {
         for (const entry of job.entries) {
           member.lastLogged = entry.zxid
           if (job.ackTo === undefined || (job.isRun && jobs[at + 1]?.do === 'append')) continue
-          this.#send(member, job.ackTo, packet(PacketType.ack, entry.zxid))
+          this.#send(member, job.ackTo, quorumPacket(PacketType.ack, entry.zxid))
         }
         this.#input(member, { on: 'durable', upTo: member.lastLogged, isQuick: true })
       } else {
@@ -275,7 +275,7 @@ export class ScriptedEnsemble {
     this.#input(member, { on: 'diskFailed', reason: 'no space left' })
   }
 
-  #state(member: Member): Extract<Input, { on: 'settled' }>['state'] {
+  #state(member: Member): Extract<PeerInput, { on: 'settled' }>['state'] {
     const { lastLogged, delivered, acceptedEpoch, currentEpoch } = member
     const isAhead = delivered > lastLogged
     if (isAhead) member.delivered = lastLogged
@@ -289,7 +289,7 @@ export class ScriptedEnsemble {
     }
   }
 
-  #step(member: Member, step: Step): void {
+  #step(member: Member, step: DiskStep): void {
     switch (step.step) {
       case 'append':
         member.lastLogged = step.entries.at(-1)?.zxid ?? member.lastLogged
@@ -409,7 +409,7 @@ export class ScriptedEnsemble {
     )
   }
 
-  #input(member: Member, input: Input): void {
+  #input(member: Member, input: PeerInput): void {
     if (member.peer === undefined) return
     for (const effect of member.peer.step(input)) {
       if (effect.do !== 'count' && effect.do !== 'acked') this.#execute(member, effect)
@@ -476,7 +476,11 @@ export class ScriptedEnsemble {
         member.question = effect.token
         return
       case 'answerPing':
-        this.#send(member, effect.link, packet(PacketType.ping, effect.zxid, new Uint8Array(0)))
+        this.#send(
+          member,
+          effect.link,
+          quorumPacket(PacketType.ping, effect.zxid, new Uint8Array(0)),
+        )
         return
       case 'deliver':
       case 'deliverEarly':

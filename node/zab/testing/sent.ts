@@ -1,10 +1,10 @@
 import { counterOf } from '../../../lib/wire/ids.ts'
 import { packetName } from '../../../lib/wire/records/quorum.ts'
-import type { Core } from '../core.ts'
+import type { PeerCore } from '../core.ts'
 import type { LinkId } from '../inputs.ts'
 
 /** Returns the packets that a member sends to `link` during `act`, in the form `COMMIT 3`. */
-export function sentDuring(core: Core, link: LinkId, act: () => void): string[] {
+export function sentDuring(core: PeerCore, link: LinkId, act: () => void): string[] {
   const effects = core.beginStep()
   act()
   return effects.flatMap(effect => {

@@ -11,7 +11,7 @@ import { formatTime } from '../../api/time.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { OLD_PASSWORD } from '../../migration/testing/old-ensemble.ts'
 import type { TestOldWorkload } from '../../migration/testing/old-workload.ts'
-import { quorumOf } from '../../plan/gate.ts'
+import { quorumSize } from '../../plan/gate.ts'
 import { type Mutable, mergePatch } from './kube.ts'
 import { operandsOf, optionOf, parseShell, type ShellCommand } from './shell.ts'
 import type { TestWorld } from './world.ts'
@@ -89,7 +89,7 @@ export class Administrator {
       .toSorted((a, b) => Number(b.version - a.version))
     const voters = newest === undefined ? [] : votersOf(newest)
     const present = voters.filter(({ id }) => running.some(each => each.id === id))
-    if (present.length < quorumOf(voters.length)) {
+    if (present.length < quorumSize(voters.length)) {
       this.#fail(`the quorum is lost: ${present.length} of ${voters.length} voters run`)
     }
   }

@@ -4,10 +4,10 @@
  * equality.
  */
 import type { Random } from '../../../lib/base/ports.ts'
-import { errorOf, type KubeAnswer, KubeError } from '../../../lib/kubernetes/errors.ts'
+import { type KubeAnswer, KubeError, kubeErrorOf } from '../../../lib/kubernetes/errors.ts'
 import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
-import { canonical, contentHash } from '../../api/manifest.ts'
+import { canonicalJson, contentHash } from '../../api/manifest.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import type {
@@ -166,15 +166,15 @@ export class TestKube implements KubeApi {
   async patch(key: ObjectKey, patch: JsonObject, only: Precondition): Promise<void> {
     this.#call('before', `patch ${key.kind}/${key.name}`)
     const found = this.#find(key)
-    if (found.metadata.uid !== only.uid) throw errorOf(otherUid(found, only.uid))
+    if (found.metadata.uid !== only.uid) throw kubeErrorOf(otherUid(found, only.uid))
     this.#check(found, only)
     this.#admit(found, patch)
     const isClaim = key.kind === 'PersistentVolumeClaim'
     const admitted = isClaim ? this.volumes.admit(found, patch) : patch
-    const before = canonical(found.spec)
+    const before = canonicalJson(found.spec)
     if (objectAt(patch, 'spec')['replicas'] !== undefined) this.#ownReplicas.delete(only.uid)
     mergePatch(found, admitted)
-    if (canonical(found.spec) !== before) this.#bump(found)
+    if (canonicalJson(found.spec) !== before) this.#bump(found)
     this.#touch(found)
     this.#call('after', `patch ${key.kind}`)
   }
@@ -227,7 +227,7 @@ export class TestKube implements KubeApi {
     const { labels = {} } = set.metadata
     const metadata = { ...found.metadata, labels: structured(labels) }
     this.#admit({ ...found, metadata, spec: { ...found.spec, template } }, {})
-    if (canonical(template) !== canonical(found.spec?.['template'])) this.#bump(found)
+    if (canonicalJson(template) !== canonicalJson(found.spec?.['template'])) this.#bump(found)
     found.metadata.labels = metadata.labels
     found.spec = { ...found.spec, template }
     this.#touch(found)
@@ -235,7 +235,7 @@ export class TestKube implements KubeApi {
   }
 
   async evict(key: ObjectKey, only: Precondition): Promise<void> {
-    if (this.evictionError !== undefined) throw errorOf(this.evictionError)
+    if (this.evictionError !== undefined) throw kubeErrorOf(this.evictionError)
     const pod = this.#find(key)
     const set = this.find('StatefulSet', pod.metadata.ownerReferences?.[0]?.name ?? '')
     const budget = this.find('PodDisruptionBudget', set?.metadata.name ?? '')
@@ -244,7 +244,7 @@ export class TestKube implements KubeApi {
       const allowed = numberAt(budget, 'spec', 'maxUnavailable') ?? 0
       const needed = (numberAt(set, 'spec', 'replicas') ?? 1) - allowed
       if (healthy - Number(isHealthy(pod)) < needed)
-        throw errorOf(noBudget(budget, needed, healthy))
+        throw kubeErrorOf(noBudget(budget, needed, healthy))
     }
     await this.remove(key, only)
   }
@@ -382,13 +382,13 @@ export class TestKube implements KubeApi {
    */
   #isTried({ metadata, spec }: Mutable): boolean {
     const known = this.#tries.get(metadata.uid)
-    const isSame = known?.of === canonical({ spec, annotations: metadata.annotations })
+    const isSame = known?.of === canonicalJson({ spec, annotations: metadata.annotations })
     return !isSame || this.nowMs >= known.nextMs
   }
 
   #refused({ metadata, spec }: Mutable): void {
     const pauseMs = Math.min(2 * (this.#tries.get(metadata.uid)?.pauseMs ?? 1000), 1_000_000)
-    const of = canonical({ spec, annotations: metadata.annotations })
+    const of = canonicalJson({ spec, annotations: metadata.annotations })
     this.#tries.set(metadata.uid, { of, pauseMs, nextMs: this.nowMs + pauseMs })
   }
 
@@ -528,7 +528,7 @@ export class TestKube implements KubeApi {
   // --- inside ---
 
   #merge(found: Mutable, manifest: Manifest): void {
-    const before = canonical(found.spec)
+    const before = canonicalJson(found.spec)
     if (manifest.kind === 'StatefulSet') {
       checkImmutable(found, manifest)
       checkVariables(found, manifest)
@@ -545,7 +545,7 @@ export class TestKube implements KubeApi {
     if (owners.length > 0) metadata.ownerReferences = owners
     metadata.labels = { ...metadata.labels, ...manifest.metadata.labels }
     metadata.annotations = { ...metadata.annotations, ...manifest.metadata.annotations }
-    if (canonical(found.spec) !== before) this.#bump(found)
+    if (canonicalJson(found.spec) !== before) this.#bump(found)
     this.#touch(found)
   }
 
@@ -664,7 +664,7 @@ function mergeOwners(
 function checkImmutable(found: Mutable, manifest: Manifest): void {
   for (const field of ['volumeClaimTemplates', 'selector', 'serviceName', 'podManagementPolicy']) {
     const now = objectAt(manifest, 'spec')[field]
-    if (canonical(found.spec?.[field]) !== canonical(now)) {
+    if (canonicalJson(found.spec?.[field]) !== canonicalJson(now)) {
       throw new KubeError('Invalid', `spec.${field} of ${found.metadata.name} cannot be changed`)
     }
   }

@@ -5,9 +5,9 @@
  */
 import { KINDS } from '../../api/kinds.ts'
 import { listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
-import { matchesNode, selects } from '../../api/selectors.ts'
+import { matchesNode, selectorMatches } from '../../api/selectors.ts'
 import { ZONE_LABEL } from '../../desired/labels.ts'
-import { isClosing, isDown } from '../../observe/closing.ts'
+import { isNodeClosing, isNodeDown } from '../../observe/closing.ts'
 import { readFootprint } from '../../observe/footprint.ts'
 import type { Mutable, TestKube } from './kube.ts'
 
@@ -168,8 +168,8 @@ export class TestNodes {
    */
   #obstacle(pod: Mutable, node: Mutable, others: readonly Mutable[]): string | undefined {
     const { metadata } = node
-    if (isClosing(node)) return 'node(s) were unschedulable'
-    if (isDown(node)) return 'node(s) had untolerated taint {node.kubernetes.io/unreachable: }'
+    if (isNodeClosing(node)) return 'node(s) were unschedulable'
+    if (isNodeDown(node)) return 'node(s) had untolerated taint {node.kubernetes.io/unreachable: }'
     if (listAt(node, 'spec', 'taints').length > 0)
       return 'node(s) had untolerated taint {reserved: }'
     const affinity = objectAt(pod, 'spec', 'affinity')
@@ -185,7 +185,7 @@ export class TestNodes {
     if (!canMount) return "node(s) didn't match PersistentVolume's node affinity"
     if (this.#skews(pod, node)) return "node(s) didn't match pod topology spread constraints"
     const isRepelled = listAt(affinity, 'podAntiAffinity', REQUIRED).some(term =>
-      others.some(each => selects(objectAt(term, 'labelSelector'), each.metadata.labels)),
+      others.some(each => selectorMatches(objectAt(term, 'labelSelector'), each.metadata.labels)),
     )
     return isRepelled ? "node(s) didn't match pod anti-affinity rules" : undefined
   }
@@ -201,7 +201,8 @@ export class TestNodes {
         nodes
           .filter(each => domainOf(each) === domainOf(one))
           .flatMap(each => this.podsOn(each.metadata.name))
-          .filter(each => selects(objectAt(rule, 'labelSelector'), each.metadata.labels)).length
+          .filter(each => selectorMatches(objectAt(rule, 'labelSelector'), each.metadata.labels))
+          .length
       const skew = countBeside(node) + 1 - Math.min(...nodes.map(countBeside))
       return skew > (numberAt(rule, 'maxSkew') ?? 1)
     })

@@ -21,7 +21,7 @@ import { TestOldEnsemble } from '../../migration/testing/old-ensemble.ts'
 import { readMemberTls } from '../../observe/tls.ts'
 import type { Plan } from '../../plan/plan.ts'
 import type { Certificate } from '../../ports/pki.ts'
-import type { Result } from '../queue.ts'
+import type { ReconcileResult } from '../queue.ts'
 import { type Controller, reconcile } from '../reconcile.ts'
 import { type Disk, emptyDisk, TestEnsemble } from './ensemble.ts'
 import { type Mutable, TestKube } from './kube.ts'
@@ -152,7 +152,7 @@ export class TestWorld {
   }
 
   /** Runs one reconciliation. Undefined if the operator crashed, which the tests expect. */
-  async reconcile(): Promise<Result | undefined> {
+  async reconcile(): Promise<ReconcileResult | undefined> {
     try {
       this.#watches?.run()
       const cache = this.#watches?.cache

@@ -5,7 +5,7 @@ import type { ZkCluster, ZkObservers } from '../../api/objects.ts'
 import { ZK_CLUSTER } from '../../api/zk-cluster.ts'
 import { ZK_OBSERVERS } from '../../api/zk-observers.ts'
 import { memberDomain } from '../names.ts'
-import type { DesiredInput, OperatorSettings, Pool } from '../settings.ts'
+import type { DesiredInput, ObserverPool, OperatorSettings } from '../settings.ts'
 import { firstStartList } from '../zoo-cfg.ts'
 
 const SETTINGS: OperatorSettings = {
@@ -34,7 +34,7 @@ export function testCluster(
   }
 }
 
-export function testPool(name: string, spec: JsonObject, firstId: number): Pool {
+export function testPool(name: string, spec: JsonObject, firstId: number): ObserverPool {
   const resource: ZkObservers = {
     meta: {
       name,
@@ -56,7 +56,7 @@ export function testPool(name: string, spec: JsonObject, firstId: number): Pool 
   return { resource, firstId }
 }
 
-export function testInput(cluster: ZkCluster, pools: readonly Pool[] = []): DesiredInput {
+export function testInput(cluster: ZkCluster, pools: readonly ObserverPool[] = []): DesiredInput {
   const domain = memberDomain({ cluster, settings: SETTINGS })
   return {
     cluster,

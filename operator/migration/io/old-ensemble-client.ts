@@ -2,15 +2,15 @@
 
 import { ZkError } from '../../../client/errors.ts'
 import type { ConnectOptions } from '../../../client/io/connect.ts'
-import { atOldMember, oldQuestions } from '../../../client/migration/io/questions.ts'
+import { oldMemberQueries, runInOldMemberSession } from '../../../client/migration/io/questions.ts'
 import type { OldCredentials, OldEnsembleApi } from '../old-ensemble.ts'
 
 const RECONFIG_MS = 10_000
 
-export const OLD_ENSEMBLE: OldEnsembleApi = {
-  questions: credentials => oldQuestions(optionsOf(credentials)),
+export const OLD_ENSEMBLE_CLIENT: OldEnsembleApi = {
+  questions: credentials => oldMemberQueries(optionsOf(credentials)),
   reconfig: (leader, credentials, { joining, leaving, ifVersion: fromConfig }) =>
-    atOldMember(leader, optionsOf(credentials), RECONFIG_MS, async (zk, signal) => {
+    runInOldMemberSession(leader, optionsOf(credentials), RECONFIG_MS, async (zk, signal) => {
       try {
         await zk.reconfig({ joining, leaving, fromConfig, signal })
         return { ok: true }

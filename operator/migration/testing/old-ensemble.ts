@@ -3,7 +3,7 @@
  * without pods.
  */
 
-import type { OldQuestions, OldSettings } from '../../../client/migration/old-ensemble.ts'
+import type { OldMemberQueries, OldSettings } from '../../../client/migration/old-ensemble.ts'
 import { textOfBase64 } from '../../../lib/wire/base64.ts'
 import {
   type HostPort,
@@ -111,7 +111,7 @@ export class TestOldEnsemble implements OldEnsembleApi {
     this.#ensemble.processes.get(this.hostOf(id))!.connections = count
   }
 
-  questions(credentials: OldCredentials): OldQuestions {
+  questions(credentials: OldCredentials): OldMemberQueries {
     const processOf = ({ host }: HostPort) => this.#ensemble.processes.get(host)
     return {
       state: async ({ host }) => {

@@ -2,9 +2,9 @@
  * What the start scripts and probes of the old pods do to the ensemble. The sources are
  * `docker/bin` of pravega/zookeeper-operator 0.2.15, and `libzookeeper.sh` of Bitnami's image.
  */
-import { memberOf, parseMembership, votersOf } from '../../../lib/wire/config-string.ts'
+import { findMember, parseMembership, votersOf } from '../../../lib/wire/config-string.ts'
 import type { TestWorld } from '../../controller/testing/world.ts'
-import { quorumOf } from '../../plan/gate.ts'
+import { quorumSize } from '../../plan/gate.ts'
 
 /**
  * Bitnami's image writes its zoo.cfg from ZOO_SERVERS in every new pod, so the server forgets all
@@ -19,7 +19,7 @@ export function startBitnami({ old, ensemble }: TestWorld, id: number, servers: 
   const forgetful = [...ensemble.processes.values()].filter(
     each => each.state === 'looking' && each.disk.config?.version === 0n,
   )
-  if (forgetful.length >= quorumOf(votersOf(config).length))
+  if (forgetful.length >= quorumSize(votersOf(config).length))
     old.forget(forgetful.map(each => each.pod))
   return true
 }
@@ -47,7 +47,7 @@ export function startPravega(world: TestWorld, id: number, isAnyReady: boolean):
  */
 export function probePravega(world: TestWorld, id: number): boolean {
   const { config } = world.old.diskOf(id)
-  const role = config && memberOf(config, id)?.role
+  const role = config && findMember(config, id)?.role
   if (role === 'observer' && reconfigure(world, id, undefined))
     reconfigure(world, id, 'participant')
   return role !== undefined

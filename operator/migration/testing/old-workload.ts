@@ -4,7 +4,7 @@
  */
 import type { OldSettings } from '../../../client/migration/old-ensemble.ts'
 import { KINDS } from '../../api/kinds.ts'
-import { canonical, type JsonObject, type Labels, type Manifest } from '../../api/manifest.ts'
+import { canonicalJson, type JsonObject, type Labels, type Manifest } from '../../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import { operandsOf, optionOf, type ShellCommand } from '../../controller/testing/shell.ts'
@@ -176,9 +176,9 @@ export class TestOldWorkload {
     }
     for (const [id, pod] of this.#pods) this.#runPod(id, pod, this.#ids.some(isReady))
     if (this.strategy === 'OnDelete' || !this.#ids.every(isReady)) return
-    const wanted = canonical(this.#templateOf(this))
+    const wanted = canonicalJson(this.#templateOf(this))
     const stale = this.#ids.findLast(
-      id => canonical(this.#templateOf(this.#pods.get(id)!)) !== wanted,
+      id => canonicalJson(this.#templateOf(this.#pods.get(id)!)) !== wanted,
     )
     if (stale !== undefined) this.deletePod(stale)
   }

@@ -5,40 +5,40 @@
 
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { isObject } from '../../api/defaults.ts'
-import { canonical, type JsonObject } from '../../api/manifest.ts'
+import { canonicalJson, type JsonObject } from '../../api/manifest.ts'
 import type { ObjectMeta, ZkCluster } from '../../api/objects.ts'
 import { annotationOf, numberAt, objectAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import type { ZkClusterStatus, ZkObserversStatus } from '../../api/types.ts'
 import { type Condition } from '../../api/types.ts'
-import { desire } from '../../desired/desired.ts'
+import { buildDesiredState } from '../../desired/desired.ts'
 import { Annotation } from '../../desired/labels.ts'
 import type { DesiredInput } from '../../desired/settings.ts'
 import { testCluster, testInput, testPool } from '../../desired/testing/input.ts'
 import { serverLine } from '../../desired/zoo-cfg.ts'
 import type { MemberAnswer, MemberLoad } from '../../ports/ensemble-api.ts'
 import type {
-  Observed,
   ObservedClaim,
   ObservedObject,
   ObservedPod,
+  ObservedState,
   ObservedStatefulSet,
 } from '../../ports/observed.ts'
 import { type ObservedArchiver } from '../../ports/observed.ts'
 import { desiredInput } from '../facts.ts'
-import { gate } from '../gate.ts'
+import { checkChangeGate } from '../gate.ts'
 import { allObjects } from '../name-taken.ts'
-import { type Plan, plan } from '../plan.ts'
+import { type Plan, planNextStep } from '../plan.ts'
 import type { Step } from '../steps.ts'
-import { type Rule, voterPods } from '../world.ts'
+import { type PlanRule, voterPods } from '../world.ts'
 import { observedWhenSettled } from './observed.ts'
 
-export type Edit = (observed: Observed) => Observed
+export type Edit = (observed: ObservedState) => ObservedState
 
 const created = await observedWhenSettled()
 const answerAs = (role: string) => created.pods.find(each => each.answer?.role === role)!.answer!
 
-export const HEALTHY: Observed = {
+export const HEALTHY: ObservedState = {
   ...created,
   pods: created.pods.map((each, i) => ({
     ...each,
@@ -54,35 +54,39 @@ export const NOTHING = undefined
  * after those in `common`.
  */
 export function assertCases(
-  judge: (observed: Observed) => unknown,
+  judge: (observed: ObservedState) => unknown,
   common: readonly Edit[],
   rows: Readonly<Record<string, readonly [unknown, ...Edit[]]>>,
 ): void {
   const wrong = Object.entries(rows).flatMap(([name, [result, ...edits]]) => {
     const [expected, actual] = [
-      canonical(result),
-      canonical(judge(all(...common, ...edits)(HEALTHY))),
+      canonicalJson(result),
+      canonicalJson(judge(all(...common, ...edits)(HEALTHY))),
     ]
     return actual === expected ? [] : `${name}: expected ${expected}, but got ${actual}`
   })
   if (wrong.length > 0) throw new Error(wrong.join('\n'))
 }
 
-export function inputOf(observed: Observed): DesiredInput {
+export function inputOf(observed: ObservedState): DesiredInput {
   return desiredInput(observed, { ...testInput(observed.cluster).settings, image: 'node:good' })
 }
 
-export function planOf(observed: Observed): Plan {
-  return plan(observed, desire(inputOf(observed)), new Set())
+export function planOf(observed: ObservedState): Plan {
+  return planNextStep(observed, buildDesiredState(inputOf(observed)), new Set())
 }
 
 /**
  * Returns a function that runs one rule of the planner, and describes the resulting step in a few
  * words.
  */
-export function stepOf(rule: Rule): (observed: Observed) => string | undefined {
+export function stepOf(rule: PlanRule): (observed: ObservedState) => string | undefined {
   return observed => {
-    const step = rule({ observed, desired: desire(inputOf(observed)), gate: gate(observed) })
+    const step = rule({
+      observed,
+      desired: buildDesiredState(inputOf(observed)),
+      gate: checkChangeGate(observed),
+    })
     return step && brief(step)
   }
 }
@@ -117,7 +121,7 @@ export function all(...edits: readonly Edit[]): Edit {
   return observed => edits.reduce((result, edit) => edit(result), observed)
 }
 
-export function seen(change: Partial<Observed>): Edit {
+export function seen(change: Partial<ObservedState>): Edit {
   return observed => ({ ...observed, ...change })
 }
 
@@ -271,7 +275,7 @@ export function config(voters: readonly number[], observers: readonly number[] =
  * edits call for.
  */
 export const APPLIED: Edit = observed => {
-  const edits = allObjects(observed, desire(inputOf(observed))).map(each =>
+  const edits = allObjects(observed, buildDesiredState(inputOf(observed))).map(each =>
     object(`${each.kind}/${each.metadata.name}`, {
       applied: annotationOf(each, Annotation.applied),
     }),

@@ -1,29 +1,33 @@
 import type { JsonObject } from '../../api/manifest.ts'
 import { settled } from '../../controller/testing/story.ts'
 import type { TestWorld } from '../../controller/testing/world.ts'
-import { desire } from '../../desired/desired.ts'
+import { buildDesiredState } from '../../desired/desired.ts'
 import { testInput } from '../../desired/testing/input.ts'
-import { observe } from '../../observe/observe.ts'
-import type { Observed } from '../../ports/observed.ts'
-import { gate } from '../gate.ts'
-import type { World } from '../world.ts'
+import { observeCluster } from '../../observe/observe.ts'
+import type { ObservedState } from '../../ports/observed.ts'
+import { checkChangeGate } from '../gate.ts'
+import type { PlanContext } from '../world.ts'
 
 /**
  * Returns what the operator observes of a healthy cluster. A test of a single rule starts from this
  * observation and changes one detail.
  */
-export async function observedWhenSettled(spec: JsonObject = {}): Promise<Observed> {
+export async function observedWhenSettled(spec: JsonObject = {}): Promise<ObservedState> {
   return await observedIn(await settled(spec))
 }
 
-export async function observedIn({ kube, ensemble, old, pki }: TestWorld): Promise<Observed> {
+export async function observedIn({ kube, ensemble, old, pki }: TestWorld): Promise<ObservedState> {
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
-  const observed = await observe({ kube, ensemble, old, pki, clock }, 'apps', 'zk')
+  const observed = await observeCluster({ kube, ensemble, old, pki, clock }, 'apps', 'zk')
   if (observed === undefined) throw new Error('the cluster does not exist')
   return observed
 }
 
 /** Builds the input for a single planning rule. */
-export function worldOf(observed: Observed): World {
-  return { observed, desired: desire(testInput(observed.cluster)), gate: gate(observed) }
+export function worldOf(observed: ObservedState): PlanContext {
+  return {
+    observed,
+    desired: buildDesiredState(testInput(observed.cluster)),
+    gate: checkChangeGate(observed),
+  }
 }

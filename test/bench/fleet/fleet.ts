@@ -3,7 +3,7 @@ import { LineLog } from '../../../lib/base/line-log.ts'
 import type { KubeAccount } from '../../../lib/kubernetes/io/account.ts'
 import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'
 import { KINDS, type Kind } from '../../../operator/api/kinds.ts'
-import { keyOf } from '../../../operator/api/manifest.ts'
+import { objectKeyOf } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
 import { formatTime } from '../../../operator/api/time.ts'
 import { Store } from '../../../operator/cache/store.ts'
@@ -162,7 +162,7 @@ export class Fleet {
     const isKnown = () => this.#logins(`zk${ensemble}`)!.users.some(user => user.name === name)
     const remove = (kind: Kind): Promise<void> => {
       const object = this.#find(kind, name)!
-      return this.#editor.remove(keyOf(object), { uid: object.metadata.uid })
+      return this.#editor.remove(objectKeyOf(object), { uid: object.metadata.uid })
     }
     await until(`${name} can log in`, isKnown, PATIENCE_MS)
     const seconds = await secondsUntil(remove(KINDS.user), () => !isKnown())

@@ -3,7 +3,7 @@ import type { ChildProcess } from 'node:child_process'
 import { createWriteStream, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { build } from 'esbuild'
-import { type KubeAccount, POD_ACCOUNT } from '../../../lib/kubernetes/io/account.ts'
+import { type KubeAccount, SERVICE_ACCOUNT_DIR } from '../../../lib/kubernetes/io/account.ts'
 import { listAt, textAt } from '../../../operator/api/read.ts'
 import { only, render } from '../../interop/charts/render.ts'
 import type { ApiServer } from '../../interop/operator/api-server.ts'
@@ -67,8 +67,8 @@ export async function startOperator(
   // gets a pod's files, in a mount namespace of its own.
   writeFileSync(join(FOLDER, 'token'), await server.kubectl(`create token ${NAME}`))
   writeFileSync(join(FOLDER, 'ca.crt'), String((await admin.credentials()).ca))
-  const script = `mount -t tmpfs none /var/run && mkdir -p ${POD_ACCOUNT} &&
-    cp "$1/token" "$1/ca.crt" ${POD_ACCOUNT} && exec "$0" "$1/main.js"`
+  const script = `mount -t tmpfs none /var/run && mkdir -p ${SERVICE_ACCOUNT_DIR} &&
+    cp "$1/token" "$1/ca.crt" ${SERVICE_ACCOUNT_DIR} && exec "$0" "$1/main.js"`
   const [container] = listAt(only(items, 'Deployment'), 'spec', 'template', 'spec', 'containers')
   const variables = listAt(container, 'env').map(each => [
     textAt(each, 'name'),

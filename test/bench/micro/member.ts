@@ -1,17 +1,17 @@
 /** A standalone member without sockets and disk, to measure requests from frame to reply. */
 
 import { makeMetrics } from '../../../lib/base/metrics.ts'
-import { Slices } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
-import { Schemes } from '../../../node/auth/schemes.ts'
-import { deliver } from '../../../node/pipeline/commit.ts'
+import { AuthSchemes } from '../../../node/auth/schemes.ts'
+import { deliverUpTo } from '../../../node/pipeline/commit.ts'
 import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Pipeline } from '../../../node/pipeline/pipeline.ts'
-import { STAGES } from '../../../node/pipeline/stages.ts'
+import { PIPELINE_STAGES } from '../../../node/pipeline/stages.ts'
 import { NO_LOG, TestClock, testConfig } from '../../../node/pipeline/testing/member.ts'
 import { Database } from '../../../node/tree/database.ts'
 
@@ -35,10 +35,10 @@ export function requestsTo(value: Uint8Array): Requests {
     hashSeed: 1,
   })
   const pipeline = new Pipeline(
-    STAGES,
+    PIPELINE_STAGES,
     database,
     testConfig(),
-    new Schemes({
+    new AuthSchemes({
       hash: { digest: () => new Uint8Array(20) },
       digestEnabled: true,
       digestAlgorithm: 'SHA1',
@@ -63,7 +63,7 @@ export function requestsTo(value: Uint8Array): Requests {
       log: NO_LOG,
       memory: fixedMemory(2 ** 33),
       fourLetterWord: () => undefined,
-      slices: new Slices(clock, timers),
+      slices: new TimeSlicer(clock, timers),
     },
   )
   pipeline.isServing = true
@@ -82,7 +82,7 @@ export function requestsTo(value: Uint8Array): Requests {
   const connection = pipeline.accept(transport, remote, { secure: false })
   const send = (frame: Uint8Array): number => {
     pipeline.receive(connection, frame)
-    deliver(pipeline, pipeline.lastProposed)
+    deliverUpTo(pipeline, pipeline.lastProposed)
     return sentBytes
   }
   const frames = new RequestFrames()

@@ -4,7 +4,7 @@
  */
 
 import { adler32 } from '../../../lib/base/adler32.ts'
-import { copyOf } from '../../../lib/wire/byte-pool.ts'
+import { pooledCopyOf } from '../../../lib/wire/byte-pool.ts'
 import { sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
@@ -12,7 +12,7 @@ import { pathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { decodeUtf8, utf8Bytes } from '../../../lib/wire/utf8.ts'
-import { viewOf } from '../../../lib/wire/views.ts'
+import { dataViewOf } from '../../../lib/wire/views.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { PendingChanges } from '../../../node/pipeline/pending-changes.ts'
 import { DataTree } from '../../../node/tree/data-tree.ts'
@@ -27,7 +27,7 @@ const RUN_US = 60_000
 const NODES = 65_536
 
 const path = utf8Bytes('/app/services/node00')
-const pathView = viewOf(path)
+const pathView = dataViewOf(path)
 const value = new Uint8Array(100).fill(0x78)
 const entry = new Uint8Array(250).fill(0x79)
 const entryView = new DataView(entry.buffer)
@@ -39,7 +39,7 @@ const tree = new DataTree({
   hashSeed: 1,
 })
 const paths = Array.from({ length: NODES }, (_, i) => `/node-${String(i).padStart(12, '0')}`)
-const allPaths = viewOf(utf8Bytes(paths.join('')))
+const allPaths = dataViewOf(utf8Bytes(paths.join('')))
 const PATH_BYTES = paths[0]!.length
 const ids = paths.map(text => tree.create(0, pathAndData(text, value), OPEN_ACL, 0, 0))
 const changes = new PendingChanges(tree)
@@ -67,7 +67,7 @@ const CASES: Readonly<Record<string, () => unknown>> = {
   'digest of a znode of 100 bytes': () => nodeDigest(tree, ids[counter++ & (NODES - 1)]!),
   'CRC-32 of 250 bytes': () => crcUpdate(CRC_START, entryView, 0, entry.length),
   'Adler-32 of 250 bytes': () => adler32(1, entry, 0, entry.length, entryView),
-  'copy 100 bytes from a chunk': () => copyOf(entry, 10, 110),
+  'copy 100 bytes from a chunk': () => pooledCopyOf(entry, 10, 110),
   'write a setData transaction': () => {
     out.clear()
     writeTxn(out, {

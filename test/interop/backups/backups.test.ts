@@ -9,12 +9,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
-import type { Restored } from '../../../archive/io/data-directory.ts'
+import type { RestoreSummary } from '../../../archive/io/data-directory.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
-import { keyOf, snapshotOfCopy } from '../../../archive/names.ts'
-import type { Store } from '../../../archive/store.ts'
-import { logEntries, txnOf } from '../../../cli/disk/log-entries.ts'
+import { objectKeyOf, snapshotOfCopy } from '../../../archive/names.ts'
+import type { ObjectStore } from '../../../archive/store.ts'
+import { decodeLogEntry, logEntries } from '../../../cli/disk/log-entries.ts'
 import { connect, op } from '../../../client/io/index.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { hex, type Zxid } from '../../../lib/wire/ids.ts'
@@ -85,7 +85,7 @@ async function loggedDigests(members: readonly Member[]): Promise<Map<Zxid, bigi
     const folder = join(dataDir, 'version-2')
     for (const name of readdirSync(folder).filter(each => each.startsWith('log.'))) {
       for await (const entry of logEntries(new FileDisk(), join(folder, name))) {
-        const { digest } = txnOf(entry)
+        const { digest } = decodeLogEntry(entry)
         if (digest !== null) digests.set(entry.zxid, BigInt.asUintN(64, digest.treeDigest))
       }
     }
@@ -93,7 +93,7 @@ async function loggedDigests(members: readonly Member[]): Promise<Map<Zxid, bigi
   return digests
 }
 
-async function checkRandomRestores(store: Store, digests: Map<Zxid, bigint>): Promise<void> {
+async function checkRandomRestores(store: ObjectStore, digests: Map<Zxid, bigint>): Promise<void> {
   const history = new ArchiveHistory(store, {}, message => assert.fail(message))
   const archived: Zxid[] = []
   await history.read({ begin: () => {}, take: ({ zxid }) => archived.push(zxid) })
@@ -108,12 +108,12 @@ async function checkRandomRestores(store: Store, digests: Map<Zxid, bigint>): Pr
 }
 
 /** A full copy is a snapshot that Apache opens as it is. */
-async function checkApacheOpensCopy(store: Store, folder: string): Promise<void> {
+async function checkApacheOpensCopy(store: ObjectStore, folder: string): Promise<void> {
   const copy = (await readCatalog(store)).timelines.at(-1)!.windows.at(-1)!.copies.at(-1)!
   const local = await openStore(folder, {})
   await local.write(
     `copy/version-2/snapshot.${hex(copy.zxid).slice(2)}.gz`,
-    store.read(keyOf(snapshotOfCopy(copy))),
+    store.read(objectKeyOf(snapshotOfCopy(copy))),
   )
   const server = await startServer('apache', { dataDir: join(folder, 'copy') })
   try {
@@ -194,7 +194,7 @@ async function play(kind: ServerKind, storeKind: S3Kind, restoredKind: ServerKin
     if (kind === 'ours') await checkApacheOpensCopy(store, folder)
 
     const [first, second] = [next.member(1), next.member(2)]
-    const restored = await zkJson<Restored>(
+    const restored = await zkJson<RestoreSummary>(
       s3.env,
       'restore',
       '--at',

@@ -1,4 +1,4 @@
-/** The promises of `Store`, for a folder, SeaweedFS, Azurite and fake-gcs-server. */
+/** The promises of `ObjectStore`, for a folder, SeaweedFS, Azurite and fake-gcs-server. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { devNull, tmpdir } from 'node:os'
@@ -6,11 +6,11 @@ import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { after, describe, test } from 'node:test'
 import { ContainerSASPermissions } from '@azure/storage-blob'
-import type { Restored } from '../../../archive/io/data-directory.ts'
+import type { RestoreSummary } from '../../../archive/io/data-directory.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
-import { inGroups } from '../../../archive/io/read-catalog.ts'
+import { mapInBatches } from '../../../archive/io/read-catalog.ts'
 import { PART_BYTES } from '../../../archive/io/upload-parts.ts'
-import type { Store } from '../../../archive/store.ts'
+import type { ObjectStore } from '../../../archive/store.ts'
 import { connect } from '../../../client/io/index.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { Ensemble } from '../ensemble/ensemble.ts'
@@ -54,7 +54,7 @@ const CLOUDS = [
 
 /** The pattern's length doesn't divide a part, so parts in the wrong order would show. */
 const content = (bytes: number): Buffer => Buffer.alloc(bytes, 'pattern')
-const keysIn = async (store: Store, prefix: string, after?: string): Promise<string[]> =>
+const keysIn = async (store: ObjectStore, prefix: string, after?: string): Promise<string[]> =>
   (await store.list(prefix, after)).map(({ key }) => key).sort()
 
 for (const location of [folder, ...CLOUDS.map(({ url }) => `${url}/apps/z k+ü`)]) {
@@ -103,7 +103,7 @@ for (const location of [folder, ...CLOUDS.map(({ url }) => `${url}/apps/z k+ü`)
     void test('lists more than one page, also from a given key', async () => {
       const store = await opened
       const keys = Array.from({ length: 1005 }, (_, i) => `many/${1000 + i}`)
-      await inGroups(keys, key => store.write(key, [content(1)]))
+      await mapInBatches(keys, key => store.write(key, [content(1)]))
       deepEqual(await keysIn(store, 'many/'), keys)
       deepEqual(
         (await keysIn(store, 'many/', keys[1])).filter(key => key > keys[1]!),
@@ -201,7 +201,7 @@ void test("an archive in each store restores, and so does rclone's copy in the n
   await client.create('/app')
   const rclone = join(await s3Programs(), 'rclone')
   const restore = (from: string) =>
-    zkJson<Restored>(env, 'restore', from, mkdtempSync(join(folder, 'restored-')))
+    zkJson<RestoreSummary>(env, 'restore', from, mkdtempSync(join(folder, 'restored-')))
   for (const [i, { url, remote }] of CLOUDS.entries()) {
     const [port = 0] = await freePorts(1)
     const archiver = new ArchiverProcess(

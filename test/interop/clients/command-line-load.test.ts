@@ -4,7 +4,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import type { Report } from '../../../cli/doctor/report.ts'
+import type { DoctorReport } from '../../../cli/doctor/report.ts'
 import type { SubtreeUsage } from '../../../cli/du.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect, op } from '../../../client/io/index.ts'
@@ -14,7 +14,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { createRecord } from '../../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
-import type { Top } from '../../../lib/wire/top.ts'
+import type { LoadRanking } from '../../../lib/wire/top.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { LOCALHOST } from '../../../tools/certificates.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
@@ -142,7 +142,7 @@ for (const kind of serverKinds()) {
       properties,
       ...`-server 127.0.0.1:${securePort} doctor --quick --json --admin-port ${unused}`.split(' '),
     ])
-    const { findings, unchecked } = JSON.parse(secure.stdout) as Report
+    const { findings, unchecked } = JSON.parse(secure.stdout) as DoctorReport
     assert.match(findings[0]?.text ?? '', /^The certificate of the server .* expires in 5 hours/)
     assert.ok(findings.some(({ text }) => text.endsWith('quotas are not enforced.')))
     assert.match(unchecked.join('\n'), /the AdminServer does not answer[^]*--quick/)
@@ -182,7 +182,7 @@ void test('top ranks the clients and paths of all members', async t => {
     assert.match(text.out, /CLIENT\n\d+ .* 1 +0x1\w+ +127\.0\.0\.1:\d+\n\d+ .* 2 +0x2\w+ /)
     assert.match(text.out, /PATH\n.* \/hot\n.* \/queue\/item-\n/)
     assert.match(text.out, /^No clients and paths of member 3: it is Apache ZooKeeper/m)
-    const { clients, paths } = JSON.parse(json.out) as Top
+    const { clients, paths } = JSON.parse(json.out) as LoadRanking
     assert.deepEqual([clients[0]?.member, paths[0]?.path], [2, '/queue/item-'])
     const outlook = await http(members[0]!.ports.admin, '/commands/outlook')
     assert.match(outlook.text, /"purging" : false/)

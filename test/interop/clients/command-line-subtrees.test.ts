@@ -7,7 +7,7 @@ import { after } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { writeZnodes } from '../../../cli/transfer.ts'
 import { connect } from '../../../client/io/index.ts'
-import type { Znode } from '../../../client/subtree/export-file.ts'
+import type { ExportedZnode } from '../../../client/subtree/export-file.ts'
 import { readZnodes } from '../../../client/subtree/read.ts'
 import { suite } from '../harness/suite.ts'
 
@@ -73,7 +73,7 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
       if (what === 'writing' && done > 0) throw new Error('interrupted')
     }
     const job = { zk, progress, note: assert.fail, skip: (path: string) => assert.fail(path) }
-    const znodes: Znode[] = []
+    const znodes: ExportedZnode[] = []
     for await (const batch of readZnodes(job, '/ro', assert.fail)) znodes.push(...batch)
     const source = () => znodes.map(znode => [{ ...znode, path: `/half${znode.path}` }])
     const writing = writeZnodes({ ...job, checkSize: async () => {} }, source, {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
-import { loadsOf, type MemberSample } from '../../../cli/top.ts'
+import { loadsFromSamples, type MemberSample } from '../../../cli/top.ts'
 import type { AdminAnswers } from '../../../lib/wire/admin-answers.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
@@ -121,7 +121,7 @@ suite('our command line', { cfg: CFG }, item => {
     }
     const before = await sample(0)
     await typed(server.connectString, ['create /top', 'get /top', 'delete /top'])
-    const [load] = loadsOf([await sample(1000)], [before])
+    const [load] = loadsFromSamples([await sample(1000)], [before])
     assert.equal(load?.role, 'standalone')
     assert.ok((load.znodes ?? 0) >= 4, JSON.stringify(load))
     assert.ok((load.readsPerSecond ?? 0) >= 1, JSON.stringify(load))

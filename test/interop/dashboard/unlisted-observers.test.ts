@@ -5,11 +5,11 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import type { Browser, Page } from 'playwright-core'
-import { Link, newServerId } from '../../../archive/io/leader-link.ts'
+import { LeaderLink, newServerId } from '../../../archive/io/leader-link.ts'
 import { serverSource } from '../../../cli/io/members/top-sources.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
-import { askAdmin } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/ask.ts'
 import { readObservers, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { PLAINTEXT } from '../../../node/io/links/link-security.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
@@ -73,13 +73,13 @@ async function awaitCards(page: Page, ids: readonly number[]): Promise<void> {
 
 void describe('observers without a server line', () => {
   const servers = new Map(ALL.map(id => [id, serverOf(id)]))
-  let archiver: Link
+  let archiver: LeaderLink
   let browser: Browser
   let page: Page
 
   before(async () => {
     const ask = async (id: number, command: string) =>
-      (await askAdmin(`${hostOf(id)}:${admin}`, command)) ?? {}
+      (await askAdminServer(`${hostOf(id)}:${admin}`, command)) ?? {}
     await buildDashboard()
     for (const server of servers.values()) await server.launch()
     browser = await openBrowser()
@@ -89,7 +89,7 @@ void describe('observers without a server line', () => {
       await until(`member ${id} serves`, isServing, 2 * TIMEOUT_MS, 200)
     }
     const leader = Number((await ask(1, 'leader'))['leader_id'])
-    archiver = new Link(
+    archiver = new LeaderLink(
       { host: hostOf(leader), port: quorum },
       { addresses: () => [], security: PLAINTEXT, silentMs: TIMEOUT_MS },
       { serverId: newServerId(), tip: undefined },

@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { counterOf, epochOf, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { parseLineage } from '../../../node/storage/lineage-file.ts'
-import { termOf } from '../../../node/zab/disks/terms.ts'
+import { termOfZxid } from '../../../node/zab/disks/terms.ts'
 import { ok, op } from '../harness/client.ts'
 import { poll, until } from '../harness/wait.ts'
 import { earlierRelease, RELEASE_0_2 } from '../procedures/earlier-release.ts'
@@ -24,7 +24,7 @@ const CONFLICT = /histories conflict|stays out|set aside/
 function storedChecksum({ dataDir, id }: Member, first: Zxid): Promise<number> {
   const read = async () => {
     const text = readFileSync(join(dataDir, 'version-2', 'lineage'), 'utf8')
-    return termOf(parseLineage(text)?.terms ?? [], first)?.checksum
+    return termOfZxid(parseLineage(text)?.terms ?? [], first)?.checksum
   }
   return poll(
     `member ${id} stores epoch ${epochOf(first)}`,

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { connect } from '../../../client/io/index.ts'
 import { fails } from '../../../client/io/testing/stage.ts'
-import { Tickets } from '../../../lib/kerberos/io/tickets.ts'
+import { TicketCache } from '../../../lib/kerberos/io/tickets.ts'
 import { TOKEN_MAX_BYTES } from '../../../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { Proxy } from '../clients/proxy.ts'
@@ -17,7 +17,7 @@ import { capture } from '../peers/command.ts'
 import { idAt, type Realm, SERVICE, whoami } from './realm.ts'
 
 async function tokenOf(principal: string, keytab: string): Promise<Uint8Array> {
-  const tickets = new Tickets({ principal, keytab, ticketCache: undefined })
+  const tickets = new TicketCache({ principal, keytab, ticketCache: undefined })
   return (await tickets.open(SERVICE)).token
 }
 

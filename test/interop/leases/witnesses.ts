@@ -1,6 +1,6 @@
 /** One session on each member, outside all packet filters. They see when an ephemeral is gone. */
 import { connect, type ZkClient } from '../../../client/io/index.ts'
-import { persist } from '../../../client/persist.ts'
+import { retryTransient } from '../../../client/persist.ts'
 import type { Ensemble } from '../ensemble/ensemble.ts'
 import { nowMs } from './program.ts'
 
@@ -32,7 +32,7 @@ export class Witnesses {
       const watch = ({ type }: { type: string }): void => {
         if (type === 'deleted') gone()
         // In a new session, a watch reports a change that did not happen.
-        else persist(zk, () => zk.getData(path, { watch })).catch(gone)
+        else retryTransient(zk, () => zk.getData(path, { watch })).catch(gone)
       }
       await zk.getData(path, { watch })
     }

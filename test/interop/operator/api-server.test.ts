@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test'
 import { parseAllDocuments } from 'yaml'
 import type { Manifest } from '../../../operator/api/manifest.ts'
 import { listAt, objectAt, textAt } from '../../../operator/api/read.ts'
-import { desire } from '../../../operator/desired/desired.ts'
+import { buildDesiredState } from '../../../operator/desired/desired.ts'
 import { testCluster, testInput } from '../../../operator/desired/testing/input.ts'
 import { type Rendered, render } from '../charts/render.ts'
 import { until } from '../harness/wait.ts'
@@ -101,7 +101,7 @@ void describe('Kubernetes 1.29', () => {
     }
     const [, ...kept] = await parts()
     const cluster = testCluster({ extraServices: [{ name: 'old' }] })
-    await apply(desire(testInput(cluster)).extraServices, '--field-manager=operator')
+    await apply(buildDesiredState(testInput(cluster)).extraServices, '--field-manager=operator')
     deepEqual(await parts(), [
       { 'zkcluster.dev/cluster': 'zk', 'zkcluster.dev/serves': 'cluster' },
       ...kept,

@@ -4,11 +4,11 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { connect, type ZkClient } from '../../../client/io/index.ts'
-import { hasCode } from '../../../client/persist.ts'
+import { hasErrorCode } from '../../../client/persist.ts'
 import { KINDS } from '../../../operator/api/kinds.ts'
 import { contentHash } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
-import { DELETION_MS } from '../../../operator/applications/deletion.ts'
+import { DELETION_TIMEOUT_MS } from '../../../operator/applications/deletion.ts'
 import { TreeClient } from '../../../operator/io/tree-client.ts'
 import { observeLogins } from '../../../operator/observe/logins.ts'
 import { readCluster } from '../../../operator/observe/resources.ts'
@@ -40,7 +40,7 @@ void describe('applications', () => {
       await (await logIn(login)).close()
       return true
     } catch (error) {
-      if (hasCode(error, 'sessionClosedRequireSaslAuth')) return false
+      if (hasErrorCode(error, 'sessionClosedRequireSaslAuth')) return false
       throw error
     }
   }
@@ -265,7 +265,7 @@ void describe('applications', () => {
     await scene.pass()
     deepEqual([reasonOf(stuck), finalizers(stuck)], ['Deleting', 1])
     equal(reasonOf(scene.find(KINDS.znode, 'b/x')!), 'Applied', 'an election changes no status')
-    scene.kube.nowMs += DELETION_MS
+    scene.kube.nowMs += DELETION_TIMEOUT_MS
     await scene.pass()
     scene.members.isDown = false
     deepEqual([finalizers(stuck), scene.kube.events.at(-1)?.reason], [0, 'DataNotDeleted'])

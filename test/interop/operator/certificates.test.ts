@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from '../../../client/io/connect.ts'
-import { act } from '../../../operator/act/act.ts'
+import { executeStep } from '../../../operator/act/act.ts'
 import { TestWorld } from '../../../operator/controller/testing/world.ts'
-import { desire } from '../../../operator/desired/desired.ts'
+import { buildDesiredState } from '../../../operator/desired/desired.ts'
 import { testInput } from '../../../operator/desired/testing/input.ts'
 import { systemPki } from '../../../operator/io/pki.ts'
 import {
@@ -19,9 +19,9 @@ import {
   PORTS_EACH,
 } from '../../../operator/io/testing/members.ts'
 import { systemClock, systemHash } from '../../../operator/io/world.ts'
-import { observe } from '../../../operator/observe/observe.ts'
-import { certificates } from '../../../operator/plan/certificates.ts'
-import { gate } from '../../../operator/plan/gate.ts'
+import { observeCluster } from '../../../operator/observe/observe.ts'
+import { manageCertificates } from '../../../operator/plan/certificates.ts'
+import { checkChangeGate } from '../../../operator/plan/gate.ts'
 import { secretText } from '../../../operator/ports/kube-api.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { until } from '../harness/wait.ts'
@@ -39,10 +39,10 @@ async function step({ kube, ensemble, old, random }: TestWorld): Promise<boolean
     clock: systemClock,
     hash: systemHash,
   }
-  const observed = (await observe(ports, 'apps', 'zk'))!
-  const desired = desire(testInput(observed.cluster))
-  const next = certificates({ observed, desired, gate: gate(observed) })
-  if (next !== undefined) await act(ports, next, observed.cluster.meta)
+  const observed = (await observeCluster(ports, 'apps', 'zk'))!
+  const desired = buildDesiredState(testInput(observed.cluster))
+  const next = manageCertificates({ observed, desired, gate: checkChangeGate(observed) })
+  if (next !== undefined) await executeStep(ports, next, observed.cluster.meta)
   return next !== undefined
 }
 

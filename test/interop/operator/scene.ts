@@ -19,7 +19,7 @@ import type { Mutable } from '../../../operator/controller/testing/kube.ts'
 import { TestKube } from '../../../operator/controller/testing/kube.ts'
 import { authConfig } from '../../../operator/desired/auth.ts'
 import { testCluster } from '../../../operator/desired/testing/input.ts'
-import { answerOf, MemberClient } from '../../../operator/io/member-client.ts'
+import { combineMemberAnswers, MemberClient } from '../../../operator/io/member-client.ts'
 import { TreeClient } from '../../../operator/io/tree-client.ts'
 import { systemRandom } from '../../../operator/io/world.ts'
 import { secretText } from '../../../operator/observe/stored-logins.ts'
@@ -38,7 +38,7 @@ class Members extends MemberClient {
   override async describe(): Promise<MemberAnswer | undefined> {
     const zab = { myid: 1, zabstate: 'broadcast', error: null }
     const pod = { loginRevision: this.revision, confinesUsers: this.confinesUsers }
-    return this.isDown ? undefined : answerOf(pod, zab, { server_state: 'leader' }, '')
+    return this.isDown ? undefined : combineMemberAnswers(pod, zab, { server_state: 'leader' }, '')
   }
 }
 

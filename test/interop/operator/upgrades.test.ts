@@ -4,9 +4,9 @@ import { after, before, describe, test } from 'node:test'
 import { findAccount } from '../../../lib/kubernetes/io/account.ts'
 import { applyAll } from '../../../operator/act/apply.ts'
 import { KINDS } from '../../../operator/api/kinds.ts'
-import { keyOf } from '../../../operator/api/manifest.ts'
+import { objectKeyOf } from '../../../operator/api/manifest.ts'
 import { objectAt } from '../../../operator/api/read.ts'
-import { desire } from '../../../operator/desired/desired.ts'
+import { buildDesiredState } from '../../../operator/desired/desired.ts'
 import type { DesiredInput } from '../../../operator/desired/settings.ts'
 import { testCluster, testInput } from '../../../operator/desired/testing/input.ts'
 import { KubeClient, TIMEOUTS } from '../../../operator/io/kube-client.ts'
@@ -34,10 +34,10 @@ void describe('upgrades in turns', () => {
 
   void test('a kept pod template stays exactly the same, and leaves no trace later', async () => {
     const stored = async (input: DesiredInput, replicas: number) => {
-      const set = desire(input).voterSet(replicas)
-      const generations = new Map([['zk', (await kube.get(keyOf(set)))?.metadata.generation]])
+      const set = buildDesiredState(input).voterSet(replicas)
+      const generations = new Map([['zk', (await kube.get(objectKeyOf(set)))?.metadata.generation]])
       await applyAll(kube, { objects: [set], generations })
-      return objectAt(await kube.get(keyOf(set)), 'spec', 'template')
+      return objectAt(await kube.get(objectKeyOf(set)), 'spec', 'template')
     }
     const next = testInput(testCluster())
     const wanted = await stored(next, 3)
@@ -53,7 +53,7 @@ void describe('upgrades in turns', () => {
     const ask = async (name: string): Promise<boolean> => {
       const cluster = { ...KINDS.cluster, metadata: { namespace: 'apps', name }, spec: {} }
       await kube.apply(cluster)
-      const { metadata } = (await kube.get(keyOf(cluster)))!
+      const { metadata } = (await kube.get(objectKeyOf(cluster)))!
       const queue = new StoredQueue({ kube, clock: systemClock, limit: 1, lease, namespaces: [''] })
       const wanted = { image: 'new', hadBackups: false }
       return (await queue.request(metadata, { wanted, renew: turn => turn })).hasTurn
@@ -68,6 +68,6 @@ void describe('upgrades in turns', () => {
     const upgrade = { state: 'Waiting', image: 'new', keptImage: 'old', keptTemplates: ['x'] }
     await kube.apply({ ...cluster, spec: {} })
     await kube.applyStatus({ ...cluster, status: { upgrade } })
-    partialDeepStrictEqual(await kube.get(keyOf(cluster)), { status: { upgrade } })
+    partialDeepStrictEqual(await kube.get(objectKeyOf(cluster)), { status: { upgrade } })
   })
 })

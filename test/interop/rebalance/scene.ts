@@ -1,7 +1,7 @@
 /** Apache's Java clients on an ensemble, and the figures of a rebalancing. */
 import { join } from 'node:path'
 import { type Printed, typed } from '../../../cli/io/testing/run.ts'
-import { spreadOf } from '../../../lib/base/rebalance.ts'
+import { measureClientSpread } from '../../../lib/base/rebalance.ts'
 import { MemberClient } from '../../../operator/io/member-client.ts'
 import { Dialogue } from '../clients/dialogue.ts'
 import type { Ensemble, EnsembleOptions, Member } from '../ensemble/ensemble.ts'
@@ -84,7 +84,9 @@ export class Scene {
     await work()
     const seconds = Math.round((performance.now() - startedMs) / 1000)
     const after = await this.connections()
-    const mustMove = spreadOf(before.map((connections, id) => ({ id, connections }))).surplus
+    const mustMove = measureClientSpread(
+      before.map((connections, id) => ({ id, connections })),
+    ).surplus
     return { before, after, mustMove, seconds, ...(await this.#takeCounts()) }
   }
 

@@ -15,7 +15,7 @@ import { DiskRecords } from '../../../node/storage/disk-records.ts'
 import { dataDirs } from '../../../node/storage/file-names.ts'
 import { setAside } from '../../../node/storage/set-aside.ts'
 import { newDatabase, RecordingLog } from '../../../node/storage/testing/world.ts'
-import { truncate } from '../../../node/storage/truncate.ts'
+import { truncateHistory } from '../../../node/storage/truncate.ts'
 import { Client, ok } from '../harness/client.ts'
 import { dumpTree, over, write } from './disk.ts'
 
@@ -42,7 +42,7 @@ void test('a history that was set aside can be opened as a data directory', asyn
     await past.sync()
     await setAside(recovery, 'a test')
     // /disk exists and has no children.
-    const cut = await truncate(recovery, zxid(2n))
+    const cut = await truncateHistory(recovery, zxid(2n))
     assert.ok(cut.database.tree.find('/disk') > 0)
     const [folder = ''] = readdirSync(join(dataDir, 'set-aside'))
     for (const kind of ['apache', 'ours'] as const) {

@@ -6,12 +6,12 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { children2Response, type MultiOp } from '../../../lib/wire/records/proto.ts'
-import { SHARED_CHILDREN_LEAST } from '../../../node/tree/reply-cache.ts'
+import { SHARED_CHILDREN_MIN } from '../../../node/tree/reply-cache.ts'
 import { Violation } from '../violation.ts'
 import { operationOf } from './requests.ts'
 
 export const REGISTRY = '/registry'
-const COUNT = SHARED_CHILDREN_LEAST
+const COUNT = SHARED_CHILDREN_MIN
 
 const nameOf = (number: number): string => `${number}-`.padEnd(600 + (number % 7), 'n')
 const pathOf = (number: number): string => `${REGISTRY}/${nameOf(number)}`

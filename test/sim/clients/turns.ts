@@ -1,6 +1,6 @@
 /** Checks the bound that docs/internals/pipeline.md states for the wait in the fair queue. */
 import type { Connection } from '../../../node/pipeline/connection.ts'
-import { SLICE_MS } from '../../../node/pipeline/fair-queue.ts'
+import { TIME_SLICE_MS } from '../../../node/pipeline/fair-queue.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 
@@ -22,12 +22,12 @@ export class TurnWatch {
 
   constructor(machine: Machine, requestMs: number) {
     this.#machine = machine
-    this.#turnMs = SLICE_MS / 2 + OVERRUN_REQUESTS * requestMs
+    this.#turnMs = TIME_SLICE_MS / 2 + OVERRUN_REQUESTS * requestMs
   }
 
   check(nowMs: number): void {
     const pipeline = this.#machine.server?.pipeline
-    if (pipeline === undefined || nowMs < this.#seenMs + SLICE_MS) return
+    if (pipeline === undefined || nowMs < this.#seenMs + TIME_SLICE_MS) return
     this.#seenMs = nowMs
     const { length } = pipeline.queue
     this.longestQueue = Math.max(this.longestQueue, length)
@@ -36,7 +36,10 @@ export class TurnWatch {
       const { place } = connection.usage
       const wait = this.#waits.get(connection)
       if (wait?.place !== place) {
-        this.#waits.set(connection, { place, dueMs: nowMs + 2 * length * this.#turnMs + SLICE_MS })
+        this.#waits.set(connection, {
+          place,
+          dueMs: nowMs + 2 * length * this.#turnMs + TIME_SLICE_MS,
+        })
       } else if (nowMs > wait.dueMs) {
         const facts = `session ${connection.sessionId} at member ${this.#machine.id}`
         throw new Violation('a ready connection waits at most two turns for each other one', facts)

@@ -8,8 +8,8 @@ import { encodeNotification, readNotification } from '../../../lib/wire/notifica
 import {
   encodeLeaderInfo,
   encodeLearnerInfo,
-  Feature,
   PacketType,
+  ProtocolFeature,
   type QuorumPacket,
   readLearnerInfo,
 } from '../../../lib/wire/records/quorum.ts'
@@ -46,7 +46,7 @@ export function readByApache(received: QuorumPacket): QuorumPacket {
     ...stated,
     // A learner that wants a snapshot also states the zxid 0. Apache finds no such transaction in
     // its log, and sends one.
-    features: Feature.ancestry | (stated.features & Feature.snapshotOnly),
+    features: ProtocolFeature.ancestry | (stated.features & ProtocolFeature.snapshotOnly),
     ensembleId: 0n,
     processId: 0n,
   }

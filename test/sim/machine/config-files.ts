@@ -3,7 +3,11 @@
  * files").
  */
 
-import { type Membership, printLines, printMembership } from '../../../lib/wire/config-string.ts'
+import {
+  type Membership,
+  printMembership,
+  printMembershipLines,
+} from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Config } from '../../../node/config/config.ts'
 import {
@@ -75,7 +79,7 @@ export class SimulatedConfig {
       activate: async membership => {
         await pause()
         const path = dynamicConfigPath(PATH, membership.version)
-        this.#files.set(path, printLines(membership).sort().join('\n'))
+        this.#files.set(path, printMembershipLines(membership).sort().join('\n'))
         await pause()
         this.#refer(path, membership)
         await pause()

@@ -5,10 +5,10 @@
  */
 
 import type { Log } from '../../../lib/base/ports.ts'
-import { type Membership, memberOf } from '../../../lib/wire/config-string.ts'
+import { findMember, type Membership } from '../../../lib/wire/config-string.ts'
 import { NO_ZXID, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { PacketStream } from '../../../lib/wire/packet-stream.ts'
-import { ANY_FIELD } from '../../../lib/wire/reader.ts'
+import { UNLIMITED_FIELD_BYTES } from '../../../lib/wire/reader.ts'
 import {
   PacketType,
   type QuorumPacket,
@@ -21,8 +21,8 @@ import { ElectionLinks } from '../../../node/links/election-links.ts'
 import type { LinkPort, LinkTraffic, Network, NetworkEvents } from '../../../node/member/ports.ts'
 import { databaseTarget, TreeParser, type TreeWriter } from '../../../node/storage/tree-stream.ts'
 import type { Database } from '../../../node/tree/database.ts'
-import type { Call } from '../../../node/zab/effects.ts'
-import type { Entry, LinkId } from '../../../node/zab/inputs.ts'
+import type { QuorumPortCall } from '../../../node/zab/effects.ts'
+import type { LinkId, TxnEntry } from '../../../node/zab/inputs.ts'
 import type { Port } from '../net/rules.ts'
 import type { TcpSocket } from '../net/tcp.ts'
 import type { Endpoint, SimNet } from '../sim-net.ts'
@@ -181,7 +181,7 @@ export class SimulatedNetwork implements Network, Endpoint {
   }
 
   checkPort(to: PeerId, done: (isOpen: boolean) => void): void {
-    const { addresses = [] } = memberOf(this.#membership, to) ?? {}
+    const { addresses = [] } = findMember(this.#membership, to) ?? {}
     dial(this.#dialer, {
       candidates: [addresses.map(({ host, quorumPort }) => ({ host, port: quorumPort }))],
       transport: this.#sockets.probe,
@@ -193,8 +193,8 @@ export class SimulatedNetwork implements Network, Endpoint {
     })
   }
 
-  connect({ to, attempt, port, isProof }: Call): void {
-    const addresses = memberOf(this.#membership, to)?.addresses.map(({ host, quorumPort }) => {
+  connect({ to, attempt, port, isProof }: QuorumPortCall): void {
+    const addresses = findMember(this.#membership, to)?.addresses.map(({ host, quorumPort }) => {
       return { host, port: port === 'quorum' ? quorumPort : this.#observerMasterPort }
     })
     if (addresses === undefined) {
@@ -226,7 +226,7 @@ export class SimulatedNetwork implements Network, Endpoint {
     this.#unflushed.add(id)
   }
 
-  sendHistory(link: LinkId, entries: readonly Entry[]): void {
+  sendHistory(link: LinkId, entries: readonly TxnEntry[]): void {
     for (const { zxid, bytes } of entries) {
       this.#send(link, { type: PacketType.proposal, zxid, data: bytes, authinfo: null })
       this.#send(link, { type: PacketType.commit, zxid, data: null, authinfo: null })
@@ -328,7 +328,7 @@ export class SimulatedNetwork implements Network, Endpoint {
 
   #open(socket: ProcessSocket): LinkId {
     const id = this.#nextLink++
-    const input = new PacketStream(ANY_FIELD)
+    const input = new PacketStream(UNLIMITED_FIELD_BYTES)
     const link = { socket, output: new Writer(), sending: undefined, input, receiving: undefined }
     this.#links.set(id, link)
     socket.receive(message => this.#take(id, link, message as Message))

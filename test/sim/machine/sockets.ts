@@ -1,7 +1,7 @@
 /** The sockets and the resolver of one process, for the production code in `node/links`. */
 import type { Timers } from '../../../lib/base/ports.ts'
 import { NameCache } from '../../../node/links/name-cache.ts'
-import type { Connection, Lookup, Transport } from '../../../node/links/ports.ts'
+import type { ElectionConnection, HostLookup, Transport } from '../../../node/links/ports.ts'
 import { TcpSocket } from '../net/tcp.ts'
 import { type Endpoint, ipOf, type SimNet } from '../sim-net.ts'
 import type { Process } from './process.ts'
@@ -11,7 +11,7 @@ const HANDSHAKE = 'handshake'
 const nothing = (): void => undefined
 
 export class ProcessSockets {
-  readonly resolve: Lookup
+  readonly resolve: HostLookup
   readonly timers: Timers
   /** Opens connections with the handshakes of the environment. */
   readonly transport: Transport<ProcessSocket>
@@ -25,7 +25,7 @@ export class ProcessSockets {
     this.#owner = owner
     this.#process = process
     this.#net = net
-    const lookup: Lookup = (name, done) =>
+    const lookup: HostLookup = (name, done) =>
       net.lookup(owner.id, name, found => process.enter(() => done(found)))
     this.timers = process.timers
     this.resolve = new NameCache(lookup, this.timers).resolve
@@ -89,7 +89,7 @@ export class ProcessSockets {
 }
 
 /** A socket whose events wait while its process is paused. */
-export class ProcessSocket implements Connection {
+export class ProcessSocket implements ElectionConnection {
   readonly remoteAddress: string
   readonly isFull = false
   readonly #tcp: TcpSocket
@@ -146,7 +146,7 @@ export class ProcessSocket implements Connection {
     this.#tcp.keepAlive(idleMs)
   }
 
-  readonly onDrain: Connection['onDrain'] = nothing
+  readonly onDrain: ElectionConnection['onDrain'] = nothing
 
   onClose(listener: () => void): void {
     this.#closeListeners.push(listener)

@@ -27,21 +27,21 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: 'a copy succeeds an original that has outlived it',
     file: 'archive/io/admission.ts',
-    find: 'hasOutlived(parent, candidate, Date.now())',
+    find: 'hasServedAfterRestore(parent, candidate, Date.now())',
     replace: 'false',
     scene: 'second place',
   },
   {
     name: 'two archivers claim at once',
     file: 'archive/io/admission.ts',
-    find: 'key === keyOf(named) || catalog.listed.has(key)',
+    find: 'key === objectKeyOf(named) || catalog.listed.has(key)',
     replace: 'true',
     scene: 'start together',
   },
   {
     name: 'an archiver writes on after a take-over',
     file: 'archive/ownership.ts',
-    find: 'if (replacementOf(timelines, name) !== undefined) return true',
+    find: 'if (findReplacingTimeline(timelines, name) !== undefined) return true',
     replace: '',
     scene: 'original returns',
   },
@@ -78,7 +78,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: 'archive/io/pruner.ts',
     find: 'const { rounds } = await this.#verifiedExpiry(catalog, own, window)',
     replace:
-      'const rounds = [...(await this.#verifiedExpiry(catalog, own, window)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs(window.retentionMs) ? each.objects.map(keyOf) : [])]',
+      'const rounds = [...(await this.#verifiedExpiry(catalog, own, window)).rounds, catalog.timelines.flatMap(each => each !== own && each.untilMs < this.#sinceMs(window.retentionMs) ? each.objects.map(objectKeyOf) : [])]',
     scene: 'is restored',
   },
   {
@@ -98,7 +98,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "a successor shortens its predecessor's window",
     file: 'archive/io/pruner.ts',
-    find: 'promisedMs(catalog, each, history)',
+    find: 'promisedRetentionMs(catalog, each, history)',
     replace: '0',
     scene: 'successor has a shorter',
   },

@@ -158,8 +158,8 @@ export const CONSENSUS: readonly Mutant[] = [
   {
     name: "a snapshot of an Apache leader erases the ensemble's identity",
     file: 'node/zab/disks/admission.ts',
-    find: 'this.#setAside === undefined ? proposedId(ensembleId) : NO_ID',
-    replace: 'NO_ID',
+    find: 'this.#setAside === undefined ? proposedEnsembleId(ensembleId) : NO_ENSEMBLE_ID',
+    replace: 'NO_ENSEMBLE_ID',
     scene: 'an Apache member leads while an observer is away',
   },
   {
@@ -193,7 +193,7 @@ export const CONSENSUS: readonly Mutant[] = [
   {
     name: 'a lone voter forgets the recovery that replaces it',
     file: 'node/zab/disks/survey.ts',
-    find: ' && !replaces(report, own)',
+    find: ' && !replacesByRecovery(report, own)',
     replace: '',
     scene: 'a voter is recovered while the others serve',
   },

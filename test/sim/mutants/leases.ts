@@ -109,7 +109,7 @@ export const LEASES: readonly Mutant[] = [
   {
     name: 'the connection of a silent client ends only with its session',
     file: 'node/pipeline/expiry.ts',
-    find: 'sessions.attached.get(id)?.reset(NO_REQUEST)',
+    find: 'sessions.attached.get(id)?.reset(NO_REQUEST_CLOSE_REASON)',
     replace: '',
     scene: DEAF,
   },

@@ -52,8 +52,8 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'the leader does not hear of sessions on other members',
     file: 'node/member/effect-runner.ts',
-    find: '...packet(PacketType.ping, zxid, touches)',
-    replace: '...packet(PacketType.ping, zxid, null)',
+    find: '...quorumPacket(PacketType.ping, zxid, touches)',
+    replace: '...quorumPacket(PacketType.ping, zxid, null)',
   },
   {
     name: 'followers let sessions expire by their own clocks',
@@ -126,7 +126,7 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'a multi that fails is applied in part',
     file: 'node/pipeline/prepare.ts',
-    find: 'if (failureOf(body) !== undefined) changes.undo()',
+    find: 'if (firstErrorOf(body) !== undefined) changes.undo()',
     replace: 'if (body.type === OpCode.error) changes.undo()',
   },
   {

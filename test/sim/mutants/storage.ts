@@ -24,7 +24,7 @@ export const STORAGE: readonly Mutant[] = [
   {
     name: 'a purge removes logs that follow the newest snapshot',
     file: 'node/storage/purge.ts',
-    find: 'const needed = new Set(filesFrom(logs, least))',
+    find: 'const needed = new Set(logFilesFromZxid(logs, least))',
     replace: 'const needed = new Set(logs.slice(0, 1))',
   },
   {

@@ -1,6 +1,6 @@
 /** The production client in a simulation, with the faults that strike it alone. */
 import { ZkClient } from '../../../client/client.ts'
-import { Driver, type LinkEvents, type Transport } from '../../../client/driver.ts'
+import { type LinkEvents, SessionDriver, type Transport } from '../../../client/driver.ts'
 import { Socket } from '../clients/socket.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Fault } from '../faults/fault.ts'
@@ -18,7 +18,7 @@ export class Program implements Transport {
   constructor(ensemble: Ensemble, timeoutMs: number) {
     this.#ensemble = ensemble
     const { world } = ensemble
-    const driver = new Driver(
+    const driver = new SessionDriver(
       {
         timeoutMs,
         readOnly: false,

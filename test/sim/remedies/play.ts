@@ -1,6 +1,6 @@
 /** Plays one run of a paired scene, with the automatic remedies or without them. */
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { WINDOW_MS } from '../../../node/delays/link-meter.ts'
+import { DELAY_WINDOW_MS } from '../../../node/delays/link-meter.ts'
 import { Ensemble, type Soon } from '../ensemble.ts'
 import { NoFalseAlarms } from '../liveness/no-false-alarms.ts'
 import type { Machine } from '../machine/machine.ts'
@@ -114,7 +114,7 @@ export async function playRun(
         isOfLeader: machine.isLeading,
       }
       strikes.push(strike)
-      world.after(WINDOW_MS, () => (strike.isOfLeader ||= machine.isLeading))
+      world.after(DELAY_WINDOW_MS, () => (strike.isOfLeader ||= machine.isLeading))
       if (trouble.isOfDisk === true) alarms.badDisks.add(machine)
       world.after(durationMs, trouble.strike(machine, ensemble, durationMs))
     })

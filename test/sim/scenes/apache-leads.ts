@@ -3,7 +3,7 @@
  * keep its identity, which an observer that was away meanwhile still has.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { isConfirmed } from '../../../node/zab/disks/ensemble-id.ts'
+import { isConfirmedId } from '../../../node/zab/disks/ensemble-id.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Scene } from './scene.ts'
@@ -14,7 +14,7 @@ async function play(ensemble: Ensemble): Promise<void> {
   // Only a quorum without the Apache member chooses an identity.
   stopAll(ensemble, false)
   start(one, two, observer)
-  await ensemble.until('there is an identity', () => isConfirmed(observer.peer?.ensembleId ?? 0n))
+  await ensemble.until('there is an identity', () => isConfirmedId(observer.peer?.ensembleId ?? 0n))
   const identity = observer.peer?.ensembleId
   apache.start()
   await write(ensemble, 5)

@@ -1,7 +1,7 @@
 /** Disks that fail, hang, or were lost while members were down. Numbers are ZOOKEEPER tickets. */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { dataDirs } from '../../../node/storage/file-names.ts'
-import { PURGE_RETAIN_MIN, purge } from '../../../node/storage/purge.ts'
+import { PURGE_RETAIN_MIN, purgeOldFiles } from '../../../node/storage/purge.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { DATA_DIR, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
@@ -230,7 +230,8 @@ async function farBehind(ensemble: Ensemble): Promise<void> {
     for (const machine of others(ensemble, behind)) await takeSnapshot(ensemble, machine)
   }
   for (const { disk } of others(ensemble, behind)) {
-    if (disk !== undefined) purge(disk, dataDirs(DATA_DIR), PURGE_RETAIN_MIN).catch(() => undefined)
+    if (disk !== undefined)
+      purgeOldFiles(disk, dataDirs(DATA_DIR), PURGE_RETAIN_MIN).catch(() => undefined)
   }
   await ensemble.run(100)
   for (const machine of others(ensemble, behind)) machine.end(false)

@@ -1,6 +1,6 @@
 /** Sessions expire. The leader's log says whose and why, and returning clients are told in time. */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { SESSIONS_AT_ONCE_MAX } from '../../../node/pipeline/session-closer.ts'
+import { CLOSING_SESSIONS_MAX } from '../../../node/pipeline/session-closer.ts'
 import type { Client } from '../clients/client.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
@@ -53,14 +53,14 @@ async function returnDuringMassExpiry(ensemble: Ensemble): Promise<void> {
   workload.isOn = false
   for (const machine of machines) slowLog(machine, 100)
   for (const client of clients) vanish(client)
-  await ensemble.until('the sessions expire', () => expiries.length > SESSIONS_AT_ONCE_MAX)
+  await ensemble.until('the sessions expire', () => expiries.length > CLOSING_SESSIONS_MAX)
   for (const client of clients) {
     client.canConnect = true
     client.socket?.break()
   }
   await ensemble.until('all are connected again', () => clients.every(each => each.isConnected))
   const renewed = clients.filter(({ session }, i) => session !== sessions[i]).length
-  invariant(renewed > SESSIONS_AT_ONCE_MAX, 'the expired clients have new sessions')
+  invariant(renewed > CLOSING_SESSIONS_MAX, 'the expired clients have new sessions')
   await ensemble.rest()
 }
 
@@ -68,7 +68,7 @@ const size = members(3, 1)
 
 export const EXPIRIES: readonly Scene[] = [
   withLocks('clients return while many sessions expire', returnDuringMassExpiry, {
-    size: { ...size, clients: SESSIONS_AT_ONCE_MAX + 30 },
+    size: { ...size, clients: CLOSING_SESSIONS_MAX + 30 },
     seeds: 1,
   }),
   withLocks('each expiry is explained', explainsEachLoss, { size, settings: DIRECT, seeds: 1 }),

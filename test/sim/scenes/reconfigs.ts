@@ -160,7 +160,7 @@ async function openReconfigIsNotInForce(ensemble: Ensemble): Promise<void> {
 
 /**
  * Apache members that synchronise while a reconfig is pending take it for committed, and tell every
- * member that looks for a leader (see `Members.hear`). Here a leader dies with a reconfig
+ * member that looks for a leader (see `MembershipTracker.hear`). Here a leader dies with a reconfig
  * that no other member has. One member is told that it is in force, and the others begin an epoch
  * without it. They must accept the member that was told, and that member must drop the reconfig.
  */

@@ -1,12 +1,12 @@
 /** A store in memory that fails, fills, and loses objects. */
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { ArchiveError, damaged } from '../../../../archive/errors.ts'
-import type { Listed, Store } from '../../../../archive/store.ts'
+import { ArchiveError, damagedObjectError } from '../../../../archive/errors.ts'
+import type { ListedObject, ObjectStore } from '../../../../archive/store.ts'
 import type { World } from '../../world.ts'
 import { sleep, trueMs } from './runtime.ts'
 
-export interface StoredObject extends Listed {
+export interface StoredObject extends ListedObject {
   readonly content: Buffer
 }
 
@@ -38,7 +38,7 @@ export class Bucket {
   }
 
   /** Without `onChange`, requests take no time and never fail: that is the view of the checkers. */
-  open(onChange?: (access: Access, key: string) => void): Store {
+  open(onChange?: (access: Access, key: string) => void): ObjectStore {
     const { objects } = this
     const networkHop = async (): Promise<void> => {
       if (onChange === undefined) return
@@ -55,7 +55,7 @@ export class Bucket {
       async *read(key) {
         await networkHop()
         const found = objects.get(key)
-        if (found?.isCold !== false) throw damaged(key, found ? 'is cold' : 'is missing')
+        if (found?.isCold !== false) throw damagedObjectError(key, found ? 'is cold' : 'is missing')
         yield found.content
       },
       write: async (key, chunks) => {

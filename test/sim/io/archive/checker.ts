@@ -2,7 +2,7 @@
 import { ArchiveError } from '../../../../archive/errors.ts'
 import type { PastState } from '../../../../archive/history.ts'
 import { ArchiveHistory } from '../../../../archive/io/archive-history.ts'
-import { NEWEST, type Target, timeText } from '../../../../archive/target.ts'
+import { NEWEST_TARGET, type RestoreTarget, timeText } from '../../../../archive/target.ts'
 import type { ArchiverStatus } from '../../../../lib/wire/archiver-status.ts'
 import { hex } from '../../../../lib/wire/ids.ts'
 import type { World } from '../../world.ts'
@@ -30,7 +30,7 @@ export type Property =
 /** A state that must stay restorable. */
 interface Due {
   readonly timeline: string | undefined
-  readonly target: Target
+  readonly target: RestoreTarget
   readonly digest: bigint | undefined
   readonly untilMs: number
 }
@@ -64,7 +64,7 @@ export class Checker {
   }
 
   /** The state, or the refusal. */
-  async restore(target: Target, timeline?: string): Promise<PastState | string> {
+  async restore(target: RestoreTarget, timeline?: string): Promise<PastState | string> {
     this.restores++
     const history = new ArchiveHistory(this.#bucket.open(), { timeline }, () => {})
     return await history.stateAt(target).catch((error: unknown) => {
@@ -107,7 +107,7 @@ export class Checker {
     zxid: bigint,
     timeline?: string,
   ): Promise<PastState | undefined> {
-    const state = await this.restore(NEWEST, timeline)
+    const state = await this.restore(NEWEST_TARGET, timeline)
     const isRight = ensemble.moments.some(
       each => each.zxid >= zxid && each.digest === digestOf(state),
     )

@@ -8,8 +8,8 @@ import {
   encodeAncestry,
   encodeLeaderInfo,
   encodeQuorumPacket,
-  Feature,
   PacketType,
+  ProtocolFeature,
 } from '../../../../lib/wire/records/quorum.ts'
 import { DIGEST_VERSION, type TxnBody, writeTxn } from '../../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../../lib/wire/writer.ts'
@@ -146,7 +146,7 @@ export class SimEnsemble {
     if (this.isStopped || connection.destroyed) connection.destroy()
     else if (type === PacketType.ackEpoch) this.#synchronise(connection, zxid)
     else if (type === PacketType.observerInfo) {
-      const info = encodeLeaderInfo(this.#id === undefined ? 0 : Feature.ancestry)
+      const info = encodeLeaderInfo(this.#id === undefined ? 0 : ProtocolFeature.ancestry)
       this.#connections.set(connection, false)
       send(connection, PacketType.leaderInfo, makeZxid(this.#epoch, 0), info)
     }

@@ -1,5 +1,5 @@
 /** What happens to an archive. Each episode begins and ends with a production that serves. */
-import { NEWEST } from '../../../../archive/target.ts'
+import { NEWEST_TARGET } from '../../../../archive/target.ts'
 import { reportsLoss } from './checker.ts'
 import type { SimEnsemble } from './ensemble.ts'
 import { sleep } from './runtime.ts'
@@ -168,7 +168,7 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     production.startArchiver()
     await stage.pass(2 * MINUTE_MS)
     production.ensemble.isIdle = false
-    const answer = await checker.restore(NEWEST)
+    const answer = await checker.restore(NEWEST_TARGET)
     const asks = typeof answer === 'string' && /znodes.*last write/.test(answer)
     checker.expect(asks, 'descent', 'a restore has chosen one side of a fork')
     await stage.takeOver()
@@ -285,7 +285,7 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
       () => void bucket.objects.set(key, { ...object, isCold: true }),
     ])()
     checker.onDamage()
-    if (typeof (await checker.restore(NEWEST)) !== 'string') {
+    if (typeof (await checker.restore(NEWEST_TARGET)) !== 'string') {
       const stored = BigInt(production.statuses()[0]?.lastZxid ?? 0)
       await checker.expectNewest('completeness', production.ensemble, stored)
     }
@@ -299,7 +299,7 @@ export const EPISODES: Readonly<Record<string, (stage: Stage) => Promise<void>>>
     await stage.settle()
     for (const key of ownKeys(stage, '')) bucket.objects.delete(key)
     checker.onDamage()
-    const isRefused = typeof (await checker.restore(NEWEST)) === 'string'
+    const isRefused = typeof (await checker.restore(NEWEST_TARGET)) === 'string'
     checker.expect(isRefused, 'completeness', 'a predecessor passes for the newest state')
     production.ensemble.write()
     await stage.pass(2 * MINUTE_MS)

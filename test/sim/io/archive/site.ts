@@ -1,7 +1,7 @@
 /** The addresses of an ensemble, and the production archivers that dial them. */
 import type { Socket } from 'node:net'
 import { Archiver, type ArchiverOptions } from '../../../../archive/io/archiver.ts'
-import type { Store } from '../../../../archive/store.ts'
+import type { ObjectStore } from '../../../../archive/store.ts'
 import type { ArchiverStatus } from '../../../../lib/wire/archiver-status.ts'
 import { PLAINTEXT } from '../../../../node/io/links/link-security.ts'
 import type { World } from '../../world.ts'
@@ -22,12 +22,12 @@ export class Site {
   ensemble: SimEnsemble
   readonly #world: World
   readonly #owner: string | undefined
-  readonly #store: Store
+  readonly #store: ObjectStore
   readonly #hostName: string
   readonly #processes: Process[] = []
   #clockErrorMs = 0
 
-  constructor(world: World, ensemble: SimEnsemble, owner: string | undefined, store: Store) {
+  constructor(world: World, ensemble: SimEnsemble, owner: string | undefined, store: ObjectStore) {
     this.#world = world
     this.ensemble = ensemble
     this.#owner = owner
