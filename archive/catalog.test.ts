@@ -2,8 +2,7 @@ import { deepEqual, equal, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../lib/wire/ids.ts'
 import { type ArchiveCatalog, buildCatalog, chainsToTarget, findTimeline } from './catalog.ts'
-import { windowForTarget } from './choice.ts'
-import { type ArchiveObject, objectKeyOf, parseObjectKey, timelineName } from './names.ts'
+import { type ArchiveObject, objectKeyOf, parseObjectKey, timelineName } from './object-names.ts'
 import {
   mustLeaveTimeline,
   placementAfterParent,
@@ -13,6 +12,7 @@ import {
 import type { HeaderFields, TimelineStartCause } from './records.ts'
 import { findExpiredObjects, promisedRetentionMs } from './retention.ts'
 import { NEWEST_TARGET, parseRestoreTarget, type RestoreTarget } from './target.ts'
+import { windowForTarget } from './timeline-choice.ts'
 
 const [A, B] = [timelineName(0, 10), timelineName(5000, 11)]
 const z = (value: number) => zxid(BigInt(value))

@@ -10,7 +10,7 @@ import {
   type LogSegment,
   parseObjectKey,
   TIMELINES_PREFIX,
-} from './names.ts'
+} from './object-names.ts'
 import type { HeaderFields } from './records.ts'
 import type { ListedObject } from './store.ts'
 import { isAfterTarget, type RestoreTarget, timeText } from './target.ts'

@@ -16,9 +16,9 @@ import { StorageError } from '../node/storage/storage-error.ts'
 import { scanLogs } from '../node/storage/txn-log.ts'
 import type { Database } from '../node/tree/database.ts'
 import { newestStatChange } from '../node/tree/last-write.ts'
+import { digestOfTxn, type EpochBoundary, EpochBoundaryFinder, isHole } from './epoch-boundaries.ts'
 import { ArchiveError, damagedObjectError, isDamageError, rethrowUnlessDamage } from './errors.ts'
 import type { HistoryEnd, HistoryReader, PastState, PastStateSource } from './history.ts'
-import { digestOfTxn, type EpochBoundary, EpochBoundaryFinder, isHole } from './log-seams.ts'
 import { decodeTxnAt, loadSnapshot, newDatabase, TxnReplay } from './replay.ts'
 import { TreeScope, WHOLE_TREE } from './scope.ts'
 import {
@@ -277,9 +277,9 @@ export class DirectoryHistory implements PastStateSource {
 
   /**
    * Checks that no transactions are missing from the log where the epoch changes (see
-   * log-seams.ts). In each new epoch, it finds the first transaction that carries a digest, and
-   * verifies that digest. To do so, it loads the snapshot and replays the log a second time, but
-   * only for the znodes that the verified transactions change.
+   * epoch-boundaries.ts). In each new epoch, it finds the first transaction that carries a digest,
+   * and verifies that digest. To do so, it loads the snapshot and replays the log a second time,
+   * but only for the znodes that the verified transactions change.
    */
   async #checkSeams(
     file: SnapshotFile,

@@ -3,9 +3,8 @@ import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import { hex } from '../lib/wire/ids.ts'
 import { buildCatalog } from './catalog.ts'
-import { newestTimeline, windowForTarget } from './choice.ts'
 import { headTimelines } from './descent.ts'
-import { type ArchiveObject, objectKeyOf, timelineName } from './names.ts'
+import { type ArchiveObject, objectKeyOf, timelineName } from './object-names.ts'
 import {
   adoptedOwnerRecord,
   type EnsembleIdentity,
@@ -22,6 +21,7 @@ import type { HeaderFields } from './records.ts'
 import { findExpiredObjects } from './retention.ts'
 import { timeText } from './target.ts'
 import { minute, z } from './testing/ledger.ts'
+import { newestTimeline, windowForTarget } from './timeline-choice.ts'
 
 const [A, B, C] = [timelineName(0, 0), timelineName(0, 1), timelineName(0, 2)]
 

@@ -1,7 +1,6 @@
 /** Decides whether an ensemble may write to an archive (archive.md "Ownership"). */
 import { epochOf, epochTimeMs, hex, type Zxid } from '../lib/wire/ids.ts'
 import { type ArchiveCatalog, CLOCK_SKEW_MS, type Timeline } from './catalog.ts'
-import { timelineOwnerText, timelineText } from './choice.ts'
 import {
   findReplacingTimeline,
   hasOwnerRecord,
@@ -10,6 +9,7 @@ import {
 } from './descent.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
+import { timelineOwnerText, timelineText } from './timeline-choice.ts'
 
 /** The archiver's options that concern the ownership of the archive. */
 export interface OwnershipOptions {

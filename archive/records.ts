@@ -2,7 +2,7 @@
 import { hex } from '../lib/wire/ids.ts'
 import { decodeUtf8, utf8Bytes } from '../lib/wire/utf8.ts'
 import { ArchiveError, damagedObjectError } from './errors.ts'
-import type { FullCopy, IdleMark, LogSegment, OwnerRecord, TimelineHeader } from './names.ts'
+import type { FullCopy, IdleMark, LogSegment, OwnerRecord, TimelineHeader } from './object-names.ts'
 import { timeText } from './target.ts'
 
 /**

@@ -10,7 +10,7 @@ import {
   type Timeline,
 } from './catalog.ts'
 import { continuesTimeline, headTimelines, timelinesOfSameHistory } from './descent.ts'
-import { type ArchiveObject, type FullCopy, objectKeyOf, snapshotOfCopy } from './names.ts'
+import { type ArchiveObject, type FullCopy, objectKeyOf, snapshotOfCopy } from './object-names.ts'
 import type { HeaderFields } from './records.ts'
 import { timeText } from './target.ts'
 

@@ -1,6 +1,6 @@
 /** `zk status --cluster`: a ZkCluster as its members and the operator describe it. */
 
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { transactionsBehind } from './status.ts'

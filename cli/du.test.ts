@@ -4,7 +4,7 @@ import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { type DuOptions, formatSubtreeUsage, measureSubtree, type SubtreeUsage } from './du.ts'
 import { ZnodeMemoryEstimator } from './footprint.ts'
-import { treeSurvey } from './survey.ts'
+import { treeSurvey } from './subtree-survey.ts'
 
 /** The lengths of the values, by path. */
 const TREE = new Map<string, number>([

@@ -2,10 +2,10 @@
 
 import { walkSubtree } from '../client/walk.ts'
 import { formatBytes, formatCount } from '../lib/base/amounts.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { LargestItems } from '../lib/base/largest.ts'
-import { escapeName } from '../lib/base/shown.ts'
 import { ZnodeMemoryEstimator } from './footprint.ts'
-import { type SubtreeSurvey, utf8Length } from './survey.ts'
+import { type SubtreeSurvey, utf8Length } from './subtree-survey.ts'
 import { formatTable } from './table.ts'
 
 export interface SubtreeSize {

@@ -6,9 +6,9 @@ import {
   printHostPort,
   printMembershipLines,
 } from '../lib/wire/config-string.ts'
+import { parseIntegerArgument } from './argument-values.ts'
 import type { Command, CommandArgs, CommandContext } from './command.ts'
 import { CommandError } from './errors.ts'
-import { parseIntegerArgument } from './given.ts'
 import { flagOption, valueOption } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 

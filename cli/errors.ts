@@ -4,7 +4,7 @@
  */
 import { isWatchRefusal, ZkError, type ZkErrorCode } from '../client/errors.ts'
 import { SubtreeError, UnfinishedError } from '../client/subtree/job.ts'
-import { escapedJson, escapeName } from '../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../lib/base/escape-text.ts'
 
 export const EXIT_FAILED = 1
 /**

@@ -1,6 +1,6 @@
 /** The text of `zk expiries`. */
 import { formatDuration } from '../lib/base/amounts.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import type { ExpiryRow } from '../lib/wire/expired-sessions.ts'
 import { formatTable } from './table.ts'
 

@@ -9,7 +9,7 @@ import {
 import { isDigestHidden, isIncludedInCopy } from '../client/subtree/read.ts'
 import { aclJson } from '../client/subtree/znode-json.ts'
 import { OPEN } from '../client/znodes.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { isWithin } from '../lib/wire/paths.ts'
 import type { FileText } from './command.ts'
 import { CommandError, commandError } from './errors.ts'

@@ -1,10 +1,10 @@
 /** Commands of zkCli.sh about quotas. */
 import type { QuotaLimits } from '../client/quota.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../lib/wire/paths.ts'
+import { parseIntegerArgument } from './argument-values.ts'
 import type { Command, CommandArgs, CommandContext } from './command.ts'
 import { CommandError } from './errors.ts'
-import { parseIntegerArgument } from './given.ts'
 import { flagOption, valueOption } from './options.ts'
 import { isQuotaEnforced, refuseNestedQuota } from './quotas.ts'
 

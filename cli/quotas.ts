@@ -1,11 +1,11 @@
 /** Quota checks that take more than one request to the server. */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
-import { hasErrorCode, ignoreErrorCode } from '../client/persist.ts'
+import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
 import { toFullPath } from '../client/subtree/export-file.ts'
 import { quotasWithin } from '../client/subtree/read.ts'
 import { probeWrite } from '../client/subtree/requests.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import {
   parentOf,
   QUOTA_LIMITS_NAME,

@@ -2,7 +2,7 @@
 import type { ZkClient } from '../client/client.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import type { AclEntry } from '../client/znodes.ts'
-import { utf8Length } from './survey.ts'
+import { utf8Length } from './subtree-survey.ts'
 
 /** The default of `jute.maxbuffer`, in servers and in Java clients. */
 export const DEFAULT_MAX_BUFFER = 0xfffff

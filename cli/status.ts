@@ -1,6 +1,6 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import {
   type DelayFinding,
   describeDelayFinding,

@@ -4,11 +4,11 @@ import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { ignoreSkippedZnode } from '../client/subtree/job.ts'
 import { readSubtree, type SubtreeBranch, subtreePaths } from '../client/subtree/paths.ts'
 import { mapConcurrently, valueBatches } from '../client/subtree/requests.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { isLostAcl } from '../lib/wire/lost-acl.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
+import { parseIntegerArgument } from './argument-values.ts'
 import type { Command, CommandArgs, CommandContext, CommandResult } from './command.ts'
-import { parseIntegerArgument } from './given.ts'
 import { flagOption, valueOption } from './options.ts'
 
 /** Draws a tree as lines. It doesn't recurse, because a tree may have thousands of levels. */

@@ -1,7 +1,7 @@
 /** The tables of users, clients and paths in `zk top`. */
 
 import { formatBytes } from '../lib/base/amounts.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import {
   LOAD_FIGURES,
   type LoadFigure,

@@ -3,7 +3,7 @@
  * from querying all members.
  */
 
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
 import { liveMemberOf, requestCountsOf, silentMember } from '../lib/wire/live-member.ts'

@@ -3,7 +3,7 @@
  * anything is written.
  */
 import type { ZkClient } from '../client/client.ts'
-import { hasErrorCode, ignoreErrorCode } from '../client/persist.ts'
+import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
 import type { ExportedZnode } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import { isDigestHidden } from '../client/subtree/read.ts'
@@ -11,7 +11,7 @@ import { ignoreDeletedZnode, mapConcurrently, valueBatches } from '../client/sub
 import { lowestCounterAfter, sequenceCounterOf } from '../client/subtree/sequence.ts'
 import { type AclEntry, grantsToEveryone } from '../client/znodes.ts'
 import { isSameBytes } from '../lib/base/bytes.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.ts'
 import { Perms } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'

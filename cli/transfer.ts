@@ -4,8 +4,8 @@
  */
 import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
-import { hasErrorCode, ignoreErrorCode } from '../client/persist.ts'
 import type { QuotaLimits } from '../client/quota.ts'
+import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
 import type { ExportedZnode } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import {
@@ -16,7 +16,7 @@ import {
 import { raiseSequenceCounter } from '../client/subtree/sequence.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import { grantsToEveryone } from '../client/znodes.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from './errors.ts'
 import { refuseNestedQuota } from './quotas.ts'
 import type { WritingJob } from './request-size.ts'

@@ -3,11 +3,11 @@
  * request can set a counter, so raising one takes many writes. But if a counter stays too low, new
  * sequential children sort before the restored ones, which breaks the order of a queue.
  */
-import { ignoreErrorCode } from '../client/persist.ts'
+import { ignoreErrorCode } from '../client/retry.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import { mapConcurrently } from '../client/subtree/requests.ts'
 import { logBytesPerStep, sequenceCounterOf } from '../client/subtree/sequence.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { CommandError } from './errors.ts'
 import { hasSequenceSuffix } from './transfer.ts'
 import { parentOrRoot, type TransferPlan } from './transfer-plan.ts'

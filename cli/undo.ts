@@ -1,13 +1,13 @@
 /** Brings an earlier state of a subtree back into the live ensemble. */
 
-import { ignoreErrorCode } from '../client/persist.ts'
+import { ignoreErrorCode } from '../client/retry.ts'
 import { deleteUnchanged } from '../client/subtree/delete.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import { readSubtree, subtreePaths } from '../client/subtree/paths.ts'
 import { isIncludedInCopy } from '../client/subtree/read.ts'
 import { ignoreDeletedZnode, mapConcurrently } from '../client/subtree/requests.ts'
 import { sequenceCounterOf } from '../client/subtree/sequence.ts'
-import { escapeName } from '../lib/base/shown.ts'
+import { escapeName } from '../lib/base/escape-text.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { CommandContext, CommandResult } from './command.ts'
 import { CommandError } from './errors.ts'

@@ -8,8 +8,8 @@ import { FrameCutter } from '../lib/wire/frame.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../lib/wire/reader.ts'
 import { Writer } from '../lib/wire/writer.ts'
-import type { Request, Signal } from './ask.ts'
 import { Chroot } from './chroot.ts'
+import type { Request, Signal } from './send-request.ts'
 
 /** The methods of ZkClient that this file needs. */
 export interface Requester {

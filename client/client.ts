@@ -12,7 +12,6 @@ import {
   FUNCTION_RULE,
   NO_OPTIONS,
 } from './arguments.ts'
-import { type Request, sendOperation, sendRequest } from './ask.ts'
 import { Chroot } from './chroot.ts'
 import {
   type Compound,
@@ -39,11 +38,12 @@ import {
 } from './options.ts'
 import { deleteQuota, getQuota, type Quota, type QuotaLimits, setQuota } from './quota.ts'
 import { type Children, EXISTS, GET_CHILDREN, GET_DATA, sendRead } from './reads.ts'
+import { type Request, sendOperation, sendRequest } from './send-request.ts'
 import type { WatchType } from './server-watches.ts'
 import type { Credentials, SessionState } from './session.ts'
 import type { Watch } from './watch.ts'
+import { WatchRegistrar } from './watch-registrar.ts'
 import type { WatchKind } from './watches.ts'
-import { WatchRegistrar } from './watching.ts'
 import * as znodes from './znodes.ts'
 
 export interface Identity {

@@ -2,7 +2,6 @@
 import { Perms } from '../lib/wire/opcodes.ts'
 import { baseNameOf, parentOf, SYSTEM_PATH } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
-import type { Signal } from './ask.ts'
 import { ChildNameReader, type Requester } from './child-list.ts'
 import { childPathOf } from './chroot.ts'
 import {
@@ -14,7 +13,8 @@ import {
   type RetryClient,
   raceWithAbort,
   retryTransient,
-} from './persist.ts'
+} from './retry.ts'
+import type { Signal } from './send-request.ts'
 import { walkSubtree } from './walk.ts'
 import type { AclEntry, Created, CreateOptions, Data, ZnodeData } from './znodes.ts'
 

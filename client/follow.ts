@@ -1,5 +1,5 @@
 /** Follows a znode's content with one-shot watches, which every server supports. */
-import type { Signal } from './ask.ts'
+
 import { isWatchRefusal } from './errors.ts'
 import {
   hasErrorCode,
@@ -7,7 +7,8 @@ import {
   isRetryable,
   RetryBackoff,
   type RetryClient,
-} from './persist.ts'
+} from './retry.ts'
+import type { Signal } from './send-request.ts'
 import type { Watch } from './watch.ts'
 import type { Watcher } from './watches.ts'
 import type { ZnodeData } from './znodes.ts'

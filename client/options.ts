@@ -8,8 +8,8 @@ import {
   LIST_RULE,
   type OptionRules,
 } from './arguments.ts'
-import type { Signal } from './ask.ts'
 import type { Compound } from './compound.ts'
+import type { Signal } from './send-request.ts'
 import type { Watcher } from './watches.ts'
 import { CREATE_RULES, type CreateOptions } from './znodes.ts'
 

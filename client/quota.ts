@@ -10,7 +10,7 @@ import { parseQuota, printQuota, type QuotaNumbers } from '../lib/wire/quota-tex
 import { CHECKED_LATER, checkOptions } from './arguments.ts'
 import { ZkError } from './errors.ts'
 import { op, type WriteOp } from './multi.ts'
-import { hasErrorCode, ignoreErrorCode } from './persist.ts'
+import { hasErrorCode, ignoreErrorCode } from './retry.ts'
 import type { Data, ZnodeData } from './znodes.ts'
 
 export interface QuotaLimits {

@@ -3,11 +3,11 @@ import type { Reader } from '../lib/wire/reader.ts'
 import { readStat, type Stat } from '../lib/wire/records/data.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
 import type { Writer } from '../lib/wire/writer.ts'
-import { type Request, type Signal, sendRequest } from './ask.ts'
 import type { Chroot } from './chroot.ts'
 import type { SessionDriver } from './driver.ts'
 import type { Watched } from './options.ts'
-import { removeUnusedServerWatches } from './watching.ts'
+import { type Request, type Signal, sendRequest } from './send-request.ts'
+import { removeUnusedServerWatches } from './watch-registrar.ts'
 import { ZnodeData } from './znodes.ts'
 
 export interface Children {

@@ -5,8 +5,8 @@ import { test } from 'node:test'
 import { TestRandom } from '../lib/base/testing/random.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode, Xid } from '../lib/wire/opcodes.ts'
-import { ConnectAttempts } from './attempts.ts'
-import { LeaderContact } from './contact.ts'
+import { ConnectAttempts } from './connect-attempts.ts'
+import { LeaderContact } from './leader-contact.ts'
 import { Script, SESSION, TIMEOUT_MS } from './testing/script.ts'
 
 /** The longest time until a follower reports a request: half a tick, if a session has two. */

@@ -4,7 +4,7 @@
  */
 import { ChildNameReader } from './child-list.ts'
 import { childPathOf } from './chroot.ts'
-import { hasErrorCode } from './persist.ts'
+import { hasErrorCode } from './retry.ts'
 
 export interface EnteredZnode<T> {
   /** The walker's own data about the znode, which is kept until the walk leaves the znode. */

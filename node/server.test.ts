@@ -11,7 +11,7 @@ import { TestClient } from './pipeline/testing/client.ts'
 import { NO_LOG, type TestMember, testConfig } from './pipeline/testing/member.ts'
 import type { Server } from './server.ts'
 import { MemoryDisk } from './storage/memory-disk.ts'
-import { newDatabase } from './storage/testing/world.ts'
+import { newDatabase } from './storage/testing/fixtures.ts'
 import { Field } from './tree/columns.ts'
 import type { Database } from './tree/database.ts'
 

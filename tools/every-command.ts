@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { COMMAND_NAMES } from '../cli/io/catalog.ts'
+import { COMMAND_NAMES } from '../cli/io/command-catalog.ts'
 import { type Ensemble, OURS, withEnsemble } from '../test/interop/ensemble/ensemble.ts'
 import { poll } from '../test/interop/harness/wait.ts'
 

@@ -11,7 +11,7 @@ import {
 import { RESTORED_EPOCH_MIN, timelinesOfSameHistory } from '../descent.ts'
 import { rethrowUnlessDamage } from '../errors.ts'
 import type { ReceivedTree } from '../follower.ts'
-import { OWNERS_PREFIX, objectKeyOf } from '../names.ts'
+import { OWNERS_PREFIX, objectKeyOf } from '../object-names.ts'
 import {
   type EnsembleIdentity,
   hasIdentity,

@@ -14,13 +14,6 @@ import {
   type RestorableWindow,
   type RestoreChain,
 } from '../catalog.ts'
-import {
-  matchingTimelines,
-  newestTimeline,
-  type TimelineChoice,
-  timelineOwnerText,
-  windowForTarget,
-} from '../choice.ts'
 import { continuesTimeline, timelinesOfSameHistory } from '../descent.ts'
 import { ArchiveError, damagedObjectError, isDamageError, rethrowUnlessDamage } from '../errors.ts'
 import type {
@@ -30,12 +23,19 @@ import type {
   PastState,
   PastStateSource,
 } from '../history.ts'
-import { type FullCopy, type LogSegment, objectKeyOf, snapshotOfCopy } from '../names.ts'
+import { type FullCopy, type LogSegment, objectKeyOf, snapshotOfCopy } from '../object-names.ts'
 import { decodeTxnAt, TxnReplay } from '../replay.ts'
 import { type TreeScope, WHOLE_TREE } from '../scope.ts'
 import { visitEntries } from '../segment-log.ts'
 import { fullObjectName, type ObjectStore } from '../store.ts'
 import { NEWEST_TARGET, type RestoreTarget, timeText } from '../target.ts'
+import {
+  matchingTimelines,
+  newestTimeline,
+  type TimelineChoice,
+  timelineOwnerText,
+  windowForTarget,
+} from '../timeline-choice.ts'
 import {
   fetchSegment,
   matchesPredecessor,

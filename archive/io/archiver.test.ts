@@ -10,12 +10,12 @@ import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { zxid } from '../../lib/wire/ids.ts'
 import type { RestorableWindow } from '../catalog.ts'
 import { ArchiveError } from '../errors.ts'
-import { type ArchiveObject, OWNERS_PREFIX, objectKeyOf, snapshotOfCopy } from '../names.ts'
+import { type ArchiveObject, OWNERS_PREFIX, objectKeyOf, snapshotOfCopy } from '../object-names.ts'
 import { NEWEST_TARGET, type RestoreTarget } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
 import { writeHeader } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
-import { type Running, Stage } from './testing/stage.ts'
+import { type Running, Stage } from './testing/archiver-setup.ts'
 
 /** Writes the value, and waits until it is in a segment of its own. */
 async function write(client: ZkClient, running: Running, value: string): Promise<RestoreTarget> {

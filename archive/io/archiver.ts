@@ -11,9 +11,9 @@ import {
   type MaintenanceOptions,
   type MaintenanceReport,
 } from './maintenance.ts'
-import { UploadQueue } from './outbox.ts'
 import { pause } from './pauses.ts'
 import { type Instant, type RecorderOptions, TimelineRecorder } from './recorder.ts'
+import { UploadQueue } from './upload-queue.ts'
 
 export type ArchiverOptions = RecorderOptions & MaintenanceOptions
 

@@ -10,7 +10,7 @@ import {
   type Timeline,
 } from '../catalog.ts'
 import { ArchiveError, coldStorageError, damagedObjectError } from '../errors.ts'
-import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../names.ts'
+import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../object-names.ts'
 import { fullObjectName, type ObjectStore } from '../store.ts'
 import { checkSnapshot, fetchSegment, readManifest, unpackSegment } from './objects.ts'
 

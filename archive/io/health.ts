@@ -17,7 +17,7 @@ import {
   objectKeyOf,
   snapshotOfCopy,
   TIMELINES_PREFIX,
-} from '../names.ts'
+} from '../object-names.ts'
 import { fullObjectName, type ObjectStore } from '../store.ts'
 import { verifyChain } from './archive-history.ts'
 import { ChainCheck, chainObjects, findFaultInListing } from './chain-check.ts'

@@ -6,7 +6,7 @@ import type { ArchiverStatus, CopyStatus } from '../../lib/wire/archiver-status.
 import { hex } from '../../lib/wire/ids.ts'
 import { type ArchiveCatalog, CLOCK_SKEW_MS, findTimeline } from '../catalog.ts'
 import { isDamageError } from '../errors.ts'
-import { type FullCopy, objectKeyOf } from '../names.ts'
+import { type FullCopy, objectKeyOf } from '../object-names.ts'
 import {
   findTimelineFork,
   mustLeaveTimeline,

@@ -19,7 +19,7 @@ import {
   objectKeyOf,
   snapshotOfCopy,
   type TimelineHeader,
-} from '../names.ts'
+} from '../object-names.ts'
 import {
   type CopyFields,
   encodeRecord,

@@ -8,7 +8,7 @@ import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { type ArchiveCatalog, type Timeline } from '../catalog.ts'
 import { isDamageError } from '../errors.ts'
-import { objectKeyOf } from '../names.ts'
+import { objectKeyOf } from '../object-names.ts'
 import {
   type ExpiredObjects,
   findExpiredObjects,

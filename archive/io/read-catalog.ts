@@ -4,7 +4,7 @@
  */
 import { type ArchiveCatalog, buildCatalog, type Timeline } from '../catalog.ts'
 import { rethrowUnlessDamage } from '../errors.ts'
-import { OWNERS_PREFIX, parseObjectKey, TIMELINES_PREFIX } from '../names.ts'
+import { OWNERS_PREFIX, parseObjectKey, TIMELINES_PREFIX } from '../object-names.ts'
 import type { HeaderFields } from '../records.ts'
 import type { ListedObject, ObjectStore } from '../store.ts'
 import { readHeader, readManifest } from './objects.ts'

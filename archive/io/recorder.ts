@@ -12,7 +12,7 @@ import { counterOf, hex } from '../../lib/wire/ids.ts'
 import { findTimeline } from '../catalog.ts'
 import { rethrowUnlessDamage } from '../errors.ts'
 import { HistoryBreak, type ReceivedTree } from '../follower.ts'
-import { OWNERS_PREFIX, objectKeyOf, timelineName } from '../names.ts'
+import { OWNERS_PREFIX, objectKeyOf, timelineName } from '../object-names.ts'
 import {
   adoptedOwnerRecord,
   type EnsembleIdentity,
@@ -41,11 +41,11 @@ import {
   type LeaderLinkEvents,
   newServerId,
 } from './leader-link.ts'
-import type { UploadQueue } from './outbox.ts'
 import { pause } from './pauses.ts'
 import { ownerRecordsFingerprint, readCatalog } from './read-catalog.ts'
 import { RemoteClock } from './remote-clock.ts'
 import { TimelineWriter } from './timeline-writer.ts'
+import type { UploadQueue } from './upload-queue.ts'
 
 export interface RecorderOptions extends OwnershipOptions {
   readonly store: ObjectStore

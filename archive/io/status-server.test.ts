@@ -1,15 +1,15 @@
 /** One archiver with a real leader, as its status port and its store show it. */
 import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { askHttp } from '../../lib/base/io/ask.ts'
+import { askHttp } from '../../lib/base/io/query-member.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { freePorts } from '../../tools/free-ports.ts'
 import { NEWEST_TARGET } from '../target.ts'
 import { parseSchedule } from './maintenance.ts'
-import { plaintextMemberAccess } from './members.ts'
+import { plaintextMemberAccess } from './member-access.ts'
 import { readCatalog } from './read-catalog.ts'
 import { serveStatus } from './status-server.ts'
-import { Stage } from './testing/stage.ts'
+import { Stage } from './testing/archiver-setup.ts'
 
 const WAIT_MS = 30_000
 const host = '127.0.0.1'

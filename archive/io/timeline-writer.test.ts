@@ -11,10 +11,10 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { encodeLeaderInfo, encodeQuorumPacket, PacketType } from '../../lib/wire/records/quorum.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { SNAPSHOT_SIGNATURE } from '../../node/io/links/quorum-receiver.ts'
-import { RecordingLog } from '../../node/storage/testing/world.ts'
+import { RecordingLog } from '../../node/storage/testing/fixtures.ts'
 import { TreeWriter } from '../../node/storage/tree-stream.ts'
 import { ArchiveError } from '../errors.ts'
-import { objectKeyOf, timelineName } from '../names.ts'
+import { objectKeyOf, timelineName } from '../object-names.ts'
 import {
   hasNoAddressInCommon,
   hasServedAfterRestore,
@@ -26,9 +26,8 @@ import { lostOldestBackupsText } from '../retention.ts'
 import { timeText } from '../target.ts'
 import { create, creations, Ledger, minute, z } from '../testing/ledger.ts'
 import { admitNewTimeline, type CandidateEnsemble, claimArchive } from './admission.ts'
-import { plaintextMemberAccess } from './members.ts'
+import { plaintextMemberAccess } from './member-access.ts'
 import { writeAndReadBack, writeCopy, writeHeader } from './objects.ts'
-import { UploadQueue } from './outbox.ts'
 import { readCatalog } from './read-catalog.ts'
 import { TimelineRecorder } from './recorder.ts'
 import {
@@ -41,6 +40,7 @@ import {
   writeSegment,
 } from './testing/backup.ts'
 import { TimelineWriter } from './timeline-writer.ts'
+import { UploadQueue } from './upload-queue.ts'
 
 const OURS = creations('/n')
 const treeAt = (n: number, ledger = OURS) => ({ database: ledger.treeAt(n), timeMs: minute(n) })

@@ -7,7 +7,7 @@ import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { ArchiveCatalog, Timeline } from '../catalog.ts'
 import { rethrowUnlessDamage } from '../errors.ts'
 import type { ReceivedTree, TimelineTip } from '../follower.ts'
-import { type IdleMark, type LogSegment, objectKeyOf } from '../names.ts'
+import { type IdleMark, type LogSegment, objectKeyOf } from '../object-names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
 import { decodeTxnAt } from '../replay.ts'
 import type { RetentionTerms } from '../retention-agreement.ts'
@@ -22,7 +22,7 @@ import {
   writeCopy,
   writeHeader,
 } from './objects.ts'
-import type { UploadQueue } from './outbox.ts'
+import type { UploadQueue } from './upload-queue.ts'
 
 /** The size at which a segment is sealed, before compression. */
 const SEGMENT_BYTES: number = 4 << 20

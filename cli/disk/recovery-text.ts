@@ -3,7 +3,7 @@
  * data of one member.
  */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { lastWriteTime, memberListText } from '../../node/zab/disks/disk-text.ts'

@@ -2,7 +2,7 @@
 
 import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
 import type { AclEntry } from '../../client/znodes.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { errorName } from '../../lib/wire/errors.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'

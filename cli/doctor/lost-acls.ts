@@ -7,7 +7,7 @@ import {
   lostAclsText,
   lostZnodesText,
 } from '../../lib/wire/lost-acl.ts'
-import type { SurveyedZnode } from '../survey.ts'
+import type { SurveyedZnode } from '../subtree-survey.ts'
 import type { DoctorFinding } from './report.ts'
 
 /**

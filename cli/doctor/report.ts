@@ -1,6 +1,6 @@
 /** The findings of `zk doctor`, and how they are printed. */
 import { DAY_MS } from '../../lib/base/amounts.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 
 export type DoctorCheckName =
   | 'quorum'

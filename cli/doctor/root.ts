@@ -1,7 +1,7 @@
 /** The checks of `zk doctor` on the ACL of the root, which can be too open or too strict. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { hasErrorCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/retry.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import type { DoctorFinding, DoctorReport } from './report.ts'
 

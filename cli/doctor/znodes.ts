@@ -1,7 +1,7 @@
 /** The checks of `zk doctor` that need only the client protocol. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { hasErrorCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/retry.ts'
 import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { quotasWithin } from '../../client/subtree/read.ts'
 import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
@@ -11,7 +11,7 @@ import { LargestItems } from '../../lib/base/largest.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
-import { type SeenZnode, serverSurvey, utf8Length } from '../survey.ts'
+import { type SeenZnode, serverSurvey, utf8Length } from '../subtree-survey.ts'
 import { LostAclCheck } from './lost-acls.ts'
 import {
   type DoctorCheckName,

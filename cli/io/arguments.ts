@@ -1,6 +1,6 @@
 /** Splits words into options and arguments. Options may have one dash or two, as in zkCli.sh. */
 import { parseArgs } from 'node:util'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { Command, CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { type CommandOptions, JSON_OPTION, optionWithDashes } from '../options.ts'

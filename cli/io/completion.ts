@@ -1,9 +1,9 @@
 /** What Tab completes in the shell. */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { spelledOptions } from '../help.ts'
 import { resolvePath } from '../working-path.ts'
-import { COMMAND_NAMES, formsOfCommand } from './catalog.ts'
+import { COMMAND_NAMES, formsOfCommand } from './command-catalog.ts'
 import type { CliSession } from './session.ts'
 
 const ANSWER_MS = 2000

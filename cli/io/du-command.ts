@@ -1,11 +1,11 @@
 /** `zk du`: reads the sizes from an ensemble or from a snapshot. */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
+import { parseIntegerArgument, readChoiceOption } from '../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../command.ts'
 import { formatSubtreeUsage, measureSubtree } from '../du.ts'
 import { CommandError } from '../errors.ts'
-import { parseIntegerArgument, readChoiceOption } from '../given.ts'
-import { type SubtreeSurvey, serverSurvey, treeSurvey } from '../survey.ts'
+import { type SubtreeSurvey, serverSurvey, treeSurvey } from '../subtree-survey.ts'
 import type { ToolContext } from './tool.ts'
 
 const ROWS = '10'

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { pipeline as pipe, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { FileText } from '../command.ts'
 import { CommandError } from '../errors.ts'
 

@@ -1,6 +1,6 @@
 /** The lines that a user types, or a script sends: commands, and answers to questions. */
 import { createInterface, type Interface, type ReadLineOptions } from 'node:readline/promises'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 
 export interface StandardStreams {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean }

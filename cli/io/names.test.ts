@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { spelledOptions } from '../help.ts'
-import { COMMAND_FORMS, COMMAND_NAMES, PROGRAM_USAGE } from './catalog.ts'
+import { COMMAND_FORMS, COMMAND_NAMES, PROGRAM_USAGE } from './command-catalog.ts'
 import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {

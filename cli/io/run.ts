@@ -1,6 +1,6 @@
 /** One execution of a command, which the user can stop. */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { CommandError, EXIT_SKIPPED, stoppedError } from '../errors.ts'
 import type { Terminal } from './terminal.ts'
 

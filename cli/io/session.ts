@@ -10,13 +10,13 @@ import {
   type WatchEvent,
   type ZkClient,
 } from '../../client/io/index.ts'
-import { escapedJson, escapeName } from '../../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../../lib/base/escape-text.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
+import { readChoiceOption } from '../argument-values.ts'
 import type { CommandContext, CommandResult } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
 import { completionScript, SHELLS } from '../completion-script.ts'
 import { CommandError, commandError, EXIT_FAILED, EXIT_NO_COMMAND, errorText } from '../errors.ts'
-import { readChoiceOption } from '../given.ts'
 import { commandHelpText, commandListText } from '../help.ts'
 import { znodeExists } from '../transfer-plan.ts'
 import { resolvePath } from '../working-path.ts'
@@ -29,7 +29,7 @@ import {
   LOCAL_COMMANDS,
   type LocalCommandName,
   PROGRAM_USAGE,
-} from './catalog.ts'
+} from './command-catalog.ts'
 import { decompress } from './decompress.ts'
 import { openTextFile, readBytes, writeNewFile } from './files.ts'
 import { CommandRun } from './run.ts'

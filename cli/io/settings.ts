@@ -16,9 +16,9 @@ import { isWithinValidity, judgeCertificate } from '../../node/io/tls/certificat
 import { issuersOf } from '../../node/io/tls/peer-certificates.ts'
 import { readKeyStore, readTrustStore } from '../../node/io/tls/stores.ts'
 import { OPENSSL_STRENGTH } from '../../node/io/tls/weakness.ts'
+import { parseIntegerArgument } from '../argument-values.ts'
 import type { CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { parseIntegerArgument } from '../given.ts'
 import { type CommandOptions, flagOption, JSON_OPTION, valueOption } from '../options.ts'
 
 export const START_OPTIONS: CommandOptions = {

@@ -1,8 +1,8 @@
 /** Reads commands line by line from a user or a script. */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
+import { parseIntegerArgument } from '../argument-values.ts'
 import { CommandError } from '../errors.ts'
-import { parseIntegerArgument } from '../given.ts'
 import { splitIntoWords } from '../words.ts'
 import { completions } from './completion.ts'
 import { HISTORY_MAX, readHistory, saveLine } from './history-file.ts'

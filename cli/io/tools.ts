@@ -3,10 +3,10 @@
  * its code only when it runs.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseIntegerArgument } from '../argument-values.ts'
 import { formatClusterStatus } from '../cluster-status.ts'
 import type { CommandArgs, CommandResult } from '../command.ts'
 import { CommandError } from '../errors.ts'
-import { parseIntegerArgument } from '../given.ts'
 import { choiceOption, flagOption, valueOption } from '../options.ts'
 import { allVotersServe, statusText } from '../status.ts'
 import { BACKUP_TOOLS } from './backups/backup-tools.ts'

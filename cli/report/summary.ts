@@ -1,6 +1,6 @@
 /** The first file of a report, which says what is wrong and what is missing. */
 import { formatDuration } from '../../lib/base/amounts.ts'
-import { escapeName, escapeText } from '../../lib/base/shown.ts'
+import { escapeName, escapeText } from '../../lib/base/escape-text.ts'
 import { type AdminAnswer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
 import type { DoctorCheckName, DoctorFinding } from '../doctor/report.ts'
 import type { ReportEvidence, ReportSubject } from './evidence.ts'

@@ -7,7 +7,7 @@ import { type HostPort, isAnyHost, parseMembership } from '../../lib/wire/config
 import type { ZkClient } from '../client.ts'
 import type { SessionDriver } from '../driver.ts'
 import type { Server } from '../strategy.ts'
-import type { ServerChoice } from './choice.ts'
+import type { ServerChoice } from './server-choice.ts'
 import { probeServer } from './sockets.ts'
 import type { SocketTransport } from './transport.ts'
 

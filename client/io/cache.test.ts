@@ -4,7 +4,7 @@ import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { SEED } from '../../tools/seed.ts'
 import { Cache, connect, type ZkClient, ZkError } from './index.ts'
-import { changed } from './testing/double.ts'
+import { changed } from './testing/client-double.ts'
 
 let server: TestServer
 let one: ZkClient

@@ -22,11 +22,11 @@ import { SessionDriver } from '../driver.ts'
 import { oldMemberQueries } from '../migration/io/questions.ts'
 import { STRATEGIES, type Strategy } from '../strategy.ts'
 import { ConnectionBalancer, clientAddressesInConfig } from './balance.ts'
-import { ServerChoice } from './choice.ts'
 import { type ConnectOptions, connect } from './index.ts'
 import { SYSTEM_PORTS } from './ports.ts'
+import { ServerChoice } from './server-choice.ts'
 import { askFourLetterWord } from './sockets.ts'
-import { fails } from './testing/stage.ts'
+import { fails } from './testing/scene-helpers.ts'
 import { SocketTransport } from './transport.ts'
 
 const [unusedPort = 0] = await freePorts(1)

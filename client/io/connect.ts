@@ -10,19 +10,19 @@ import {
   type OptionRules,
   SIGNAL_RULE,
 } from '../arguments.ts'
-import type { Signal } from '../ask.ts'
 import { ZkClient } from '../client.ts'
 import { SessionDriver } from '../driver.ts'
 import { type Asked, ZkError } from '../errors.ts'
 import { type AuthInfo, authInfoOf, type SaslUser } from '../login.ts'
-import { hasErrorCode } from '../persist.ts'
+import { hasErrorCode } from '../retry.ts'
+import type { Signal } from '../send-request.ts'
 import type { Credentials } from '../session.ts'
 import { type Choose, STRATEGIES, type Strategy, type StrategyName } from '../strategy.ts'
 import { encodeZnodeData } from '../znodes.ts'
 import { ConnectionBalancer, followConfig } from './balance.ts'
-import { ServerChoice } from './choice.ts'
 import { type KerberosOptions, ServerTickets } from './kerberos.ts'
 import { SYSTEM_PORTS } from './ports.ts'
+import { ServerChoice } from './server-choice.ts'
 import type { TlsOptions } from './sockets.ts'
 import { SocketTransport } from './transport.ts'
 

@@ -1,7 +1,6 @@
 /** The exports of the npm package: `import … from 'zkcluster'`. */
 export { Perms } from '../../lib/wire/opcodes.ts'
 export type { Stat } from '../../lib/wire/records/data.ts'
-export type { Request } from '../ask.ts'
 export type { Identity, ZkClient } from '../client.ts'
 export type { Compound } from '../compound.ts'
 export type { RequestMessage, StateMessage } from '../driver.ts'
@@ -26,7 +25,6 @@ export type {
   Watched,
   WatchOptions,
 } from '../options.ts'
-export type { Signal } from '../persist.ts'
 export type { Quota, QuotaLimits } from '../quota.ts'
 export type { Children } from '../reads.ts'
 export { Barrier, DoubleBarrier } from '../recipes/barrier.ts'
@@ -41,6 +39,8 @@ export { type Acquirable, Lock, ReadWriteLock } from '../recipes/lock.ts'
 export { Queue } from '../recipes/queue.ts'
 export { Semaphore } from '../recipes/semaphore.ts'
 export type { RecipeOptions, Waiting } from '../recipes/steps.ts'
+export type { Signal } from '../retry.ts'
+export type { Request } from '../send-request.ts'
 export type { WatchKind, WatchType } from '../server-watches.ts'
 export type { Credentials, SessionState } from '../session.ts'
 export type { Choose, Chooser, Server, ServerMode, Strategy, StrategyName } from '../strategy.ts'

@@ -3,9 +3,9 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict'
 import { after, type TestContext, test } from 'node:test'
 import { startServer } from '../../node/io/dev/testing.ts'
 import { until } from '../../test/interop/harness/wait.ts'
-import { retryAlsoOverQuota, retryTransient } from '../persist.ts'
-import { WaitingLine } from '../recipes/line.ts'
 import { MUTEX_RULES } from '../recipes/lock.ts'
+import { WaitingLine } from '../recipes/waiting-line.ts'
+import { retryAlsoOverQuota, retryTransient } from '../retry.ts'
 import {
   Barrier,
   Counter,

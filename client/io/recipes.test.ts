@@ -34,7 +34,7 @@ import {
   type ZkClient,
   ZkError,
 } from './index.ts'
-import { changed } from './testing/double.ts'
+import { changed } from './testing/client-double.ts'
 
 let server: TestServer
 const clients: ZkClient[] = []

@@ -5,7 +5,7 @@ import { ErrorCode } from '../../lib/wire/errors.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { pause, until, within } from '../../test/interop/harness/wait.ts'
 import { replyError } from '../errors.ts'
-import { ignoreErrorCode } from '../persist.ts'
+import { ignoreErrorCode } from '../retry.ts'
 import {
   Barrier,
   Cache,
@@ -21,7 +21,7 @@ import {
   type Waiting,
   type ZkClient,
 } from './index.ts'
-import { changed } from './testing/double.ts'
+import { changed } from './testing/client-double.ts'
 
 let server: TestServer
 before(async () => {

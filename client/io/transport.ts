@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { LinkEvents, Transport } from '../driver.ts'
 import type { Server } from '../strategy.ts'
-import type { ServerChoice } from './choice.ts'
+import type { ServerChoice } from './server-choice.ts'
 import { openSocket } from './sockets.ts'
 
 export class SocketTransport implements Transport {

@@ -2,7 +2,7 @@ import { COUNT_RULE, checkArgument } from '../arguments.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import type { Watched } from '../options.ts'
-import { raceWithAbort, retryTransient } from '../persist.ts'
+import { raceWithAbort, retryTransient } from '../retry.ts'
 import {
   checkedSignalOf,
   checkRecipe,

@@ -6,7 +6,7 @@
 import { baseNameOf, parentOf } from '../../lib/wire/paths.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { hasErrorCode, raceWithAbort, retryTransient } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryTransient } from '../retry.ts'
 import type { Watch } from '../watch.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { ZnodeData } from '../znodes.ts'

@@ -3,7 +3,7 @@ import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasErrorCode, retryTransient, type Signal } from '../persist.ts'
+import { hasErrorCode, retryTransient, type Signal } from '../retry.ts'
 import {
   checkedSignalOf,
   checkRecipe,

@@ -1,9 +1,8 @@
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import type { Watched } from '../options.ts'
-import { hasErrorCode, raceWithAbort, retryAlsoOverQuota, type Signal } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryAlsoOverQuota, type Signal } from '../retry.ts'
 import type { Hold } from './hold.ts'
-import { WaitingLine, type WaitingLineRules } from './line.ts'
 import {
   checkedSignalOf,
   checkRecipe,
@@ -13,6 +12,7 @@ import {
   type Waiting,
   waitForEvent,
 } from './steps.ts'
+import { WaitingLine, type WaitingLineRules } from './waiting-line.ts'
 
 /**
  * Candidates also wait for znodes with `__lock__` in their name, because kazoo's Election recipe

@@ -9,7 +9,7 @@ import {
   raceWithAbort,
   retryAlsoOverQuota,
   retryTransient,
-} from '../persist.ts'
+} from '../retry.ts'
 import { type Data, encodeZnodeData } from '../znodes.ts'
 import {
   AbortController,

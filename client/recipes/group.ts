@@ -2,7 +2,7 @@ import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import type { Watched } from '../options.ts'
-import { hasErrorCode, raceWithAbort } from '../persist.ts'
+import { hasErrorCode, raceWithAbort } from '../retry.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import { Ephemeral, whenCreated } from './ephemeral.ts'
 import {

@@ -2,10 +2,11 @@
  * A hold represents a lock that was acquired or an election that was won. It lasts as long as its
  * znode.
  */
-import type { Signal } from '../ask.ts'
+
 import type { ZkClient } from '../client.ts'
 import { isWatchRefusal } from '../errors.ts'
-import { hasErrorCode, raceWithAbort, retryTransient } from '../persist.ts'
+import { hasErrorCode, raceWithAbort, retryTransient } from '../retry.ts'
+import type { Signal } from '../send-request.ts'
 import type { WatchEvent } from '../watches.ts'
 import type { Created } from '../znodes.ts'
 import { AbortController, removeOwnZnode, waitForClientState } from './steps.ts'

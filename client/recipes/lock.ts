@@ -1,8 +1,8 @@
 import { checkArgument, FUNCTION_RULE } from '../arguments.ts'
 import type { ZkClient } from '../client.ts'
 import { type Hold, runWhileHolding } from './hold.ts'
-import { WaitingLine, type WaitingLineRules } from './line.ts'
 import { checkedSignalOf, checkRecipe, type RecipeOptions, type Waiting } from './steps.ts'
+import { WaitingLine, type WaitingLineRules } from './waiting-line.ts'
 
 /** The name prefixes of exclusive locks in Curator, go-zookeeper and kazoo. */
 const WRITERS = ['lock-', '__WRIT__', '__lock__']

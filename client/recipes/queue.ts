@@ -1,4 +1,3 @@
-import type { Signal } from '../ask.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { op } from '../multi.ts'
@@ -9,7 +8,8 @@ import {
   raceWithAbort,
   retryTransient,
   throwIfAborted,
-} from '../persist.ts'
+} from '../retry.ts'
+import type { Signal } from '../send-request.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
 import {
   checkedSignalOf,

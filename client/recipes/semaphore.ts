@@ -1,9 +1,9 @@
 import { COUNT_RULE, checkArgument } from '../arguments.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
-import { WaitingLine } from './line.ts'
 import { Acquirable, MUTEX_RULES } from './lock.ts'
 import { checkRecipe, type RecipeOptions } from './steps.ts'
+import { WaitingLine } from './waiting-line.ts'
 
 /**
  * A semaphore, which is a lock that can be held up to `leases` times at once. All clients must pass

@@ -4,19 +4,19 @@
  */
 import { parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { ABORTABLE_RULES, checkOptions, LIST_RULE } from '../arguments.ts'
-import type { Signal } from '../ask.ts'
 import { Chroot, childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { createProtected, retryWithParents } from '../compound.ts'
 import type { Watched } from '../options.ts'
+import type { Children } from '../reads.ts'
 import {
   hasErrorCode,
   ignoreErrorCode,
   raceWithAbort,
   retryAlsoOverQuota,
   retryTransient,
-} from '../persist.ts'
-import type { Children } from '../reads.ts'
+} from '../retry.ts'
+import type { Signal } from '../send-request.ts'
 import type { Watcher } from '../watches.ts'
 import type { AclEntry, Created, Data, ZnodeData } from '../znodes.ts'
 

@@ -17,7 +17,7 @@ import {
   retryTransient,
   type Signal,
   throwIfAborted,
-} from '../persist.ts'
+} from '../retry.ts'
 import {
   getDataIfExists,
   type RecipeOptions,

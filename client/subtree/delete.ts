@@ -3,14 +3,14 @@
  * reports what has already been deleted.
  */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
 import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import { hasErrorCode, ignoreErrorCode } from '../persist.ts'
+import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
 import { type AclEntry, grantsToEveryone } from '../znodes.ts'
 import type { SubtreeWalkOptions } from './job.ts'

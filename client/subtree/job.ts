@@ -2,7 +2,7 @@
 
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { ZkClient } from '../client.ts'
-import { hasErrorCode } from '../persist.ts'
+import { hasErrorCode } from '../retry.ts'
 import { ignoreDeletedZnode } from './requests.ts'
 
 /**

@@ -1,6 +1,6 @@
 /** Reads the data, ACLs and quotas of a subtree, for exports and copies. */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { orLostAcl } from '../../lib/wire/lost-acl.ts'
 import {
   isWithin,
@@ -11,8 +11,8 @@ import {
   SYSTEM_PATH,
 } from '../../lib/wire/paths.ts'
 import type { ZkClient } from '../client.ts'
-import { hasErrorCode } from '../persist.ts'
 import type { QuotaLimits } from '../quota.ts'
+import { hasErrorCode } from '../retry.ts'
 import type { AclEntry } from '../znodes.ts'
 import { type ExportedZnode, toFullPath, toRelativePath } from './export-file.ts'
 import { SubtreeError, type SubtreeJob } from './job.ts'

@@ -6,7 +6,7 @@
 import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
-import { ignoreErrorCode } from '../persist.ts'
+import { ignoreErrorCode } from '../retry.ts'
 
 const AT_ONCE = 200
 const PROBE_PATH = '/zk-probe'

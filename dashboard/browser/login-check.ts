@@ -4,7 +4,7 @@
  */
 import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { hasErrorCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/retry.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
 import { foldersAbove } from '../state/tree.ts'

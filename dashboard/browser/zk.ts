@@ -10,7 +10,7 @@ import {
   type Transport,
 } from '../../client/driver.ts'
 import { authInfoOf, type SaslUser } from '../../client/login.ts'
-import { hasErrorCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/retry.ts'
 import { splitIntoMessages } from '../state/frames.ts'
 import { findPasswordDoubt } from './login-check.ts'
 

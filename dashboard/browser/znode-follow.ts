@@ -1,7 +1,7 @@
 /** The selected znode, kept up to date by a watch. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { retryTransient } from '../../client/persist.ts'
+import { retryTransient } from '../../client/retry.ts'
 import { ignoreDeletedZnode } from '../../client/subtree/requests.ts'
 import type { AclEntry, ZnodeData } from '../../client/znodes.ts'
 

@@ -2,7 +2,7 @@
 
 import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
-import { hasErrorCode } from '../../client/persist.ts'
+import { hasErrorCode } from '../../client/retry.ts'
 import { type EnteredZnode, walkSubtree } from '../../client/walk.ts'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { Store } from './store.ts'

@@ -1,8 +1,8 @@
 /** The expanded part of the znode tree, kept up to date by watches. */
 import type { ZkClient } from '../../client/client.ts'
 import { isWatchRefusal } from '../../client/errors.ts'
-import { hasErrorCode, retryTransient } from '../../client/persist.ts'
 import type { Children } from '../../client/reads.ts'
+import { hasErrorCode, retryTransient } from '../../client/retry.ts'
 import type { WatchEvent } from '../../client/watches.ts'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'

@@ -1,6 +1,7 @@
 /** Interprets the state of the members: quorum, lag, and advice. */
+
+import { escapeText } from '../../lib/base/escape-text.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
-import { escapeText } from '../../lib/base/shown.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
 import {
   DELAY_REMEDIES,

@@ -3,7 +3,7 @@
  * quorum, and disk or memory problems.
  */
 import type { JSX } from 'preact'
-import { escapeName, escapeText } from '../../lib/base/shown.ts'
+import { escapeName, escapeText } from '../../lib/base/escape-text.ts'
 import {
   capitalize,
   lostQuorumAdvice,

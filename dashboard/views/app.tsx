@@ -1,7 +1,7 @@
 /** The frame around the views, with the state of the connection. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { hasDraft } from '../browser/drafts.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import type { LiveLink } from '../browser/live-link.ts'

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { escapeText } from '../../lib/base/shown.ts'
+import { escapeText } from '../../lib/base/escape-text.ts'
 import { preventRedirect } from '../browser/fallback.ts'
 
 export interface DialogProps {

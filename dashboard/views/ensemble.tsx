@@ -1,7 +1,7 @@
 /** The view of the ensemble: its members, current problems, and recent events. */
 import type { JSX } from 'preact'
 import { formatDuration } from '../../lib/base/amounts.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { LiveEvent, Member, MemoryFigures, Role } from '../../lib/wire/live.ts'
 import { isCutLink } from '../../lib/wire/slow-members.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'

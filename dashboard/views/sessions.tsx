@@ -2,7 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatDuration } from '../../lib/base/amounts.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { LiveAnswer } from '../../lib/wire/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { clockTime } from '../state/load.ts'

@@ -1,7 +1,7 @@
 /** Shows the users, clients and paths that cause the most load in the whole ensemble. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import {
   LOAD_FIGURES,
   type LoadFigure,

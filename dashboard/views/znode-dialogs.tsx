@@ -8,7 +8,7 @@ import { readSubtree, subtreePaths } from '../../client/subtree/paths.ts'
 import { ignoreDeletedZnode, mapConcurrently } from '../../client/subtree/requests.ts'
 import { CREATOR_ONLY, type CreateOptions, OPEN } from '../../client/znodes.ts'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { Dialog } from './dialog.tsx'
 
 export interface ChangeProps {

@@ -1,7 +1,7 @@
 /** The rows of the tree. Only visible rows are drawn, and only their stats are read. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { useStore } from '../browser/store.ts'
 import type { ZnodeTree } from '../browser/znode-tree.ts'

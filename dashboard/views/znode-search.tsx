@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { useStore } from '../browser/store.ts'
 import type { ZnodeSearch } from '../browser/znode-search.ts'
 import { urlHashOf } from '../state/route.ts'

@@ -1,7 +1,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { AclEntry } from '../../client/znodes.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import type { LiveLink } from '../browser/live-link.ts'

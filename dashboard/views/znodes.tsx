@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import type { SessionState } from '../../client/session.ts'
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import { invalidPathReason } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useStore } from '../browser/store.ts'

@@ -4,9 +4,9 @@ import { test } from 'node:test'
 import { DAY_MS, formatBytes, formatCount, formatDuration, formatRoughTime } from './amounts.ts'
 import { Backoff } from './backoff.ts'
 import { isSameBytes } from './bytes.ts'
+import { escapedJson, escapeName, escapeText } from './escape-text.ts'
 import { largestItems } from './largest.ts'
 import { RingQueue } from './ring.ts'
-import { escapedJson, escapeName, escapeText } from './shown.ts'
 
 test('amounts change their unit at the right size', () => {
   deepEqual([1023, 1024, 10 << 20, 2 ** 50].map(formatBytes), [

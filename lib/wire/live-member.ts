@@ -3,7 +3,7 @@
  * the dashboard and `zk top`.
  */
 
-import { omitUndefined } from '../base/defined.ts'
+import { omitUndefined } from '../base/omit-undefined.ts'
 import {
   type AdminAnswer,
   type AdminAnswers,

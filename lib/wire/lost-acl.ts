@@ -1,6 +1,6 @@
 /** Znodes whose ACL is unknown (disk.md "Lost ACLs"), and what we tell users about them. */
 import { formatCount } from '../base/amounts.ts'
-import { escapeName } from '../base/shown.ts'
+import { escapeName } from '../base/escape-text.ts'
 import type { Acl, Id } from './records/data.ts'
 
 type Entry = Id & { readonly perms: number }

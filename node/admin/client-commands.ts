@@ -3,8 +3,8 @@
 import { hostAndPort } from '../../lib/base/java-format.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
-import { mapLazily } from './groups.ts'
 import { JsonEntries, type JsonObject, type JsonValue } from './json.ts'
+import { mapLazily } from './lazy-collections.ts'
 import type { AdminView, ConnectionView, LazyGroups } from './view.ts'
 
 export const CLIENT_COMMANDS: readonly AdminCommand[] = [

@@ -3,7 +3,7 @@
  * answer.
  */
 
-import type { TextPieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/time-slicer.ts'
 import { CAUSE_COMMANDS } from './cause-commands.ts'
 import { CLIENT_COMMANDS } from './client-commands.ts'
 import type { AdminCommand, QueryParameters } from './command.ts'

@@ -6,7 +6,7 @@ import {
   javaDouble,
   javaSocketAddress,
 } from '../../lib/base/java-format.ts'
-import { sortInSlices, type TextPieces } from '../../lib/base/slices.ts'
+import { sortInSlices, type TextPieces } from '../../lib/base/time-slicer.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
 import { ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'

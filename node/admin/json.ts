@@ -1,7 +1,7 @@
 /** JSON as Apache's AdminServer prints it, with 64-bit integers and Java's doubles. */
 
 import { javaDouble } from '../../lib/base/java-format.ts'
-import type { TextPieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/time-slicer.ts'
 
 /**
  * A number that is a double in Java. It is printed with a decimal point, and NaN is printed as a

@@ -13,7 +13,7 @@ import {
   Summary,
   SummarySet,
 } from '../../lib/base/metrics.ts'
-import type { TextPieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/time-slicer.ts'
 import { JsonDouble, type JsonValue } from './json.ts'
 import { readMntrGauges } from './own-metrics.ts'
 import type { AdminView, PrometheusSample } from './view.ts'

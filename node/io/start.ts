@@ -174,7 +174,7 @@ async function loadOwnConfig(
   if (!(await awaitMounts(args))) process.exit(EXIT_DATA_DIR)
   const settings = loadMemberConfig(args, environment)
   if (imitatedImage(environment) === undefined) return settings
-  const { deferToStandalone } = await import('./image/growth.ts')
+  const { deferToStandalone } = await import('./image/defer-to-standalone.ts')
   return { ...settings, config: await deferToStandalone(settings.config) }
 }
 

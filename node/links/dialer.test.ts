@@ -1,7 +1,7 @@
 /** Which address is used, and when connecting ends. `test/sim/net` has random networks. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { World } from '../../test/sim/world.ts'
+import { World } from '../../test/sim/event-scheduler.ts'
 import { dial } from './dialer.ts'
 import type { Transport } from './ports.ts'
 

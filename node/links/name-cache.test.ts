@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { World } from '../../test/sim/world.ts'
+import { World } from '../../test/sim/event-scheduler.ts'
 import { NameCache } from './name-cache.ts'
 import type { HostLookup } from './ports.ts'
 

@@ -24,7 +24,7 @@ import {
   type EvacuationRound,
 } from '../delays/evacuation.ts'
 import { findSlowMembersAndLinks } from '../delays/findings.ts'
-import { LastingConditions } from '../delays/lasting.ts'
+import { LastingConditions } from '../delays/lasting-conditions.ts'
 import { DelayMeasurements, type DelayNetwork, PING_EVERY_MS } from '../delays/measurements.ts'
 import type { Peer, PeerDescription } from '../zab/peer.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { LogWriter } from '../storage/log-writer.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
-import { createTxn, frozenClock, recoveryOptions, settle } from '../storage/testing/world.ts'
+import { createTxn, frozenClock, recoveryOptions, settle } from '../storage/testing/fixtures.ts'
 import type { LogSlice } from '../zab/inputs.ts'
 import { DiskDiffs, type LogRequest } from './disk-diffs.ts'
 

@@ -23,7 +23,7 @@ import {
   RecordingLog,
   recoveryOptions,
   settle,
-} from '../storage/testing/world.ts'
+} from '../storage/testing/fixtures.ts'
 import type { LogRecord } from '../storage/txn-log.ts'
 import type { Database } from '../tree/database.ts'
 import type { DurableState, TxnEntry } from '../zab/inputs.ts'

@@ -7,7 +7,7 @@ import { type Keys, TestMember } from '../pipeline/testing/member.ts'
 import { dataDirs } from '../storage/file-names.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 import type { SnapshotKeeper } from '../storage/snapshot-keeper.ts'
-import { noCompression, promptTimers, RecordingLog, settle } from '../storage/testing/world.ts'
+import { noCompression, promptTimers, RecordingLog, settle } from '../storage/testing/fixtures.ts'
 import { Housekeeping } from './housekeeping.ts'
 
 const SIZE_BYTES: number = 1 << 30

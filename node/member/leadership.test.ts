@@ -3,7 +3,7 @@ import { deepEqual, equal, match, partialDeepStrictEqual, rejects } from 'node:a
 import { test } from 'node:test'
 import { quorumView } from '../admin/quorum-view.ts'
 import { NO_LOG, testConfig } from '../pipeline/testing/member.ts'
-import { frozenClock, newDatabase, settle } from '../storage/testing/world.ts'
+import { frozenClock, newDatabase, settle } from '../storage/testing/fixtures.ts'
 import { AdminOperations } from './admin-operations.ts'
 import type { Ensemble } from './ensemble.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'

@@ -4,8 +4,8 @@ import { DiskRecords } from '../storage/disk-records.ts'
 import { dataDirs, listLogs } from '../storage/file-names.ts'
 import type { MemoryDisk } from '../storage/memory-disk.ts'
 import { recoverMember } from '../storage/recover-member.ts'
+import { recoveryOptions } from '../storage/testing/fixtures.ts'
 import { at, crashEverywhere, DIR, member } from '../storage/testing/members.ts'
-import { recoveryOptions } from '../storage/testing/world.ts'
 import { openStandaloneDisk } from './standalone-branch.ts'
 
 const SEPARATE = dataDirs('/data', '/datalog')

@@ -9,7 +9,7 @@ import { systemHash } from '../io/hash.ts'
 import { JAAS_PATH, type Keys, testConfig } from '../pipeline/testing/member.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
 import type { RecoveryOptions } from '../storage/recovery.ts'
-import { recoveryOptions as testOptions } from '../storage/testing/world.ts'
+import { recoveryOptions as testOptions } from '../storage/testing/fixtures.ts'
 import type { ZabOptions } from '../zab/options.ts'
 import { buildAuthSchemes, recoveryOptions, zabOptions } from './options.ts'
 

@@ -16,7 +16,7 @@ import {
   promptTimers,
   RecordingLog,
   recoveryOptions,
-} from '../storage/testing/world.ts'
+} from '../storage/testing/fixtures.ts'
 import type { Database } from '../tree/database.ts'
 import { chunksWithinMemoryLimit, installRestoredTree, readRestoredSnapshot } from './restore.ts'
 import { closeRestoredSessions, readRestoredSessions } from './restored-sessions.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { dataDirs } from '../storage/file-names.ts'
 import { MemoryDisk } from '../storage/memory-disk.ts'
-import { RecordingLog, settle } from '../storage/testing/world.ts'
+import { RecordingLog, settle } from '../storage/testing/fixtures.ts'
 import { DiskSpaceWatch, type DiskSpaceWatchOptions } from './space-watch.ts'
 
 const MIB: number = 1 << 20

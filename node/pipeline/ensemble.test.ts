@@ -14,10 +14,10 @@ import * as proto from '../../lib/wire/records/proto.ts'
 import { readTxn } from '../../lib/wire/records/txn.ts'
 import { Database } from '../tree/database.ts'
 import { UNREAD_REPLIES_MAX_BYTES } from './limits/unread-replies.ts'
-import { Asker, checkMonotonic, checkRead, readsOf } from './testing/asker.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import type { TestMember } from './testing/member.ts'
+import { Asker, checkMonotonic, checkRead, readsOf } from './testing/random-client.ts'
 
 /** A client with a session at one of the members. */
 function connect(ensemble: TestEnsemble, member: TestMember): TestClient {

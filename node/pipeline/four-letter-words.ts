@@ -3,7 +3,7 @@
  * watches and sessions.
  */
 import { InvariantError } from '../../lib/base/invariant.ts'
-import type { TextPieces } from '../../lib/base/slices.ts'
+import type { TextPieces } from '../../lib/base/time-slicer.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
 import { type Connection, ConnectionPhase } from './connection.ts'
 import { hasTooMuchUnreadOutput } from './limits/unread-replies.ts'

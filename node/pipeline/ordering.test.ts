@@ -8,9 +8,15 @@ import { EventType, OpCode } from '../../lib/wire/opcodes.ts'
 import { Reader } from '../../lib/wire/reader.ts'
 import { readTxn, type SingleTxn, type Txn } from '../../lib/wire/records/txn.ts'
 import { Database } from '../tree/database.ts'
-import { type AnsweredRead, Asker, checkMonotonic, checkRead, readsOf } from './testing/asker.ts'
 import type { TestClient } from './testing/client.ts'
 import { TestMember } from './testing/member.ts'
+import {
+  type AnsweredRead,
+  Asker,
+  checkMonotonic,
+  checkRead,
+  readsOf,
+} from './testing/random-client.ts'
 
 /**
  * Runs `steps` steps, in which clients connect, send requests, lose connections, reconnect and

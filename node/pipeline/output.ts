@@ -17,7 +17,7 @@ import { ByteStream, type Stream } from '../tree/streams.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import { EventBacklog, EventStream } from './event-backlog.ts'
 import type { MemoryBudget } from './memory/budget.ts'
-import type { MemoryHolder } from './memory/holdings.ts'
+import type { MemoryHolder } from './memory/held-memory.ts'
 import { SMALL_OUTPUT_BYTES } from './memory/policy.ts'
 import { type OutputBuffers, outputMemoryBytes } from './turn.ts'
 

@@ -1,7 +1,7 @@
 /** The interfaces through which the pipeline uses the rest of the member. */
 import type { AuditRecorder } from '../../lib/base/audit.ts'
 import type { Clock, EventLoop, Log, Random, Timers } from '../../lib/base/ports.ts'
-import type { TextPieces, TimeSlicer } from '../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../lib/base/time-slicer.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Session } from '../sessions/tracker.ts'

@@ -16,7 +16,7 @@ import {
   forwardWrite,
   revalidateSession,
 } from './learner.ts'
-import { resumeHeldWork, serveConnection } from './limits/release.ts'
+import { resumeHeldWork, serveConnection } from './limits/resume.ts'
 import type { PipelineStages, RoleName, RoleStages } from './pipeline.ts'
 import { prepareWrite, proposeSession, proposeSessionUpgrade } from './prepare.ts'
 import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'

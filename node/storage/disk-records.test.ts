@@ -5,7 +5,7 @@ import { DiskRecords } from './disk-records.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { RECORD_FILES } from './side-files.ts'
 import { StorageError } from './storage-error.ts'
-import { RecordingLog } from './testing/world.ts'
+import { RecordingLog } from './testing/fixtures.ts'
 
 const DIR = '/data/version-2'
 const NOTE = `${DIR}/${RECORD_FILES.committed}`

@@ -4,7 +4,7 @@ import * as fc from 'fast-check'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import { EPOCH_FILES, judgeEpochs, loadEpochs, readEpoch, writeEpoch } from './epoch-files.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { RecordingLog } from './testing/world.ts'
+import { RecordingLog } from './testing/fixtures.ts'
 
 const DIR = '/data/version-2'
 const SILENT = new RecordingLog()

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { makeZxid, NO_ZXID } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { EpochGaps } from './epoch-gaps.ts'
+import { createTxn, newDatabase, txnOf } from './testing/fixtures.ts'
 import { at } from './testing/members.ts'
-import { createTxn, newDatabase, txnOf } from './testing/world.ts'
 import { LOG_HEADER_BYTES, type LogRecord } from './txn-log.ts'
 
 /** Replays a refused write, and then a transaction whose digest is wrong. */

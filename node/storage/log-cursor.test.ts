@@ -4,7 +4,7 @@ import { hex, makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { LogCursor, maxLogBytesForLearner } from './log-cursor.ts'
 import { LogWriter } from './log-writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
-import { createTxn, frozenClock, recoveryOptions, settle } from './testing/world.ts'
+import { createTxn, frozenClock, recoveryOptions, settle } from './testing/fixtures.ts'
 
 const DIRS = recoveryOptions(new MemoryDisk()).dirs
 const ENTRY_BYTES = 3000

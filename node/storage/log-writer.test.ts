@@ -16,7 +16,7 @@ import {
   promptTimers,
   recoveryOptions,
   settle,
-} from './testing/world.ts'
+} from './testing/fixtures.ts'
 import { scanLogs } from './txn-log.ts'
 
 const DIR = '/data/version-2'

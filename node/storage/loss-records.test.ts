@@ -6,8 +6,8 @@ import { DiskRecords } from './disk-records.ts'
 import { forgetHole, readHole, recordHole } from './hole.ts'
 import { LastLogged, readLastLogged } from './last-logged.ts'
 import { MemoryDisk } from './memory-disk.ts'
+import { promptTimers, RecordingLog, recoveryOptions, settle } from './testing/fixtures.ts'
 import { at, DIR } from './testing/members.ts'
-import { promptTimers, RecordingLog, recoveryOptions, settle } from './testing/world.ts'
 
 test('the record of a hole only grows, and each change survives a power loss', async () => {
   const disk = new MemoryDisk()

@@ -8,8 +8,8 @@ import { findLostLog } from './lost-log.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { recoverMember } from './recover-member.ts'
 import { adviceForStorageError, StorageError } from './storage-error.ts'
+import { recoveryOptions } from './testing/fixtures.ts'
 import { at, DIR, member } from './testing/members.ts'
-import { recoveryOptions } from './testing/world.ts'
 
 interface Setup {
   /** `dataLogDir` now, and at the last start. */

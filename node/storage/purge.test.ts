@@ -4,8 +4,8 @@ import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { newestIntactSnapshot, purgeBefore, purgeOldFiles } from './purge.ts'
 import { recoverDatabase } from './recovery.ts'
+import { noCompression, recoveryOptions } from './testing/fixtures.ts'
 import { member } from './testing/members.ts'
-import { noCompression, recoveryOptions } from './testing/world.ts'
 
 const DIR = '/data/version-2'
 const VALID = Uint8Array.from([0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 0x2f])

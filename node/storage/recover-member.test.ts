@@ -14,8 +14,8 @@ import {
   writeFirstSnapshot,
 } from './recovery.ts'
 import { StorageError } from './storage-error.ts'
+import { newDatabase, RecordingLog, recoveryOptions } from './testing/fixtures.ts'
 import { crashEverywhere, DIR, memberWith, type Past, pathOf } from './testing/members.ts'
-import { newDatabase, RecordingLog, recoveryOptions } from './testing/world.ts'
 
 const DAMAGED = new URL('./testdata/recovery/', import.meta.url)
 

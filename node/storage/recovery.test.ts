@@ -17,7 +17,7 @@ import {
   recoveryOptions,
   SESSION,
   txnOf,
-} from './testing/world.ts'
+} from './testing/fixtures.ts'
 import { beginRecord, endRecord, writeLogHeader } from './txn-log.ts'
 
 const CASES = new URL('./testdata/recovery/', import.meta.url)

@@ -7,8 +7,8 @@ import { MemoryDisk } from './memory-disk.ts'
 import { purgeOldFiles } from './purge.ts'
 import { type RecoveryOptions, recoverDatabase } from './recovery.ts'
 import { setAside } from './set-aside.ts'
+import { createTxn, newDatabase, recoveryOptions } from './testing/fixtures.ts'
 import { at, DIR, member } from './testing/members.ts'
-import { createTxn, newDatabase, recoveryOptions } from './testing/world.ts'
 import { truncateHistory } from './truncate.ts'
 
 const dirs = dataDirs('/data', '/log')

@@ -7,7 +7,6 @@ import { dataDirs, listSnapshots } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { readSnapshot, snapshotSource } from './snapshot.ts'
 import { SnapshotKeeper, type SnapshotKeeperOptions } from './snapshot-keeper.ts'
-import { at, member } from './testing/members.ts'
 import {
   createTxn,
   frozenClock,
@@ -16,7 +15,8 @@ import {
   promptTimers,
   RecordingLog,
   settle,
-} from './testing/world.ts'
+} from './testing/fixtures.ts'
+import { at, member } from './testing/members.ts'
 
 const DIR = '/data/version-2'
 const ENTRY_BYTES = 200

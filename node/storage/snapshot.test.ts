@@ -36,7 +36,7 @@ import {
   SESSION,
   settle,
   txnOf,
-} from './testing/world.ts'
+} from './testing/fixtures.ts'
 import { databaseTarget, TreeParser, TreeWriter } from './tree-stream.ts'
 
 const DISK = new URL('./testdata/disk/', import.meta.url)

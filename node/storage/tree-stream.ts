@@ -12,8 +12,8 @@ import { type AclTableEntry, writeAclEntry } from '../tree/acl-table.ts'
 import { Field } from '../tree/columns.ts'
 import { ROOT } from '../tree/data-tree.ts'
 import type { Database } from '../tree/database.ts'
+import { PointInTimeScan } from '../tree/point-in-time-scan.ts'
 import { readSnapshotNode, writeSnapshotNode } from '../tree/snapshot-node.ts'
-import { PointInTimeScan } from '../tree/still-scan.ts'
 
 /**
  * The size of a chunk. One chunk is produced per turn of the event loop, which takes a few

@@ -7,14 +7,14 @@ import { MemoryDisk } from './memory-disk.ts'
 import { recoverDatabase } from './recovery.ts'
 import { startSnapshot } from './snapshot.ts'
 import { StorageError } from './storage-error.ts'
-import { at, crashEverywhere, DIR, member } from './testing/members.ts'
 import {
   createTxn,
   newDatabase,
   noCompression,
   promptTimers,
   recoveryOptions,
-} from './testing/world.ts'
+} from './testing/fixtures.ts'
+import { at, crashEverywhere, DIR, member } from './testing/members.ts'
 import { truncateHistory } from './truncate.ts'
 
 const DISK = new URL('./testdata/disk/', import.meta.url)

@@ -10,7 +10,7 @@ import { readTxn, type Txn, type TxnBody, writeTxn } from '../../lib/wire/record
 import { Writer } from '../../lib/wire/writer.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { StorageError } from './storage-error.ts'
-import { createTxn, newDatabase } from './testing/world.ts'
+import { createTxn, newDatabase } from './testing/fixtures.ts'
 import { beginRecord, endRecord, type LogRecord, scanLogs, writeLogHeader } from './txn-log.ts'
 
 const TESTDATA = new URL('./testdata/', import.meta.url)

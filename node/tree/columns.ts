@@ -3,7 +3,7 @@
  * arrays. Paths and values are stored in `slabs.ts`. A znode has no JavaScript object, so the
  * garbage collector has nothing to walk.
  */
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 
 /** Offsets in a record, in words. Longs take two words, high word first. */
 export const Field = {

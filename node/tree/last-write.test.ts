@@ -5,7 +5,7 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import { type TxnBody } from '../../lib/wire/records/txn.ts'
-import { createTxn, newDatabase, txnOf } from '../storage/testing/world.ts'
+import { createTxn, newDatabase, txnOf } from '../storage/testing/fixtures.ts'
 import { isClientWrite, newestStatChange } from './last-write.ts'
 
 test('the newest zxid of a tree is found, wherever its znode is', () => {

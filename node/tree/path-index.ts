@@ -4,7 +4,7 @@
  * no single insertion has to move many entries. A small index has only one segment, because there
  * can be many small indexes: a connection with watches has its own.
  */
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 
 /**
  * We use only 32 segments. With more, each segment would be small enough for the C library to

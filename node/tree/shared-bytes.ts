@@ -1,7 +1,7 @@
 /** A serialized value or list of children, which many connections can send without copying it. */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 import type { Stream } from './streams.ts'
 
 /** The total memory that a group of `SharedBytes` objects uses. */

@@ -1,6 +1,6 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { copyRange, isSameRange } from '../../lib/wire/views.ts'
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 
 /** Blocks are counted in units of 4 bytes, so that 32 bits address 16 GiB. */
 const UNIT_SHIFT = 2

@@ -5,7 +5,7 @@
  */
 import { RingQueue } from '../../lib/base/ring.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 
 export interface Stream {
   /** The number of bytes that the stream still has to write. */

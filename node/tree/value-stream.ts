@@ -1,6 +1,6 @@
 import type { Writer } from '../../lib/wire/writer.ts'
 import { Field } from './columns.ts'
-import { freeArrayNow } from './give-back.ts'
+import { freeArrayNow } from './free-array.ts'
 import type { Stream } from './streams.ts'
 import type { Znodes } from './znodes.ts'
 

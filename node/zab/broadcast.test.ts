@@ -7,7 +7,7 @@ import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
 import { upToDateHandle } from './testing/handles.ts'
-import { sentDuring } from './testing/sent.ts'
+import { sentDuring } from './testing/sent-packets.ts'
 
 const at = (counter: number) => makeZxid(1, counter)
 const entries = (...counters: number[]) =>

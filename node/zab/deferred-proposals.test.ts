@@ -9,7 +9,7 @@ import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership, reconfigTxn } from './testing/configs.ts'
 import { upToDateHandle } from './testing/handles.ts'
-import { sentDuring } from './testing/sent.ts'
+import { sentDuring } from './testing/sent-packets.ts'
 
 /** Member 1 leads members 2 and 3. Link numbers equal member ids, and all disks are fast. */
 class Stage {

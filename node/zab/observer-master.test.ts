@@ -8,7 +8,7 @@ import { epochZxid, PeerCore, quorumPacket } from './core.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { membership } from './testing/configs.ts'
-import { sentDuring } from './testing/sent.ts'
+import { sentDuring } from './testing/sent-packets.ts'
 import { emptyState } from './testing/state.ts'
 
 const LEADER = 7

@@ -8,7 +8,7 @@ import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { SyncRequests } from './sync-requests.ts'
 import { membership } from './testing/configs.ts'
 import { upToDateHandle } from './testing/handles.ts'
-import { sentDuring } from './testing/sent.ts'
+import { sentDuring } from './testing/sent-packets.ts'
 import { emptyState } from './testing/state.ts'
 
 const APACHE = 7

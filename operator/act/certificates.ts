@@ -2,7 +2,7 @@
  * Writes the Secrets for TLS between members, if the operator manages those certificates
  * (plan/certificates.ts).
  */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { encodeBase64 } from '../../lib/wire/base64.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'

@@ -1,5 +1,5 @@
 /** Renders the schema as CustomResourceDefinitions. */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { API_GROUP, VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { newValueRulesOf } from './new-value-rules.ts'
 import type { Field, ResourceDefinition, Schema, ValidationRule } from './schema.ts'

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, steps } from '../controller/testing/story.ts'
-import { TestWorld } from '../controller/testing/world.ts'
+import { assertHealthy, SEED, steps } from '../controller/testing/scenario-helpers.ts'
+import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 import { runBothLoops } from './testing/both-loops.ts'
 
 const KERBEROS = { secretName: 'keytab', krb5Conf: '\n', members: { principal: 'zkquorum/zk' } }

@@ -18,7 +18,7 @@ import { applyLoginsChange, loginsSecret } from './logins.ts'
 import { type MemberPod, membersWithOldLogins, refreshMounts } from './members.ts'
 import { isStarting } from './nodes.ts'
 import { findingFromError } from './not-ready.ts'
-import { applyIfChanged } from './owned.ts'
+import { applyIfChanged } from './owned-objects.ts'
 import { givenPassword, type PasswordPorts } from './passwords.ts'
 
 const OPEN: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.all }]

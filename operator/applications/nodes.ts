@@ -14,7 +14,7 @@ import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
 import type { MemberPod } from './members.ts'
 import { findingFromError } from './not-ready.ts'
 import { wasReady, type ZkNode } from './objects.ts'
-import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned.ts'
+import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned-objects.ts'
 import { overlappingQuota, quotaLimitsOf, type TenantQuotas } from './quotas.ts'
 import type { JudgedUser } from './users.ts'
 

@@ -17,7 +17,7 @@ import { conditionFalse } from '../plan/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
 import type { ZkUser } from './objects.ts'
-import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned.ts'
+import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned-objects.ts'
 
 export interface PasswordPorts {
   readonly kube: KubeApi

@@ -10,8 +10,8 @@ import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { PRAVEGA_ZOO_CFG } from '../migration/testing/old-workload.ts'
 import { Administrator } from './testing/administrator.ts'
-import { assertHealthy, SEED, settled, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const LABEL = { 'zkcluster.dev/cluster': 'zk' }
 const BITNAMI = { adoptFrom: 'Bitnami' }

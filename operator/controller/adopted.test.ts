@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { assertHealthy, settled, steps, voters } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled, steps, voters } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 /** Claims that a user has labelled, as docs/migrate/volumes.md describes. */
 function forget(world: TestWorld): void {

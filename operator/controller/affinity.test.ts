@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const REQUIRED = 'requiredDuringSchedulingIgnoredDuringExecution'
 const notOnFirst = { key: 'kubernetes.io/hostname', operator: 'NotIn', values: ['node-1'] }

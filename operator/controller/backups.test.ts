@@ -6,8 +6,8 @@ import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { podViolation, withoutClaims } from '../desired/pod-guard.ts'
 import type { Mutable } from './testing/kube.ts'
-import { assertHealthy, settled, steps } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled, steps } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const backup = { destination: { url: 's3://backups/zk', secretName: 'keys' } }
 const ARCHIVING = { reason: 'Archiving', message: 'fine', waitingBytes: 0, requests: {} } as const

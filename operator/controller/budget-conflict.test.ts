@@ -5,8 +5,8 @@ import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { selectorMatches } from '../api/selectors.ts'
-import { assertHealthy, SEED, settled } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const PULSAR = { app: 'pulsar', release: 'pulsar', component: 'zookeeper' }
 

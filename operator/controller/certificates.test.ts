@@ -9,8 +9,8 @@ import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { TestOldWorkload } from '../migration/testing/old-workload.ts'
 import { secretText } from '../ports/kube-api.ts'
-import { assertHealthy, SEED, settled } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const MANAGED = { tls: { members: {} }, observers: { replicas: 1 } }
 const [CA, MEMBERS] = ['zk-managed-ca', 'zk-managed-tls']

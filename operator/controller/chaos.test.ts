@@ -13,8 +13,8 @@ import type { JsonObject } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { isChangingStep } from '../plan/steps.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 import type { TestWatches } from './testing/watches.ts'
-import { TestWorld } from './testing/world.ts'
 
 const SEEDS = seeds(8)
 const EVENTS = 12

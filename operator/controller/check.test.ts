@@ -4,8 +4,8 @@ import { type TestContext, test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import { objectAt } from '../api/read.ts'
 import { mergePatch } from './testing/kube.ts'
-import { assertHealthy, settled } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 const SPEC = { observers: { replicas: 1 }, tls: { members: {} } }
 

@@ -5,8 +5,8 @@ import type { JsonObject } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
 import { ZONE_LABEL } from '../desired/labels.ts'
-import { settled } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { settled } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 function said(world: TestWorld, type: string): string {
   return ['status', 'reason', 'message'].map(key => textAt(world.condition(type), key)).join(' ')

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { assertHealthy, settled, voters } from './testing/story.ts'
+import { assertHealthy, settled, voters } from './testing/scenario-helpers.ts'
 
 const ALL = ['ConfigMap', 'Secret', 'Service', 'StatefulSet', 'Pod']
 

@@ -6,8 +6,8 @@ import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { Annotation } from '../desired/labels.ts'
 import { configMapsOfRevision } from '../observe/stateful-sets.ts'
-import { assertHealthy, settled, steps, voters } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled, steps, voters } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 test('figures in a status are at most a minute old, and not written by every reconciliation', async () => {
   const world = await settled()

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { assertHealthy, settled, voters } from './testing/story.ts'
+import { assertHealthy, settled, voters } from './testing/scenario-helpers.ts'
 
 for (const [firstId, pool] of [
   [0, 20],

@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, settled, steps } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, steps } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const CLIENTS = { secretName: 'keytab', krb5Conf: '[libdefaults]\n' }
 const OFF: JsonObject = { kerberos: null }

@@ -6,8 +6,8 @@ import { KINDS } from '../api/kinds.ts'
 import { objectAt } from '../api/read.ts'
 import { runBothLoops } from '../applications/testing/both-loops.ts'
 import { Label } from '../desired/labels.ts'
-import { assertHealthy, SEED, settled } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const backup = { destination: { url: 's3://backups/zk' } }
 const EVERYTHING = { auth: {}, tls: { members: {} }, observers: { replicas: 1 }, backup }

@@ -5,8 +5,8 @@ import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { MEMBER_TLS_STAGES } from '../api/member-tls.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, steps, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const ON: JsonObject = { tls: { members: { secretName: 'members' } } }
 const OFF: JsonObject = { tls: null }

@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { assertHealthy, settled, voters } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled, voters } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 const QUICK = { update: { minReadySeconds: 0 } }
 const of = (storageClassName: string): JsonObject => ({ storage: { data: { storageClassName } } })

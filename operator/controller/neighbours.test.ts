@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { Annotation } from '../desired/labels.ts'
-import { assertHealthy, settled } from './testing/story.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
 
 test('no pod is deleted while Velero restores its volume', { tags: ['slow'] }, async () => {
   const world = await settled({ observers: { replicas: 1 } })

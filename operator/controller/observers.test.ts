@@ -2,8 +2,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, settled } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 function replicas(world: TestWorld, set: string): number | undefined {
   return numberAt(world.kube.find('StatefulSet', set), 'spec', 'replicas')

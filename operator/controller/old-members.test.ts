@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { assertHealthy, settled } from './testing/story.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
 
 const destination = { url: 's3://backups/zk' }
 

@@ -5,7 +5,7 @@ import { SEED } from '../../tools/seed.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy } from './testing/story.ts'
+import { assertHealthy } from './testing/scenario-helpers.ts'
 import { Traffic } from './testing/traffic.ts'
 
 const RANGE = { minReplicas: 0, maxReplicas: 20, scaleDownAfterSeconds: 60 }

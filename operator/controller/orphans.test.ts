@@ -1,8 +1,8 @@
 /** StatefulSets that users delete without their pods: kubectl delete --cascade=orphan. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { assertHealthy, settled } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 /** kubectl delete --cascade=orphan. */
 function release(world: TestWorld, kind: string, name: string): void {

@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { assertHealthy, settled, steps, voters } from './testing/story.ts'
+import { assertHealthy, settled, steps, voters } from './testing/scenario-helpers.ts'
 
 test('a deleted Secret is created again, and members restart for it', async () => {
   const world = await settled()

@@ -3,8 +3,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { assertHealthy, settled } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 const ON = { rebalanceClients: true }
 

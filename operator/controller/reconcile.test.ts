@@ -41,8 +41,8 @@ import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
 import { retryRefusedPods } from './retry-pods.ts'
-import { SEED, settled } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { SEED, settled } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 import { writeStatuses } from './write-status.ts'
 
 const CLUSTER = testCluster().meta

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import type { Disk } from './testing/ensemble.ts'
-import { assertHealthy, settled, voters } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled, voters } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 function said(world: TestWorld, type: string): string {
   return ['status', 'reason', 'message'].map(key => textAt(world.condition(type), key)).join(' ')

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const SEED = 7
 const QUOTA = 'pods "zk-1" is forbidden: exceeded quota: compute, requested: pods=1'

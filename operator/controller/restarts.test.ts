@@ -2,8 +2,8 @@
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
-import { assertHealthy, settled } from './testing/story.ts'
-import type { TestWorld } from './testing/world.ts'
+import { assertHealthy, settled } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 
 const ASKED = 'kubectl.kubernetes.io/restartedAt'
 const OBSERVED: JsonObject = { observers: { replicas: 1 } }

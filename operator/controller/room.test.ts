@@ -7,9 +7,9 @@ import type { JsonObject } from '../api/manifest.ts'
 import { textAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { Administrator, HABITS } from './testing/administrator.ts'
-import { assertHealthy, SEED } from './testing/story.ts'
+import { assertHealthy, SEED } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 import { Traffic } from './testing/traffic.ts'
-import type { TestWorld } from './testing/world.ts'
 
 const cpus = (cpu: number) => ({ resources: { requests: { cpu: String(cpu) } } })
 const AUTOSCALING = { minReplicas: 0, maxReplicas: 3, connectionsPerMember: 10 }

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
-import { TestWorld } from './testing/world.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const SEED = 7
 

@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { numberAt, textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'
-import { assertHealthy, SEED, settled, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 async function run(world: TestWorld, passes: number, ms: number = 1000): Promise<void> {
   for (let i = 0; i < passes; i++) {

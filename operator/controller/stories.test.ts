@@ -4,8 +4,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { booleanAt, listAt, numberAt, objectAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, steps, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 test('three voters are created, and clients get access last', async () => {
   const world = await settled()

@@ -5,8 +5,8 @@ import { seeds } from '../../tools/seed.ts'
 import type { Manifest } from '../api/manifest.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { Administrator, HABITS } from './testing/administrator.ts'
-import { assertHealthy, SEED, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 const DEADLINE_SECONDS = 120
 const SPEC = {

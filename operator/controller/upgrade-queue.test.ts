@@ -7,7 +7,7 @@ import type { Request } from '../upgrades/queue.ts'
 import { QUEUE_ANNOTATION, type UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { queueIn } from './testing/fleet.ts'
 import { type Mutable, TestKube } from './testing/kube.ts'
-import { SEED } from './testing/story.ts'
+import { SEED } from './testing/scenario-helpers.ts'
 
 const WANTS: Request = { wanted: { image: 'new', hadBackups: false }, renew: turn => turn }
 const IS_DONE: Request = { wanted: undefined, renew: () => undefined }

@@ -7,8 +7,8 @@ import { listAt, objectAt, textAt } from '../api/read.ts'
 import { Annotation, Label } from '../desired/labels.ts'
 import { PROVEN_MS } from '../upgrades/take-turn.ts'
 import { OLD_IMAGE, TestFleet } from './testing/fleet.ts'
-import { assertHealthy, SEED } from './testing/story.ts'
-import { type TestWorld, WORLD_SETTINGS } from './testing/world.ts'
+import { assertHealthy, SEED } from './testing/scenario-helpers.ts'
+import { type TestWorld, WORLD_SETTINGS } from './testing/simulated-cluster.ts'
 
 const [BAD, GOOD] = ['node:2.0.0-bad', 'node:2.0.1']
 const SLOW = { tags: ['slow'] }

@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { listAt, textAt } from '../api/read.ts'
-import { assertHealthy, SEED, settled, steps, voters } from './testing/story.ts'
-import { TestWorld } from './testing/world.ts'
+import { assertHealthy, SEED, settled, steps, voters } from './testing/scenario-helpers.ts'
+import { TestWorld } from './testing/simulated-cluster.ts'
 
 test('claims grow one at a time, and the StatefulSet is recreated around its pods', async () => {
   const world = await settled()

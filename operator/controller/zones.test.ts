@@ -9,9 +9,9 @@ import type { JsonObject } from '../api/manifest.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { Label, voterSelector, ZONE_LABEL } from '../desired/labels.ts'
 import { Administrator, HABITS } from './testing/administrator.ts'
-import { assertHealthy, SEED } from './testing/story.ts'
+import { assertHealthy, SEED } from './testing/scenario-helpers.ts'
+import type { TestWorld } from './testing/simulated-cluster.ts'
 import { Traffic } from './testing/traffic.ts'
-import type { TestWorld } from './testing/world.ts'
 
 const cpus = (cpu: number) => ({ resources: { requests: { cpu: String(cpu) } } })
 const BACKUP = { destination: { url: 's3://backups/zk' } }

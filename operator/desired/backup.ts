@@ -3,7 +3,7 @@
  * to the backup store.
  */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { DEFAULT_TIMES, PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { dataDirOn } from '../../node/config/adopted-disk.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'

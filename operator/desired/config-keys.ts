@@ -1,6 +1,7 @@
 /** Checks `spec.config` with the members' own table of keys and their own parser. */
-import { unreadKeysInZooCfg } from '../../node/config/gather.ts'
+
 import { findKey } from '../../node/config/keys.ts'
+import { unreadKeysInZooCfg } from '../../node/config/merge-sources.ts'
 import { ConfigError } from '../../node/config/problems.ts'
 import { JAAS_KEY } from '../../node/config/sasl-users.ts'
 import { UnreadKeys } from '../../node/config/unread-keys.ts'

@@ -2,7 +2,7 @@
  * Builds what the members need to serve the dashboard: the zoo.cfg keys, a volume that mounts the
  * dashboard's password, and a Service.
  */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest, ManifestPart } from '../api/manifest.ts'

@@ -1,5 +1,5 @@
 /** Builds the pod of a member. The member may be a voter or an observer. */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { MEMBER_CONTAINER_NAME } from '../api/limits.ts'

@@ -1,6 +1,6 @@
 /** Services: one for DNS names, one for clients of the whole cluster, one for each pool. */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { SERVICE_NAME_MAX } from '../api/limits.ts'

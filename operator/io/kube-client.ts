@@ -1,5 +1,5 @@
 /** The operator's client for the Kubernetes API. */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import {
   hasErrorReason,
   ignoreKubeError,

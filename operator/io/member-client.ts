@@ -3,13 +3,13 @@
  * reconfigurations.
  */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
 import {
   askHttp,
   askJson,
   askPlainFourLetterWord,
   askToShedClients,
-} from '../../lib/base/io/ask.ts'
+} from '../../lib/base/io/query-member.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { type ShedRequest, shedRequestBody } from '../../lib/base/rebalance.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import {

@@ -4,8 +4,8 @@ import { test } from 'node:test'
 import { seeds } from '../../tools/seed.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { Administrator, HABITS, type Habit } from '../controller/testing/administrator.ts'
-import { assertHealthy, SEED, voters } from '../controller/testing/story.ts'
-import { TestWorld } from '../controller/testing/world.ts'
+import { assertHealthy, SEED, voters } from '../controller/testing/scenario-helpers.ts'
+import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 import { type OldInstallation, TestOldWorkload } from './testing/old-workload.ts'
 
 const EPHEMERAL = { layout: 'pravega', isEphemeral: true, size: 3 } as const

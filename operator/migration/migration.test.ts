@@ -6,8 +6,8 @@ import { seeds } from '../../tools/seed.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { runBothLoops } from '../applications/testing/both-loops.ts'
-import { assertHealthy, SEED, settled, voters } from '../controller/testing/story.ts'
-import { TestWorld } from '../controller/testing/world.ts'
+import { assertHealthy, SEED, settled, voters } from '../controller/testing/scenario-helpers.ts'
+import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 import { TestOldWorkload } from './testing/old-workload.ts'
 
 const OLD = [1, 2, 3]

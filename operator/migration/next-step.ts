@@ -2,7 +2,7 @@
 
 import { ACCEPTABLE_OBSTACLES, type ObstacleName } from '../../client/migration/obstacles.ts'
 import { printSettings } from '../../client/migration/settings.ts'
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { kubectlCommand, patchCluster } from '../api/kubectl.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { NextStep, ObstacleStatus } from '../api/types.ts'

@@ -1,6 +1,6 @@
 /** Builds `status.migration`. */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf } from '../../lib/wire/ids.ts'
 import { formatTime } from '../api/time.ts'

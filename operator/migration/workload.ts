@@ -4,7 +4,7 @@
  */
 
 import type { OldServer } from '../../client/migration/old-ensemble.ts'
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { ignoreKubeError } from '../../lib/kubernetes/errors.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'

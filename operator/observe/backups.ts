@@ -1,6 +1,6 @@
 /** Observes the archiver, the restore Job and the ZkBackups of a cluster. */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { hasErrorReason } from '../../lib/kubernetes/errors.ts'
 import type { Json } from '../api/crd.ts'
 import { KINDS } from '../api/kinds.ts'

@@ -1,7 +1,7 @@
 import { doesNotMatch, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { textAt } from '../api/read.ts'
-import { settled } from '../controller/testing/story.ts'
+import { settled } from '../controller/testing/scenario-helpers.ts'
 
 const hostOf = (pod: string) => `${pod}.zk-headless.apps.svc.cluster.local`
 

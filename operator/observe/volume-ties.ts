@@ -9,7 +9,7 @@ import { listAt, textAt } from '../api/read.ts'
 import { matchesNode } from '../api/selectors.ts'
 import { ZONE_LABEL } from '../desired/labels.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
-import { isNodeDown } from './closing.ts'
+import { isNodeDown } from './closing-nodes.ts'
 
 /** A volume that no ready node can mount. */
 export interface StrandedVolume {

@@ -6,7 +6,7 @@
  * even if the operator restarts in between.
  */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { SCALE_UP_AFTER_SECONDS } from '../api/autoscaling-fields.ts'
 import type { ZkObservers } from '../api/objects.ts'
 import { formatTime } from '../api/time.ts'

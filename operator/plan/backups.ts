@@ -1,5 +1,5 @@
 /** Rules and status for spec.restore and spec.backup. */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { shortKey } from '../api/manifest.ts'
 import type { BackupStatus, Condition } from '../api/types.ts'

@@ -9,7 +9,7 @@
  * Each step waits until the members have loaded the result of the previous one. The two Secrets are
  * the only state, so a deleted CA is replaced in the same way as an expiring one.
  */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { formatTime } from '../api/time.ts'
 import { CERTIFICATE_LIFETIME_SECONDS } from '../api/tls-fields.ts'
 import { Annotation } from '../desired/labels.ts'

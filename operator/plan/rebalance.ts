@@ -5,7 +5,7 @@
  * in `status.rebalance`.
  */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import {
   EXEMPT_SESSIONS_TEXT,
   planRebalanceRound,

@@ -8,7 +8,7 @@
  * The operator therefore needs no record of past recoveries, and can safely crash at any time.
  */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { hex, type PeerId } from '../../lib/wire/ids.ts'
 import { contentHash } from '../api/manifest.ts'
 import type { RecoveryStatus } from '../api/types.ts'

@@ -15,7 +15,7 @@
  * `status.room` is the only state. It records limits for the number of pods. The rules `pools` and
  * `archiver` apply these limits in the next reconciliation.
  */
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { textHash } from '../../lib/base/text-hash.ts'
 import { guardedCommand, kubectlCommand } from '../api/kubectl.ts'
 import { POOLS_MAX } from '../api/limits.ts'

@@ -1,6 +1,6 @@
 /** Turns observations into the status of a cluster and of its pools. */
 
-import { omitUndefined } from '../../lib/base/defined.ts'
+import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'

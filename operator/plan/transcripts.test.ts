@@ -10,7 +10,7 @@ import { runTranscript } from '../../tools/transcript.ts'
 import { isObject } from '../api/defaults.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, textAt } from '../api/read.ts'
-import { TestWorld } from '../controller/testing/world.ts'
+import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 
 const SEED = 3
 const RECONCILES_MAX = 600

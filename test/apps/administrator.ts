@@ -6,7 +6,7 @@ import type { DoctorCheckName, DoctorFinding, DoctorReport } from '../../cli/doc
 import type { ZkClient } from '../../client/client.ts'
 import { connect } from '../../client/io/index.ts'
 import type { Ensemble } from '../interop/ensemble/ensemble.ts'
-import { SECRET } from '../interop/ensemble/super.ts'
+import { SECRET } from '../interop/ensemble/super-user.ts'
 import { capture, run } from '../interop/peers/command.ts'
 import { STEP_MS } from './jvm.ts'
 

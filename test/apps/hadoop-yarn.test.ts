@@ -2,8 +2,8 @@
 import { test } from 'node:test'
 import { freePorts } from '../../tools/free-ports.ts'
 import { commandBlocks } from '../../tools/manual.ts'
+import { Pair } from './active-standby.ts'
 import { siteXml } from './jvm.ts'
-import { Pair } from './pair.ts'
 import { type Application, type Scene, testApplication } from './scenario.ts'
 import { storeOf } from './writer.ts'
 

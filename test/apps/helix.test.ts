@@ -1,6 +1,6 @@
 /** Helix, which manages Pinot's clusters: two controllers and a participant, without a login. */
 import { test } from 'node:test'
-import { Pair } from './pair.ts'
+import { Pair } from './active-standby.ts'
 import { type Application, type Scene, testApplication } from './scenario.ts'
 import { storeOf } from './writer.ts'
 

@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import { type Ensemble, OURS, type Settings, withEnsemble } from '../interop/ensemble/ensemble.ts'
-import { KNOWS_SUPER } from '../interop/ensemble/super.ts'
+import { KNOWS_SUPER } from '../interop/ensemble/super-user.ts'
 import { jaasFile } from '../interop/harness/jaas.ts'
 import { Administrator } from './administrator.ts'
 import { type Jvm, Jvms } from './jvm.ts'

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { askPlainFourLetterWord } from '../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../lib/base/io/query-member.ts'
 import type { RebalanceStatus } from '../../operator/api/types.ts'
 import { hasRebalanceEnded } from '../../operator/plan/rebalance.ts'
 import { poll } from '../interop/harness/wait.ts'

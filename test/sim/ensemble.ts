@@ -7,13 +7,13 @@ import { sessionId } from '../../lib/wire/ids.ts'
 import { Client, TIMEOUT_MS } from './clients/client.ts'
 import { type Answer, isWrite, type Witness } from './clients/history.ts'
 import { Workload } from './clients/workload.ts'
+import { World } from './event-scheduler.ts'
 import { Machine } from './machine/machine.ts'
 import type { Volume } from './machine/volume.ts'
 import type { Property } from './properties/property.ts'
 import { allProperties } from './properties/table.ts'
 import { SimNet } from './sim-net.ts'
 import { Violation } from './violation.ts'
-import { World } from './world.ts'
 
 /** Calls back after all promises that are ready have continued: `setImmediate`. */
 export type Soon = (callback: () => void) => unknown

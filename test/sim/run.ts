@@ -5,14 +5,14 @@ import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
 import { Crowd, smallMemory } from './clients/crowd.ts'
 import { Ensemble, type EnsembleOptions, type Soon } from './ensemble.ts'
+import { SeededRandom } from './event-scheduler.ts'
 import type { Fault } from './faults/fault.ts'
 import { strikeFor } from './faults/strike.ts'
 import { FAULTS } from './faults/table.ts'
 import { WRONG_DISKS } from './faults/wrong-disks.ts'
 import type { Volume } from './machine/volume.ts'
-import type { Scene } from './scenes/scene.ts'
+import type { Scene } from './scenes/scene-definition.ts'
 import { Violation } from './violation.ts'
-import { SeededRandom } from './world.ts'
 
 export interface Plan extends EnsembleOptions {
   readonly faults: readonly Fault[]

@@ -6,6 +6,7 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { ConnectFailure, DialTarget } from '../../node/links/ports.ts'
+import type { World } from './event-scheduler.ts'
 import { type Environment, type Host, LAN, PLAIN_HOST, roundTripMs } from './net/environment.ts'
 import {
   type AddressKind,
@@ -16,7 +17,6 @@ import {
   type Port,
 } from './net/rules.ts'
 import { reverse, TcpSocket, transitMs, type Wires } from './net/tcp.ts'
-import type { World } from './world.ts'
 
 /** Delays that come on top of those of the environment. */
 export interface NetTimes {

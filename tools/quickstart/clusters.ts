@@ -12,7 +12,7 @@ import {
   say,
 } from '../release/programs.ts'
 import { sourceDigest } from '../source-digest.ts'
-import { type Choice, type LocalTool, loadCommand } from './choice.ts'
+import { type Choice, type LocalTool, loadCommand } from './cluster-choice.ts'
 import { askToInstall } from './consent.ts'
 
 export interface Cluster {

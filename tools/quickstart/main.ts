@@ -13,7 +13,7 @@ import {
   say,
   shellLine,
 } from '../release/programs.ts'
-import { choose } from './choice.ts'
+import { choose } from './cluster-choice.ts'
 import { clustersOf, kubectlFor, provide, removeOwnClusters } from './clusters.ts'
 import { checkOwnership, install, NAMESPACE, remove, writeAndRead, zkIn } from './ensemble.ts'
 

@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { damagedObjectError } from '../../errors.ts'
-import { type FullCopy, type LogSegment, objectKeyOf, timelineName } from '../../names.ts'
+import { type FullCopy, type LogSegment, objectKeyOf, timelineName } from '../../object-names.ts'
 import type { HeaderFields } from '../../records.ts'
 import { SegmentLog } from '../../segment-log.ts'
 import {

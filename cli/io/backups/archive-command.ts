@@ -6,19 +6,19 @@ import {
   type MemberAccess,
   memberAccessFromZooCfg,
   plaintextMemberAccess,
-} from '../../../archive/io/members.ts'
+} from '../../../archive/io/member-access.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { serveStatus } from '../../../archive/io/status-server.ts'
-import { objectKeyOf, parseObjectKey } from '../../../archive/names.ts'
+import { objectKeyOf, parseObjectKey } from '../../../archive/object-names.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { withSourceLines } from '../../../lib/base/io/source-lines.ts'
 import { LineLog } from '../../../lib/base/line-log.ts'
 import type { Log } from '../../../lib/base/ports.ts'
-import { escapeName } from '../../../lib/base/shown.ts'
 import { type HostPort, parseHostPort } from '../../../lib/wire/config-string.ts'
 import { lineWriter, standardOutput, writesToJournal } from '../../../node/io/log/log-output.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import type { ToolContext } from '../tool.ts'
 import { archiveOwner, parseDurationOption } from './history-source.ts'
 

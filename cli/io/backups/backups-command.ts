@@ -9,12 +9,6 @@ import {
   type Timeline,
 } from '../../../archive/catalog.ts'
 import {
-  matchingTimelines,
-  newestTimeline,
-  type TimelineChoice,
-  timelineOwnerText,
-} from '../../../archive/choice.ts'
-import {
   continuesTimeline,
   findReplacingTimeline,
   headTimelines,
@@ -25,12 +19,18 @@ import { ChainCheck, findFaultInListing } from '../../../archive/io/chain-check.
 import { readHeader } from '../../../archive/io/objects.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
-import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../../archive/names.ts'
+import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../../archive/object-names.ts'
 import { lostOldestBackupsText } from '../../../archive/retention.ts'
 import type { ObjectStore } from '../../../archive/store.ts'
 import { timeText } from '../../../archive/target.ts'
+import {
+  matchingTimelines,
+  newestTimeline,
+  type TimelineChoice,
+  timelineOwnerText,
+} from '../../../archive/timeline-choice.ts'
 import { formatDuration } from '../../../lib/base/amounts.ts'
-import { escapeName, escapeText } from '../../../lib/base/shown.ts'
+import { escapeName, escapeText } from '../../../lib/base/escape-text.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { historyLocation, parseDurationOption, timelineChoiceOf } from './history-source.ts'

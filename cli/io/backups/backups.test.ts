@@ -2,7 +2,7 @@
 import { equal, match } from 'node:assert/strict'
 import { cpSync, globSync, renameSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
-import { Stage } from '../../../archive/io/testing/stage.ts'
+import { Stage } from '../../../archive/io/testing/archiver-setup.ts'
 import { typed } from '../testing/run.ts'
 
 test('backups fails if the newest state is too old, or its chain lacks an object', async () => {

@@ -7,7 +7,7 @@ import { isAfterTarget, NEWEST_TARGET, parseRestoreTarget } from '../../../archi
 import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { printExport } from '../../../client/subtree/export-file.ts'
 import type { ValueChange } from '../../../client/values/change.ts'
-import { escapedJson, escapeName, escapeText } from '../../../lib/base/shown.ts'
+import { escapedJson, escapeName, escapeText } from '../../../lib/base/escape-text.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'

@@ -10,7 +10,7 @@ import {
   toFullPath,
   toRelativePath,
 } from '../../../client/subtree/export-file.ts'
-import { escapeName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import type { CommandArgs } from '../../command.ts'

@@ -28,7 +28,7 @@ import {
   TIMELINE,
   writeSegment,
 } from '../../../archive/io/testing/backup.ts'
-import { objectKeyOf, snapshotOfCopy } from '../../../archive/names.ts'
+import { objectKeyOf, snapshotOfCopy } from '../../../archive/object-names.ts'
 import { SegmentLog } from '../../../archive/segment-log.ts'
 import { snapshotBytes } from '../../../archive/snapshot-bytes.ts'
 import { timeText } from '../../../archive/target.ts'

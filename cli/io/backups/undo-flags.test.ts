@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { test } from 'node:test'
-import { Stage } from '../../../archive/io/testing/stage.ts'
+import { Stage } from '../../../archive/io/testing/archiver-setup.ts'
 import { digestAcl, OPEN } from '../../../client/io/index.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'

@@ -1,7 +1,7 @@
 /** The files that `zk log` and `zk snapshot` read. */
 import { statSync } from 'node:fs'
 import { dirname } from 'node:path'
-import { escapeName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { FileDisk } from '../../../node/io/disk/file-disk.ts'
 import type { Disk } from '../../../node/storage/disk.ts'

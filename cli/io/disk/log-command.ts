@@ -1,6 +1,6 @@
 /** `zk log`: reads the transaction logs of any member. */
 
-import { escapedJson } from '../../../lib/base/shown.ts'
+import { escapedJson } from '../../../lib/base/escape-text.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import { listLogs } from '../../../node/storage/file-names.ts'

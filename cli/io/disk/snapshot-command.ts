@@ -1,7 +1,7 @@
 /** `zk snapshot`: reads the snapshots of any member. */
 import { constants, createGunzip } from 'node:zlib'
 import { printExport } from '../../../client/subtree/export-file.ts'
-import { escapedJson, escapeName } from '../../../lib/base/shown.ts'
+import { escapedJson, escapeName } from '../../../lib/base/escape-text.ts'
 import { gunzipSource, zlibCompression } from '../../../node/io/disk/gzip.ts'
 import type { Compression } from '../../../node/storage/disk.ts'
 import { listSnapshots } from '../../../node/storage/file-names.ts'

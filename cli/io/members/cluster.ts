@@ -4,7 +4,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { escapeName } from '../../../lib/base/shown.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { hasErrorReason, ignoreKubeError, KubeError } from '../../../lib/kubernetes/errors.ts'
 import { findAccount, SERVICE_ACCOUNT_DIR } from '../../../lib/kubernetes/io/account.ts'
 import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'

@@ -1,11 +1,11 @@
 /** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { expiriesText } from '../../expiries.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
 

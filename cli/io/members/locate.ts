@@ -5,7 +5,7 @@
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
 import { probeServer } from '../../../client/io/sockets.ts'
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { ConnectionSettings } from '../settings.ts'
 

@@ -7,8 +7,8 @@ import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { DEFAULT_AUTH, handOver } from '../../../node/io/process/hand-over-command.ts'
 import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
 import { environmentAsMap } from '../../../node/io/process/member-config.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import type { ToolContext } from '../tool.ts'
 import {
   findAdminPorts,

@@ -4,7 +4,7 @@
  */
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/ask.ts'
+import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'

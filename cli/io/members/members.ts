@@ -9,7 +9,7 @@ import {
   type ZkError,
 } from '../../../client/io/index.ts'
 import { askFourLetterWord } from '../../../client/io/sockets.ts'
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import {
   addMembershipLine,
@@ -25,8 +25,8 @@ import {
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import { CommandError } from '../../errors.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import {
   type EnsembleStatus,
   judgeEnsembleStatus,

@@ -1,14 +1,14 @@
 /** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
-import { askAdminServer, askToShedClients } from '../../../lib/base/io/ask.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
+import { askAdminServer, askToShedClients } from '../../../lib/base/io/query-member.ts'
 import {
   EXEMPT_SESSIONS_TEXT,
   type MemberClients,
   ROUND_PAUSE_MS,
   shedRequestBody,
 } from '../../../lib/base/rebalance.ts'
-import { escapeName } from '../../../lib/base/shown.ts'
 import {
   type AdminAnswer,
   asNumber,
@@ -19,9 +19,9 @@ import {
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
 import { delayFindingSummary, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import { type RebalancePorts, rebalance } from '../../rebalance.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './member-commands.ts'

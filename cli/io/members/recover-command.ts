@@ -4,12 +4,13 @@
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { askAdminServer, askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { askAdminServer, askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
 import { type DisksAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseDiskReport } from '../../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import {
   apacheRefusal,
@@ -34,9 +35,8 @@ import {
   type StepsAfterRecovery,
   stepsAfterRecovery,
   suggestVoters,
-} from '../../disk/sides.ts'
+} from '../../disk/split-check.ts'
 import { CommandError } from '../../errors.ts'
-import { parseIntegerArgument } from '../../given.ts'
 import type { ToolContext } from '../tool.ts'
 import type { MemberAddress } from './locate.ts'
 import { adminAddressesOf, adminAuth } from './member-commands.ts'

@@ -3,7 +3,7 @@
  * ends.
  */
 import type { ReadStream, WriteStream } from 'node:tty'
-import { escapeText } from '../../../lib/base/shown.ts'
+import { escapeText } from '../../../lib/base/escape-text.ts'
 import type { TerminalSize } from '../../top.ts'
 
 const ESC = '\x1b['

@@ -1,6 +1,6 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { type AdminAnswer, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'

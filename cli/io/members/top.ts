@@ -1,6 +1,6 @@
 /** `zk top`: shows the load of members, clients and paths once a second until the user ends it. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { escapedJson } from '../../../lib/base/shown.ts'
+import { escapedJson } from '../../../lib/base/escape-text.ts'
 import {
   LOAD_FIGURES,
   LOAD_MEASURING_MS,
@@ -8,8 +8,8 @@ import {
   type LoadRanking,
   RANKED_CLIENTS_MAX,
 } from '../../../lib/wire/top.ts'
+import { parseIntegerArgument, readChoiceOption } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
-import { parseIntegerArgument, readChoiceOption } from '../../given.ts'
 import { formatTopTable, type MemberLoad, type TerminalSize } from '../../top.ts'
 import { rankingLines } from '../../top-ranking.ts'
 import type { ToolContext } from '../tool.ts'

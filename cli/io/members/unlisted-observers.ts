@@ -6,7 +6,7 @@
  * match the IP address.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/ask.ts'
+import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import {
   type AdminAnswers,
   asNumber,

@@ -12,7 +12,7 @@ import {
   THREAD_RESUMED_EVENT,
   THREAD_SPINNING_EVENT,
   THREAD_STUCK_EVENT,
-} from '../../../node/io/watchdog/shared.ts'
+} from '../../../node/io/watchdog/protocol.ts'
 import { type ClusterStatus, conditionTexts, formatClusterStatus } from '../../cluster-status.ts'
 import { checkEnsemble, checkMembers, type ExaminedMember } from '../../doctor/members.ts'
 import { type DoctorReport, formatDoctorReport, mergeReports } from '../../doctor/report.ts'
@@ -21,7 +21,7 @@ import { redactObject } from '../../report/redact.ts'
 import { formatStackFrames, logEntry } from '../../report/summary.ts'
 import type { ZkClusterClient } from '../members/cluster.ts'
 import { reportedProblems } from '../members/member-reports.ts'
-import type { EvidenceCollector } from './collection.ts'
+import type { EvidenceCollector } from './evidence-collector.ts'
 import { collectMember } from './member-files.ts'
 import { fileName } from './server-report.ts'
 

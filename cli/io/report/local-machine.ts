@@ -10,13 +10,13 @@ import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { readAnswer } from '../../../lib/base/io/ask.ts'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
+import { readAnswer } from '../../../lib/base/io/query-member.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, isAnyHost, isLoopback } from '../../../lib/wire/config-string.ts'
 import { decodeText } from '../../../node/io/disk/text-file.ts'
 import { listeningSockets } from '../../../node/io/process/socket-table.ts'
-import { WATCHDOG_SOCKET_PREFIX } from '../../../node/io/watchdog/shared.ts'
+import { WATCHDOG_SOCKET_PREFIX } from '../../../node/io/watchdog/protocol.ts'
 
 const TAIL_BYTES: number = 512 << 10
 const ANSWER_MS = 4000

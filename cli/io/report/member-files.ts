@@ -1,10 +1,10 @@
 /** Collects what a member's AdminServer tells about it. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
-import type { EvidenceCollector } from './collection.ts'
+import type { EvidenceCollector } from './evidence-collector.ts'
 
 /** Runs a command of one member's AdminServer. Rejects if no answer comes. */
 export type AdminCommandRunner = (command: string) => Promise<AdminAnswer>

@@ -23,7 +23,7 @@ import {
 import { withUnlistedObservers } from '../members/unlisted-observers.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import type { ToolContext } from '../tool.ts'
-import type { EvidenceCollector } from './collection.ts'
+import type { EvidenceCollector } from './evidence-collector.ts'
 import {
   acceptsConnections,
   configFileOf,

@@ -16,7 +16,7 @@ import {
   type ZkClient,
 } from '../index.ts'
 import { askFourLetterWord } from '../sockets.ts'
-import { fails, type Scenes, type Stage } from './stage.ts'
+import { fails, type Scenes, type Stage } from './scene-helpers.ts'
 
 async function namesOf(zk: ZkClient, path: string): Promise<readonly string[]> {
   return [...(await zk.getChildren(path)).children].sort()

@@ -13,7 +13,7 @@ import {
   ZkError,
 } from '../index.ts'
 import { PORTABLE_SCENES } from './portable-scenes.ts'
-import { type Connect, fails, type Scenes, type Stage } from './stage.ts'
+import { type Connect, fails, type Scenes, type Stage } from './scene-helpers.ts'
 
 async function everyKind({ connect, zk, root }: Stage): Promise<void> {
   const { path, stat } = await zk.create(`${root}/plain`, 'x')

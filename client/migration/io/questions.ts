@@ -1,7 +1,7 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
 import { errorMessageOf } from '../../../lib/base/error-message.ts'
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'

@@ -4,8 +4,8 @@
  */
 import { accessSync, constants, readdirSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import type { Log } from '../../../lib/base/ports.ts'
-import { escapeName } from '../../../lib/base/shown.ts'
 import type { Config } from '../../config/config.ts'
 import { ConfigFindings } from '../../config/problems.ts'
 import { dataDirs } from '../../storage/file-names.ts'

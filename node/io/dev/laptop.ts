@@ -6,7 +6,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { DirectoryLocks } from '../disk/directory-lock.ts'
 import { makeDirs } from '../disk/make-dirs.ts'

@@ -14,7 +14,7 @@ import { constants, readdirSync, readFileSync, readlinkSync, rmSync, statSync } 
 import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { platform } from 'node:process'
-import { readAnswer } from '../../../lib/base/io/ask.ts'
+import { readAnswer } from '../../../lib/base/io/query-member.ts'
 
 /** A directory that is in use by another process. */
 export interface TakenDirectory {

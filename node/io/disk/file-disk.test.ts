@@ -15,7 +15,7 @@ import {
   startSnapshot,
 } from '../../storage/snapshot.ts'
 import type { StorageError } from '../../storage/storage-error.ts'
-import { createTxn, newDatabase, RecordingLog } from '../../storage/testing/world.ts'
+import { createTxn, newDatabase, RecordingLog } from '../../storage/testing/fixtures.ts'
 import { truncateHistory } from '../../storage/truncate.ts'
 import { FileDisk } from './file-disk.ts'
 import { zlibCompression } from './gzip.ts'

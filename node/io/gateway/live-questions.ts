@@ -1,11 +1,11 @@
 /** Answers the dashboard's queries about sessions and watches, one page of rows at a time. */
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
-import type { TextPieces } from '../../../lib/base/slices.ts'
+import type { TextPieces } from '../../../lib/base/time-slicer.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import type { MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
 import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/top.ts'
-import { mapLazily } from '../../admin/groups.ts'
+import { mapLazily } from '../../admin/lazy-collections.ts'
 import type { AdminView, ConnectionView, LazyGroups } from '../../admin/view.ts'
 import type { MemberClientLists, RemoteSession, RemoteWatches } from './remote-clients.ts'
 

@@ -1,8 +1,8 @@
 /** `/live`: streams changes of the ensemble. Members are polled only while a page is connected. */
 import type { WebSocket } from 'ws'
-import { askJson } from '../../../lib/base/io/ask.ts'
+import { askJson } from '../../../lib/base/io/query-member.ts'
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
-import type { TimeSlicer } from '../../../lib/base/slices.ts'
+import type { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import {

@@ -3,7 +3,7 @@
  * dashboard.
  */
 
-import { askJson, askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
+import { askJson, askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import {
   type AdminAnswer,

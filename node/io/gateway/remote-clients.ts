@@ -1,5 +1,5 @@
 /** Fetches the sessions and watches of the other members from their AdminServers. */
-import { askHttp } from '../../../lib/base/io/ask.ts'
+import { askHttp } from '../../../lib/base/io/query-member.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import { type MissingMember, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
-import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { QueryParameters } from '../../admin/command.ts'
 import {

@@ -1,6 +1,6 @@
 /** Sends HTTP answers: short ones at once, long ones as fast as the client reads them. */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http'
-import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/time-slicer.ts'
 
 interface Answer {
   readonly contentType: string

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { type Metrics, makeMetrics } from '../../../lib/base/metrics.ts'
 import type { Timers } from '../../../lib/base/ports.ts'
-import { TimeSlicer } from '../../../lib/base/slices.ts'
+import { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import { fakeView } from '../../admin/testing/view.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import {

@@ -16,7 +16,7 @@ import {
   SummarySet,
 } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
-import type { TextPieces, TimeSlicer } from '../../../lib/base/slices.ts'
+import type { TextPieces, TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
 import {
   DELAY_GAUGES,

@@ -2,7 +2,7 @@
  * `main.js --hand-over` and `zk hand-over`: ask the leader of a running ensemble to hand over its
  * leadership.
  */
-import { askHttp, commandUrl } from '../../../lib/base/io/ask.ts'
+import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
 import { NOT_LEADING } from '../../admin/own-commands.ts'
 
 /**

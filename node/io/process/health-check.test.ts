@@ -6,7 +6,7 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { deferToStandalone } from '../image/growth.ts'
+import { deferToStandalone } from '../image/defer-to-standalone.ts'
 import { containerArguments, healthProblem } from './health-check.ts'
 import { readMemberConfig } from './member-config.ts'
 

@@ -7,8 +7,8 @@
 import { readdirSync, readlinkSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
-import { escapeName } from '../../../lib/base/shown.ts'
 import { parseProperties } from '../../config/properties.ts'
 import { readText } from '../disk/text-file.ts'
 

@@ -16,9 +16,9 @@ import type { TlsConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
 import { alsoOffersTls12 } from './client-hello.ts'
 import type { TlsCredentials } from './credentials.ts'
+import { openSslReasonOf } from './openssl-reason.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { checkPeerName, nameProblem } from './peer-name.ts'
-import { openSslReasonOf } from './reason.ts'
 
 /** Callbacks for the connections of a port. */
 export interface ConnectionHandlers {

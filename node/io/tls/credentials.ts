@@ -14,10 +14,10 @@ import {
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import type { StoreConfig, TlsConfig } from '../../config/config.ts'
 import { isUsableForSide, isWithinValidity, type TlsSide } from './certificate-path.ts'
+import { openSslReasonOf } from './openssl-reason.ts'
 import { PeerCertificates } from './peer-certificates.ts'
 import { protocolOptions } from './protocol-options.ts'
-import { openSslReasonOf } from './reason.ts'
-import { withStandInCas } from './stand-ins.ts'
+import { withStandInCas } from './same-named-cas.ts'
 import { readKeyStore, readTrustStore, StoreError, storeFiles, type TlsIdentity } from './stores.ts'
 import { findCertificateWeakness, JAVA_STRENGTH, OPENSSL_STRENGTH } from './weakness.ts'
 

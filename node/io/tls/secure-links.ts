@@ -9,9 +9,9 @@ import { type LinkAddress, type LinkSecurity, PLAINTEXT } from '../links/link-se
 import { lookupMember } from '../net/member-lookup.ts'
 import { tlsPort } from './acceptor.ts'
 import type { TlsCredentials } from './credentials.ts'
+import { openSslReasonOf } from './openssl-reason.ts'
 import { peerCertificateOf } from './peer-certificate-of.ts'
 import { checkPeerName, nameProblem, serverNameOf } from './peer-name.ts'
-import { openSslReasonOf } from './reason.ts'
 
 /**
  * Secures the links. A running ensemble switches to TLS in three steps, and back in reverse order.

@@ -10,7 +10,7 @@ import type { pkcs12 } from 'node-forge'
 import type { StoreConfig } from '../../config/config.ts'
 import { readText } from '../disk/text-file.ts'
 import { isIssuedBy, isSameCertificate, isWithinValidity } from './certificate-path.ts'
-import { openSslReasonOf } from './reason.ts'
+import { openSslReasonOf } from './openssl-reason.ts'
 
 /**
  * A member's private key and its certificate chain. The chain starts with the member's own

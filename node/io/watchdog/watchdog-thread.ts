@@ -19,7 +19,7 @@ import {
   THREAD_STUCK_EVENT,
   WATCHDOG_SOCKET_PREFIX,
   type WatchdogData,
-} from './shared.ts'
+} from './protocol.ts'
 import { activityDuringStall, ownThreadTimes, signalDetector, threadWait } from './thread-state.ts'
 
 /** How long a line waits for the stack. A thread that runs JavaScript gives it at once. */

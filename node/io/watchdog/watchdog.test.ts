@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { THREAD_RESUMED_EVENT, THREAD_STACK_EVENT, THREAD_STUCK_EVENT } from './shared.ts'
+import { THREAD_RESUMED_EVENT, THREAD_STACK_EVENT, THREAD_STUCK_EVENT } from './protocol.ts'
 import { activityDuringStall } from './thread-state.ts'
 
 const SLOW = { tags: ['slow'], timeout: 120_000 }

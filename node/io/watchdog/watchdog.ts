@@ -12,7 +12,7 @@ import {
   type MessageToWatchdog,
   sharedNowMs,
   type WatchdogData,
-} from './shared.ts'
+} from './protocol.ts'
 
 /** Starting a thread takes CPU time, which a starting member needs to get back to its clients. */
 const START_AFTER_MS = 2000

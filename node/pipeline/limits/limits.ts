@@ -58,7 +58,7 @@ const ASKED_AGAIN_MS = 1000
 
 /**
  * Enforces all limits on connections, requests and replies. This class decides which requests are
- * accepted, which must wait, and which are refused. The code in `release.ts` resumes the waiting
+ * accepted, which must wait, and which are refused. The code in `resume.ts` resumes the waiting
  * requests.
  */
 export class PipelineLimits {

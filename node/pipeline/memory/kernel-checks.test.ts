@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { TestMember } from '../testing/member.ts'
-import { HeldMemory } from './holdings.ts'
+import { HeldMemory } from './held-memory.ts'
 import { KernelChecks } from './kernel-checks.ts'
 import { fixedMemory } from './system-memory.ts'
 

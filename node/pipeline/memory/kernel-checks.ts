@@ -4,7 +4,7 @@
  * So we ask only if such a client is about to lose its session, or may be disconnected to free
  * memory.
  */
-import type { HeldMemory } from './holdings.ts'
+import type { HeldMemory } from './held-memory.ts'
 
 /**
  * A socket counts as "still" when its client has read nothing for this long. The kernel is asked

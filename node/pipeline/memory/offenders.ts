@@ -6,7 +6,7 @@ import { formatBytes } from '../../../lib/base/amounts.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
-import type { HeldMemory, MemoryHolder } from './holdings.ts'
+import type { HeldMemory, MemoryHolder } from './held-memory.ts'
 
 /**
  * After a client was refused or disconnected, the member's status reports that client for this

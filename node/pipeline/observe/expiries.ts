@@ -4,7 +4,7 @@
  */
 import type { PeerId, SessionId } from '../../../lib/wire/ids.ts'
 import type { ExpiryCause } from '../../../lib/wire/records/client-notes.ts'
-import type { LastConnection } from './whereabouts.ts'
+import type { LastConnection } from './last-connections.ts'
 
 const EXPIRIES_KEPT = 200
 

@@ -9,7 +9,7 @@ import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { LogWriter } from '../log-writer.ts'
 import { MemoryDisk } from '../memory-disk.ts'
 import { startSnapshot } from '../snapshot.ts'
-import { frozenClock, newDatabase, noCompression, promptTimers, settle, txnOf } from './world.ts'
+import { frozenClock, newDatabase, noCompression, promptTimers, settle, txnOf } from './fixtures.ts'
 
 export const DIR = '/data/version-2'
 

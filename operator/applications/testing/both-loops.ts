@@ -1,5 +1,5 @@
 import { KubeError } from '../../../lib/kubernetes/errors.ts'
-import type { TestWorld } from '../../controller/testing/world.ts'
+import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
 import { reconcileApplications } from '../reconcile.ts'
 
 /** Reconciles the cluster and its applications in turn. Returns whether the cluster has settled. */

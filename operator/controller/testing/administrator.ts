@@ -14,7 +14,7 @@ import type { TestOldWorkload } from '../../migration/testing/old-workload.ts'
 import { quorumSize } from '../../plan/gate.ts'
 import { type Mutable, mergePatch } from './kube.ts'
 import { operandsOf, optionOf, parseShell, type ShellCommand } from './shell.ts'
-import type { TestWorld } from './world.ts'
+import type { TestWorld } from './simulated-cluster.ts'
 
 /**
  * - `prompt` runs each command as soon as the status shows it.

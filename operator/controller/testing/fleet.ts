@@ -8,7 +8,7 @@ import type { JsonObject } from '../../api/manifest.ts'
 import type { OperatorSettings } from '../../desired/settings.ts'
 import { StoredQueue, type Writer } from '../../upgrades/stored-queue.ts'
 import { TestKube } from './kube.ts'
-import { TestWorld, WORLD_SETTINGS } from './world.ts'
+import { TestWorld, WORLD_SETTINGS } from './simulated-cluster.ts'
 
 export const OLD_IMAGE = 'node:1.0.0'
 const PASS_MS = 5000

@@ -7,7 +7,7 @@ import { KINDS } from '../../api/kinds.ts'
 import { listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { matchesNode, selectorMatches } from '../../api/selectors.ts'
 import { ZONE_LABEL } from '../../desired/labels.ts'
-import { isNodeClosing, isNodeDown } from '../../observe/closing.ts'
+import { isNodeClosing, isNodeDown } from '../../observe/closing-nodes.ts'
 import { readFootprint } from '../../observe/footprint.ts'
 import type { Mutable, TestKube } from './kube.ts'
 

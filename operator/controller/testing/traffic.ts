@@ -4,8 +4,8 @@ import type { ZkObservers } from '../../api/objects.ts'
 import { readPool } from '../../observe/resources.ts'
 import type { MemberAnswer, MemberLoad } from '../../ports/ensemble-api.ts'
 import type { Process } from './ensemble.ts'
-import { SEED } from './story.ts'
-import { TestWorld } from './world.ts'
+import { SEED } from './scenario-helpers.ts'
+import { TestWorld } from './simulated-cluster.ts'
 
 export class Traffic {
   readonly world: TestWorld

@@ -3,7 +3,7 @@
  * `docker/bin` of pravega/zookeeper-operator 0.2.15, and `libzookeeper.sh` of Bitnami's image.
  */
 import { findMember, parseMembership, votersOf } from '../../../lib/wire/config-string.ts'
-import type { TestWorld } from '../../controller/testing/world.ts'
+import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
 import { quorumSize } from '../../plan/gate.ts'
 
 /**

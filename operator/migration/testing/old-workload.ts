@@ -8,7 +8,7 @@ import { canonicalJson, type JsonObject, type Labels, type Manifest } from '../.
 import { listAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import { operandsOf, optionOf, type ShellCommand } from '../../controller/testing/shell.ts'
-import type { TestWorld } from '../../controller/testing/world.ts'
+import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
 import type { LiveObject } from '../../ports/kube-api.ts'
 import { probePravega, startBitnami, startPravega } from './old-scripts.ts'
 

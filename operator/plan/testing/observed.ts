@@ -1,6 +1,6 @@
 import type { JsonObject } from '../../api/manifest.ts'
-import { settled } from '../../controller/testing/story.ts'
-import type { TestWorld } from '../../controller/testing/world.ts'
+import { settled } from '../../controller/testing/scenario-helpers.ts'
+import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
 import { buildDesiredState } from '../../desired/desired.ts'
 import { testInput } from '../../desired/testing/input.ts'
 import { observeCluster } from '../../observe/observe.ts'

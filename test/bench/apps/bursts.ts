@@ -5,7 +5,7 @@ import { CreateMode, OpCode, Perms, Xid } from '../../../lib/wire/opcodes.ts'
 import { frame, setFrame } from '../load/frames.ts'
 import { commit, create, multi, remove, sequence, times, value } from './requests.ts'
 import { Session } from './session.ts'
-import type { SetUp } from './stage.ts'
+import type { SetUp } from './workload-context.ts'
 
 const WRITERS = 6
 

@@ -4,7 +4,7 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { fourLetter } from '../../interop/harness/four-letter.ts'
 import { create, sequence } from './requests.ts'
 import type { Session } from './session.ts'
-import type { SetUp, Stage } from './stage.ts'
+import type { SetUp, Stage } from './workload-context.ts'
 
 const NAME_BYTES = 700
 const ANSWER_LIMIT_MS = 60_000

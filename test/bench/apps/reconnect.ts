@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { frame } from '../load/frames.ts'
 import { create, sequence, times } from './requests.ts'
-import type { SetUp } from './stage.ts'
+import type { SetUp } from './workload-context.ts'
 
 const PATH_BYTES = 110
 /** Java's ClientCnxn starts another setWatches request at this size. */

@@ -6,7 +6,7 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { type Frame, getFrame, NOTHING, setFrame } from '../load/frames.ts'
 import { commit, create, multi, remove, sequence, times, value, watchChildren } from './requests.ts'
 import { type Session, stringAt } from './session.ts'
-import type { SetUp } from './stage.ts'
+import type { SetUp } from './workload-context.ts'
 
 const REPLICAS = 3
 const TABLES_PER_SHARD = 10

@@ -15,7 +15,7 @@ import { writeSummaries } from '../summary.ts'
 import { Bystander } from './bystander.ts'
 import { type AppResult, appsTable, type Contender, type Round, storeApp } from './results.ts'
 import type { Address } from './session.ts'
-import { Stage, type Step } from './stage.ts'
+import { Stage, type Step } from './workload-context.ts'
 import { APP_WORKLOADS, type AppWorkload } from './workloads.ts'
 
 /** Apache's default of 1,000 MB is too small for the largest workloads. */

@@ -4,7 +4,7 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { type Frame, getFrame, setFrame } from '../load/frames.ts'
 import { create, remove, times, value, watchChildren } from './requests.ts'
 import type { Session } from './session.ts'
-import type { SetUp } from './stage.ts'
+import type { SetUp } from './workload-context.ts'
 
 /**
  * As in Dubbo's ZookeeperRegistry, each provider of a service is an ephemeral znode whose name is

@@ -4,8 +4,8 @@ import { countZnodes, ephemerals, largeValues, protectedMultis } from './bursts.
 import { closeProviders, listProviders } from './providers.ts'
 import { reconnect } from './reconnect.ts'
 import { replicatedLog } from './replicated-log.ts'
-import type { SetUp } from './stage.ts'
 import { clusterState, registry } from './watchers.ts'
+import type { SetUp } from './workload-context.ts'
 
 export interface AppWorkload {
   readonly name: string

@@ -1,8 +1,8 @@
 /** A standalone member without sockets and disk, to measure requests from frame to reply. */
 
 import { makeMetrics } from '../../../lib/base/metrics.ts'
-import { TimeSlicer } from '../../../lib/base/slices.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
+import { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import { RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'

@@ -2,7 +2,7 @@
 import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { create, multi, times, value } from '../apps/requests.ts'
 import type { Session } from '../apps/session.ts'
-import type { Stage, Step } from '../apps/stage.ts'
+import type { Stage, Step } from '../apps/workload-context.ts'
 import { addWatchFrame, existsFrame, type Frame, getFrame, setFrame } from '../load/frames.ts'
 
 /** Short enough that a client which is left waiting loses its session within a run. */

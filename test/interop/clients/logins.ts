@@ -1,7 +1,7 @@
 /** TLS and SASL logins: the same tests for our members and Apache's. */
 import assert from 'node:assert/strict'
 import { connect, type TlsOptions, type ZkClient } from '../../../client/io/index.ts'
-import { fails } from '../../../client/io/testing/stage.ts'
+import { fails } from '../../../client/io/testing/scene-helpers.ts'
 import { LOCALHOST } from '../../../tools/certificates.ts'
 import { jaasFile } from '../harness/jaas.ts'
 import type { ServerOptions } from '../harness/server.ts'

@@ -6,7 +6,7 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { ok } from '../harness/client.ts'
 import { pause } from '../harness/wait.ts'
-import { Scene } from './scene.ts'
+import { Scene } from './browser-setup.ts'
 
 /** A problem must last for 12 seconds before the members report it. */
 const NAMED_MS = 90_000

@@ -9,8 +9,8 @@ import { DECOMPRESSED_MAX_BYTES } from '../../../client/values/compression.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { openBrowser } from '../peers/chromium.ts'
+import { buildDashboard, TIMEOUT_MS } from './browser-setup.ts'
 import { save, typeOver } from './editing.ts'
-import { buildDashboard, TIMEOUT_MS } from './scene.ts'
 
 const LIMIT = 4 << 20
 

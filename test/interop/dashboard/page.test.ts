@@ -13,8 +13,8 @@ import type { Member } from '../ensemble/ensemble.ts'
 import { SmallDisks } from '../faults/disks.ts'
 import { checkDiskSupport } from '../faults/small-disk.ts'
 import { pause, until } from '../harness/wait.ts'
+import { Scene } from './browser-setup.ts'
 import { startProxy } from './proxy.ts'
-import { Scene } from './scene.ts'
 
 const HOSTILE = '<img src=x onerror=alert(1)>'
 const noDisks = checkDiskSupport()

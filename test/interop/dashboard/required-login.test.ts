@@ -1,9 +1,9 @@
 /** The dashboard of a member with the operator's `auth.required` and `auth.closeRoot`. */
 import { test } from 'node:test'
 import { until } from '../harness/wait.ts'
-import { Scene } from '../operator/scene.ts'
+import { Scene } from '../operator/operator-setup.ts'
 import { openBrowser } from '../peers/chromium.ts'
-import { buildDashboard, TIMEOUT_MS } from './scene.ts'
+import { buildDashboard, TIMEOUT_MS } from './browser-setup.ts'
 
 void test('the page asks for a log-in, and shows the znodes after it', async t => {
   const cfg = { 'admin.enableServer': true, 'dashboard.enabled': true }

@@ -13,7 +13,7 @@ import { connect, op, type ZkClient } from '../../../client/io/index.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { openBrowser } from '../peers/chromium.ts'
-import { buildDashboard, TIMEOUT_MS } from './scene.ts'
+import { buildDashboard, TIMEOUT_MS } from './browser-setup.ts'
 
 const CHILDREN = 100_000
 const SESSIONS = 1000

@@ -7,7 +7,7 @@ import { equal } from 'node:assert/strict'
 import { connect, type ZkClient } from '../../../client/io/index.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { pause } from '../harness/wait.ts'
-import { Scene } from './scene.ts'
+import { Scene } from './browser-setup.ts'
 
 const COLLECTIONS = 200
 const TABLES = 100

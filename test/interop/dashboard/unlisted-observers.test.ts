@@ -9,14 +9,14 @@ import { LeaderLink, newServerId } from '../../../archive/io/leader-link.ts'
 import { serverSource } from '../../../cli/io/members/top-sources.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
-import { askAdminServer } from '../../../lib/base/io/ask.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { readObservers, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { PLAINTEXT } from '../../../node/io/links/link-security.ts'
 import { freePorts } from '../../../tools/free-ports.ts'
 import { Server } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
 import { openBrowser } from '../peers/chromium.ts'
-import { buildDashboard, TIMEOUT_MS } from './scene.ts'
+import { buildDashboard, TIMEOUT_MS } from './browser-setup.ts'
 
 const VOTERS = [1, 2, 3]
 /** Connections on loopback come from 127.0.0.1, so only the observer there can be found. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { checkDiskSupport } from '../faults/small-disk.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
-import { WITH_GROUPS } from '../memory/groups.ts'
+import { WITH_GROUPS } from '../memory/control-groups.ts'
 import { dayOf } from './day.ts'
 import { play } from './play.ts'
 

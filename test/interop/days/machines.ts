@@ -4,7 +4,7 @@
  */
 import type { Place } from '../ensemble/ensemble.ts'
 import { Cables } from '../faults/cables.ts'
-import { MemoryGroups } from '../memory/groups.ts'
+import { MemoryGroups } from '../memory/control-groups.ts'
 import { run } from '../peers/command.ts'
 
 const CLIENTS = 200

@@ -1,6 +1,6 @@
 /** Plays a day on one side, and records what the clients see in each step. */
 import type { Member } from '../ensemble/ensemble.ts'
-import { superClient } from '../ensemble/super.ts'
+import { superClient } from '../ensemble/super-user.ts'
 import { hostOf } from '../faults/cables.ts'
 import { ok } from '../harness/client.ts'
 import { pause, until } from '../harness/wait.ts'

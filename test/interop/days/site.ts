@@ -1,6 +1,6 @@
 /** The ensemble of one side of the comparison: three voters and a spare machine. */
 import { Ensemble, type Member } from '../ensemble/ensemble.ts'
-import { KNOWS_SUPER } from '../ensemble/super.ts'
+import { KNOWS_SUPER } from '../ensemble/super-user.ts'
 import { hostOf } from '../faults/cables.ts'
 import { SmallDisks } from '../faults/disks.ts'
 import { limitCpu } from '../harness/cpu-limit.ts'

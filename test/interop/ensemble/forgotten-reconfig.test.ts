@@ -8,9 +8,9 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { ok } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
-import { ADMIN_SERVER } from '../wrong-disks/stage.ts'
+import { ADMIN_SERVER } from '../wrong-disks/ensemble-setup.ts'
 import { APACHE, Ensemble, type Member, type MemberPlan } from './ensemble.ts'
-import { KNOWS_SUPER, superClient } from './super.ts'
+import { KNOWS_SUPER, superClient } from './super-user.ts'
 
 const NEW: MemberPlan = { kind: 'ours', role: 'observer', joins: true, cfg: ADMIN_SERVER }
 const OPTIONS = {

@@ -10,7 +10,7 @@ import { serverKinds } from '../harness/server.ts'
 import { poll, until } from '../harness/wait.ts'
 import { Ensemble, type Member, withEnsemble } from './ensemble.ts'
 import { ensembleSuite } from './suite.ts'
-import { KNOWS_SUPER, SECRET } from './super.ts'
+import { KNOWS_SUPER, SECRET } from './super-user.ts'
 
 const NO_AUTH = -102
 const BAD_VERSION = -103

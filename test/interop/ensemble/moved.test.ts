@@ -5,7 +5,7 @@ import { freePorts } from '../../../tools/free-ports.ts'
 import { ok } from '../harness/client.ts'
 import { Ensemble, type Member, OURS } from './ensemble.ts'
 import { writeSome } from './faults.ts'
-import { KNOWS_SUPER, superClient } from './super.ts'
+import { KNOWS_SUPER, superClient } from './super-user.ts'
 
 void test('a member that was down while the address of another changed forms a quorum with it', async () => {
   const options = { cfg: { reconfigEnabled: true }, jvm: KNOWS_SUPER, keepConfig: true }

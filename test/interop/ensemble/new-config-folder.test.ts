@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { ok } from '../harness/client.ts'
 import { poll, until } from '../harness/wait.ts'
 import { type Ensemble, type Member, OUR_OBSERVER, OURS, withEnsemble } from './ensemble.ts'
-import { KNOWS_SUPER, superClient } from './super.ts'
+import { KNOWS_SUPER, superClient } from './super-user.ts'
 
 test('a reconfig survives the loss of the folder of zoo.cfg', async () => {
   const cfg = { reconfigEnabled: true, standaloneEnabled: false }

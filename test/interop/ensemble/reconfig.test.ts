@@ -13,7 +13,7 @@ import { poll, until } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, type MemberPlan, type Mode, OURS } from './ensemble.ts'
 import { killEach, writeSome } from './faults.ts'
 import { assertSameState, syncWith } from './state.ts'
-import { KNOWS_SUPER, SECRET, superClient } from './super.ts'
+import { KNOWS_SUPER, SECRET, superClient } from './super-user.ts'
 
 const CONFIG = '/zookeeper/config'
 const OPTIONS = {

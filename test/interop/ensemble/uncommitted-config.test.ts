@@ -8,7 +8,7 @@ import { test } from 'node:test'
 import { poll, until } from '../harness/wait.ts'
 import { APACHE, Ensemble, type Member, OUR_OBSERVER, OURS } from './ensemble.ts'
 import { writeSome } from './faults.ts'
-import { KNOWS_SUPER, superClient } from './super.ts'
+import { KNOWS_SUPER, superClient } from './super-user.ts'
 
 const OPTIONS = {
   // A frozen follower must count as alive for as long as Apache needs to start.

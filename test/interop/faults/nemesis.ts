@@ -2,7 +2,7 @@
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
 import type { Ensemble, Member } from '../ensemble/ensemble.ts'
 import { pause } from '../harness/wait.ts'
-import type { Paths } from './paths.ts'
+import type { Paths } from './relay-network.ts'
 
 /** Longer than syncLimit, so that a frozen leader is replaced before it resumes. */
 const FREEZE_MAX_MS = 5000

@@ -6,7 +6,7 @@ import { writeSome } from '../ensemble/faults.ts'
 import { assertSameState } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
-import { Paths } from './paths.ts'
+import { Paths } from './relay-network.ts'
 
 /** syncLimit ticks of silence, one more tick to notice, and a margin for a busy machine. */
 const NOTICED_MS = 6 * 500 + 500 + 1500

@@ -8,7 +8,7 @@ import { Client, ok } from '../harness/client.ts'
 import { pause, until } from '../harness/wait.ts'
 import { type Final, INITIAL, judge, judgeEphemerals } from './history.ts'
 import { type FaultInjector, Nemesis } from './nemesis.ts'
-import { Paths } from './paths.ts'
+import { Paths } from './relay-network.ts'
 import { EPHEMERALS, PAIR, REGISTERS, Record, Worker, watchEphemerals } from './worker.ts'
 
 interface FaultPlan {

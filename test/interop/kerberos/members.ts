@@ -12,7 +12,7 @@ import {
   withEnsemble,
 } from '../ensemble/ensemble.ts'
 import { writeSome } from '../ensemble/faults.ts'
-import { KNOWS_SUPER, superClient } from '../ensemble/super.ts'
+import { KNOWS_SUPER, superClient } from '../ensemble/super-user.ts'
 import { ok } from '../harness/client.ts'
 import { Kdc, withKeytab } from '../harness/kdc.ts'
 import type { ServerKind } from '../harness/server.ts'

@@ -12,7 +12,7 @@ import { MEMBER_SCENES } from './member-scenes.ts'
 import type { Outcome } from './outcome.ts'
 import { play, SetUpError } from './play.ts'
 import { checkHistories } from './porcupine.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import { LEGEND, summaryOf, tableOf } from './table.ts'
 
 const SCENES = [...MEMBER_SCENES, ...CLIENT_SCENES, ...DEPARTURE_SCENES]

@@ -1,7 +1,7 @@
 /** Faults of clients and of their connections, for all libraries. The members stay in contact. */
 import { pause } from '../harness/wait.ts'
 import { LIBRARIES } from './libraries.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import type { Traffic } from './session.ts'
 
 const ALL = [1, 2, 3]

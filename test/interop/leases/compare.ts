@@ -1,6 +1,6 @@
 /** Where a play on zkcluster was worse than the same play on Apache. */
 import { isLost, type Outcome, type Row } from './outcome.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 /** One tick. The fault meets the members' timers at any phase, and clients wait at random. */
 const PAUSE_TOLERANCE_MS = 2000

@@ -1,5 +1,5 @@
 /** Clients die while their member leaves. The scenes compare how soon their locks are released. */
-import type { Scene, Stage } from './scene.ts'
+import type { Scene, Stage } from './scene-definition.ts'
 
 const TICK_MS = 2000
 /** Members round an expiry up to a tick, so these timeouts cover one. */

@@ -2,7 +2,7 @@
 import type { Random } from '../../../lib/base/ports.ts'
 import { pause } from '../harness/wait.ts'
 import { CONTENDERS } from './libraries.ts'
-import type { Scene, Stage } from './scene.ts'
+import type { Scene, Stage } from './scene-definition.ts'
 import type { SessionPlan } from './session.ts'
 
 const ALL = [1, 2, 3]

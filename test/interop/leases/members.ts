@@ -6,7 +6,7 @@ import type { ServerKind } from '../harness/server.ts'
 import { poll } from '../harness/wait.ts'
 import { earlierRelease, RELEASE_0_2 } from '../procedures/earlier-release.ts'
 import { addressOf, type Network } from './network.ts'
-import { idsOf, type Scene, votersOf } from './scene.ts'
+import { idsOf, type Scene, votersOf } from './scene-definition.ts'
 
 /** Creates the machines and folders. */
 export async function prepareMembers(

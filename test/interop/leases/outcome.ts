@@ -2,7 +2,7 @@
 import type { Clients } from './clients.ts'
 import { checkHistories, type Operation } from './porcupine.ts'
 import { nowMs } from './program.ts'
-import { isPromised, type Scene } from './scene.ts'
+import { isPromised, type Scene } from './scene-definition.ts'
 import type { Session, SessionPlan, Span } from './session.ts'
 
 /** One holder. Its times count from the beginning of the fault. */

@@ -9,7 +9,7 @@ import { prepareMembers, startMembers } from './members.ts'
 import { Network } from './network.ts'
 import { type Outcome, outcomeOf } from './outcome.ts'
 import { nowMs } from './program.ts'
-import { idsOf, type Scene } from './scene.ts'
+import { idsOf, type Scene } from './scene-definition.ts'
 import type { Session } from './session.ts'
 import { Witnesses } from './witnesses.ts'
 

@@ -1,6 +1,6 @@
 /** One session on each member, outside all packet filters. They see when an ephemeral is gone. */
 import { connect, type ZkClient } from '../../../client/io/index.ts'
-import { retryTransient } from '../../../client/persist.ts'
+import { retryTransient } from '../../../client/retry.ts'
 import type { Ensemble } from '../ensemble/ensemble.ts'
 import { nowMs } from './program.ts'
 

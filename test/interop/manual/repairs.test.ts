@@ -13,7 +13,7 @@ import { type Ensemble, type Member, type MemberPlan, withEnsemble } from '../en
 import { ok } from '../harness/client.ts'
 import { listensOn } from '../harness/sockets.ts'
 import { poll, until } from '../harness/wait.ts'
-import { ADMIN_SERVER } from '../wrong-disks/stage.ts'
+import { ADMIN_SERVER } from '../wrong-disks/ensemble-setup.ts'
 import { type Replacements, Shell } from './shell.ts'
 
 const BACKUPS = 'servers/backup-restore.md'

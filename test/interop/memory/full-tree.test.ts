@@ -7,8 +7,8 @@ import { APACHE, type Ensemble, type Member, OURS, withEnsemble } from '../ensem
 import { assertSameState } from '../ensemble/state.ts'
 import { type Client, type CreateOptions, fails, ok, op } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
+import { anonymousMib, MemoryGroups, WITH_GROUPS } from './control-groups.ts'
 import { figures, SLOW_MS } from './figures.ts'
-import { anonymousMib, MemoryGroups, WITH_GROUPS } from './groups.ts'
 
 function withLimits(limitsMb: number[], work: (ensemble: Ensemble) => Promise<void>) {
   const cfg = { forceSync: 'yes', maxSessionTimeout: SLOW_MS, initLimit: 40, syncLimit: 20 }

@@ -3,7 +3,7 @@ import { connect, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import { RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { pause } from '../harness/wait.ts'
-import type { Greed } from './greed.ts'
+import type { Greed } from './greedy-requests.ts'
 
 /** `stalls`: it leaves its first request incomplete. `leaves`: it closes after that request. */
 export const MANNERS = ['reads', 'does not read', 'stalls', 'leaves'] as const

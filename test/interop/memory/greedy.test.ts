@@ -12,10 +12,10 @@ import { ok, op } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
 import { run } from '../peers/command.ts'
 import { Bystanders } from './bystanders.ts'
+import { anonymousMib, MemoryGroups, WITH_GROUPS } from './control-groups.ts'
 import { figures, isTreeFull, SLOW_MS } from './figures.ts'
-import { FILLING, GREEDS, LARGE, LONGEST, TOP } from './greed.ts'
 import { type Act, GreedyClients, MANNERS } from './greedy-clients.ts'
-import { anonymousMib, MemoryGroups, WITH_GROUPS } from './groups.ts'
+import { FILLING, GREEDS, LARGE, LONGEST, TOP } from './greedy-requests.ts'
 
 const ACTS = Number(process.env['GREEDY_ACTS'] ?? 20)
 const ACT_MS = 1500

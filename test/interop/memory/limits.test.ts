@@ -9,10 +9,10 @@ import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { Client, ok, op } from '../harness/client.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
+import { MemoryGroups, WITH_GROUPS } from './control-groups.ts'
 import { figures, isTreeFull, SLOW_MS } from './figures.ts'
-import { GREEDS, LARGE, LONGEST, TOP } from './greed.ts'
 import { type Act, GreedyClients } from './greedy-clients.ts'
-import { MemoryGroups, WITH_GROUPS } from './groups.ts'
+import { GREEDS, LARGE, LONGEST, TOP } from './greedy-requests.ts'
 
 const TIMEOUT_MS = 1_800_000
 const CONNECTIONS = 240

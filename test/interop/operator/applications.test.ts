@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { connect, type ZkClient } from '../../../client/io/index.ts'
-import { hasErrorCode } from '../../../client/persist.ts'
+import { hasErrorCode } from '../../../client/retry.ts'
 import { KINDS } from '../../../operator/api/kinds.ts'
 import { contentHash } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
@@ -17,7 +17,7 @@ import { until } from '../harness/wait.ts'
 import { apachePeer } from '../peers/apache.ts'
 import { run } from '../peers/command.ts'
 import { kazooPython } from '../peers/kazoo.ts'
-import { reasonOf, Scene, SUPER } from './scene.ts'
+import { reasonOf, Scene, SUPER } from './operator-setup.ts'
 
 type Login = ReturnType<Scene['loginOf']>
 

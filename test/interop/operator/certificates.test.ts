@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from '../../../client/io/connect.ts'
 import { executeStep } from '../../../operator/act/act.ts'
-import { TestWorld } from '../../../operator/controller/testing/world.ts'
+import { TestWorld } from '../../../operator/controller/testing/simulated-cluster.ts'
 import { buildDesiredState } from '../../../operator/desired/desired.ts'
 import { testInput } from '../../../operator/desired/testing/input.ts'
 import { systemPki } from '../../../operator/io/pki.ts'
+import { systemClock, systemHash } from '../../../operator/io/system-ports.ts'
 import {
   AS,
   until as answered,
@@ -18,7 +19,6 @@ import {
   isSettled,
   PORTS_EACH,
 } from '../../../operator/io/testing/members.ts'
-import { systemClock, systemHash } from '../../../operator/io/world.ts'
 import { observeCluster } from '../../../operator/observe/observe.ts'
 import { manageCertificates } from '../../../operator/plan/certificates.ts'
 import { checkChangeGate } from '../../../operator/plan/gate.ts'

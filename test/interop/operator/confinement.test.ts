@@ -8,7 +8,7 @@ import { secretText } from '../../../operator/observe/stored-logins.ts'
 import { poll, within } from '../harness/wait.ts'
 import { run } from '../peers/command.ts'
 import { kazooPython } from '../peers/kazoo.ts'
-import { reasonOf, Scene } from './scene.ts'
+import { reasonOf, Scene } from './operator-setup.ts'
 
 const [OWN, OTHER] = ['/tenants/a', '/tenants/ab']
 

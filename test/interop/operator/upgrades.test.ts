@@ -10,7 +10,7 @@ import { buildDesiredState } from '../../../operator/desired/desired.ts'
 import type { DesiredInput } from '../../../operator/desired/settings.ts'
 import { testCluster, testInput } from '../../../operator/desired/testing/input.ts'
 import { KubeClient, TIMEOUTS } from '../../../operator/io/kube-client.ts'
-import { systemClock } from '../../../operator/io/world.ts'
+import { systemClock } from '../../../operator/io/system-ports.ts'
 import { StoredQueue } from '../../../operator/upgrades/stored-queue.ts'
 import { ApiServer } from './api-server.ts'
 

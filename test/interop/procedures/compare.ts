@@ -1,5 +1,5 @@
 /** Where clients of zkcluster got less than clients of Apache. */
-import type { View } from '../wrong-disks/stage.ts'
+import type { View } from '../wrong-disks/ensemble-setup.ts'
 
 /** Compares the checks of one procedure. Each text begins with the name of its check. */
 export function worseThan(apache: readonly View[], ours: readonly View[]): readonly string[] {

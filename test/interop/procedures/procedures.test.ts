@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SEED } from '../../../tools/seed.ts'
-import type { View } from '../wrong-disks/stage.ts'
+import type { View } from '../wrong-disks/ensemble-setup.ts'
 import { casesOf } from './cases.ts'
 import { worseThan } from './compare.ts'
 import { runCase } from './run.ts'

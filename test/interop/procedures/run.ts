@@ -1,7 +1,7 @@
 /** Runs one case on one kind of server. */
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import type { ServerKind } from '../harness/server.ts'
-import type { View } from '../wrong-disks/stage.ts'
+import type { View } from '../wrong-disks/ensemble-setup.ts'
 import type { Case } from './procedure.ts'
 import { Site } from './site.ts'
 

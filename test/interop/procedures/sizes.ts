@@ -1,6 +1,6 @@
 /** Ensembles grow and shrink: by editing zoo.cfg, and as in Apache's guide to reconfiguration. */
 import type { Member } from '../ensemble/ensemble.ts'
-import { superClient } from '../ensemble/super.ts'
+import { superClient } from '../ensemble/super-user.ts'
 import type { RequestFields } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
 import { putBack } from '../wrong-disks/disk-states.ts'

@@ -5,7 +5,7 @@
 import { randomInt } from 'node:crypto'
 import { Proxy } from '../clients/proxy.ts'
 import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
-import { OPTIONS, Scene } from './scene.ts'
+import { OPTIONS, Scene } from './java-clients.ts'
 
 const CLIENTS = 300
 const LATER = { ...OUR_OBSERVER, joins: true }

@@ -5,7 +5,7 @@ import { commandBlocks } from '../../../tools/manual.ts'
 import { Proxy } from '../clients/proxy.ts'
 import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { Shell } from '../manual/shell.ts'
-import { HOST, OPTIONS, operatorOf, Scene } from './scene.ts'
+import { HOST, OPTIONS, operatorOf, Scene } from './java-clients.ts'
 
 const PAGE = 'operate/rebalance.md'
 const CLIENTS = 81

@@ -1,8 +1,8 @@
 /** Server lines of one ensemble have addresses of members of another ensemble. */
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import { loopback, type Member, type Place, type Route } from '../ensemble/ensemble.ts'
-import type { Scene } from './scene.ts'
-import type { Stage } from './stage.ts'
+import type { Stage } from './ensemble-setup.ts'
+import type { Scene } from './shared-steps.ts'
 
 /** `from` reaches `stranger` at the address of `to`. */
 interface Mistake {

@@ -8,7 +8,7 @@ import {
   putBack,
   putLogs,
 } from './disk-states.ts'
-import { away, beginWith, halves, type Scene, withObserver } from './scene.ts'
+import { away, beginWith, halves, type Scene, withObserver } from './shared-steps.ts'
 
 export const COPIES: readonly Scene[] = [
   {

@@ -6,8 +6,8 @@ import type { Ensemble, Member } from '../ensemble/ensemble.ts'
 import { http } from '../harness/http.ts'
 import { pause } from '../harness/wait.ts'
 import { run } from '../peers/command.ts'
+import type { Stage } from './ensemble-setup.ts'
 import { isReachable, SERVICE_MS, servingOf } from './judge.ts'
-import type { Stage } from './stage.ts'
 
 export const ZK: string = join(import.meta.dirname, '..', '..', '..', 'cli', 'io', 'zk.ts')
 const COMMAND = 'zk recover'

@@ -15,14 +15,14 @@ import {
   type MemberPlan,
   withEnsemble,
 } from '../ensemble/ensemble.ts'
-import { Paths } from '../faults/paths.ts'
+import { Paths } from '../faults/relay-network.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { until } from '../harness/wait.ts'
 import { Shell } from '../manual/shell.ts'
 import { capture } from '../peers/command.ts'
 import { ZK } from './decide.ts'
-import { ADMIN_SERVER } from './stage.ts'
+import { ADMIN_SERVER } from './ensemble-setup.ts'
 
 const OURS: MemberPlan = { kind: 'ours', cfg: ADMIN_SERVER }
 const LIMIT_MS = 30_000

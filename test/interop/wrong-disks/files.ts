@@ -10,7 +10,14 @@ import {
   putLogs,
   setEpoch,
 } from './disk-states.ts'
-import { away, beginAnew, beginWith, changeAll, changeMajority, type Scene } from './scene.ts'
+import {
+  away,
+  beginAnew,
+  beginWith,
+  changeAll,
+  changeMajority,
+  type Scene,
+} from './shared-steps.ts'
 
 export const FILES: readonly Scene[] = [
   {

@@ -1,11 +1,11 @@
 /** Scenes in which `reconfig` adds a voter with a wrong disk. */
 import type { Member } from '../ensemble/ensemble.ts'
-import { KNOWS_SUPER, superClient } from '../ensemble/super.ts'
+import { KNOWS_SUPER, superClient } from '../ensemble/super-user.ts'
 import { ok } from '../harness/client.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { putBack } from './disk-states.ts'
-import { beginWith, type Scene } from './scene.ts'
-import type { Stage, StageOptions } from './stage.ts'
+import type { Stage, StageOptions } from './ensemble-setup.ts'
+import { beginWith, type Scene } from './shared-steps.ts'
 
 const RECONFIG: StageOptions = {
   cfg: { reconfigEnabled: true, standaloneEnabled: false },

@@ -1,6 +1,13 @@
 /** Scenes in which a part of a disk's data is lost. */
 import { loseAllButData, loseEpochs, loseLogOfEpoch, loseLogs } from './disk-states.ts'
-import { away, beginAnew, beginWith, changeAll, changeMajority, type Scene } from './scene.ts'
+import {
+  away,
+  beginAnew,
+  beginWith,
+  changeAll,
+  changeMajority,
+  type Scene,
+} from './shared-steps.ts'
 
 export const LOSSES: readonly Scene[] = [
   {

@@ -2,8 +2,8 @@
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { decide } from './decide.ts'
-import type { Scene } from './scene.ts'
-import { Stage } from './stage.ts'
+import { Stage } from './ensemble-setup.ts'
+import type { Scene } from './shared-steps.ts'
 
 export interface Outcome {
   readonly seed: number

@@ -1,7 +1,7 @@
 /** Scenes in which a member with a wrong disk joins a serving ensemble. */
 import type { Member } from '../ensemble/ensemble.ts'
 import { epochOf, initialize, putBack, setEpoch } from './disk-states.ts'
-import { away, beginWith, halves, type Scene, withObserver } from './scene.ts'
+import { away, beginWith, halves, type Scene, withObserver } from './shared-steps.ts'
 
 export const REJOINING: readonly Scene[] = [
   {

@@ -4,7 +4,7 @@ import { FILES } from './files.ts'
 import { JOINING } from './joining.ts'
 import { LOSSES } from './losses.ts'
 import { REJOINING } from './rejoining.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './shared-steps.ts'
 import { STARTING } from './starting.ts'
 import { SURVIVORS } from './survivors.ts'
 

@@ -1,7 +1,7 @@
 /** Scenes in which all members stop, some disks are replaced, and all members start again. */
 import { loseEpochs, loseLogs, putBack } from './disk-states.ts'
 import { settle } from './judge.ts'
-import { beginWith, changeMajority, halves, type Scene } from './scene.ts'
+import { beginWith, changeMajority, halves, type Scene } from './shared-steps.ts'
 
 export const STARTING: readonly Scene[] = [
   {

@@ -1,6 +1,6 @@
 /** Scenes in which some voters keep running while a majority or the leader is replaced. */
 import { initialize, putBack } from './disk-states.ts'
-import { beginWith, halves, type Scene, withObserver } from './scene.ts'
+import { beginWith, halves, type Scene, withObserver } from './shared-steps.ts'
 
 export const SURVIVORS: readonly Scene[] = [
   {

@@ -4,8 +4,8 @@
 import { join } from 'node:path'
 import type { ServerKind } from '../harness/server.ts'
 import { type Outcome, playScene } from './play.ts'
-import type { Scene } from './scene.ts'
 import { SCENES } from './scenes.ts'
+import type { Scene } from './shared-steps.ts'
 
 interface TableOptions {
   /** How many voters. */

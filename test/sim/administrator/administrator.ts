@@ -3,10 +3,10 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import { Field } from '../../../node/tree/columns.ts'
 import { QUEUE, REGISTERS } from '../clients/workload.ts'
 import { type Ensemble, serverLine } from '../ensemble.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 import type { Machine } from '../machine/machine.ts'
-import { asks } from '../scenes/stage.ts'
+import { asks } from '../scenes/shared-steps.ts'
 import { Violation } from '../violation.ts'
-import type { SeededRandom } from '../world.ts'
 
 /** Members that start within this time hear each other (`startWaitMs`). */
 const TOGETHER_MS = 1200

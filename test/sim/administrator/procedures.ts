@@ -3,11 +3,11 @@
  * and says which history they must serve, or that they must ask.
  */
 import { zxid } from '../../../lib/wire/ids.ts'
+import { isDurable } from '../machine/durable-history.ts'
 import { listOf } from '../machine/files.ts'
-import { isDurable } from '../machine/logged.ts'
 import { MARKER_PATH, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import type { Volume } from '../machine/volume.ts'
-import { isolate, leaderOf, others, serve } from '../scenes/stage.ts'
+import { isolate, leaderOf, others, serve } from '../scenes/shared-steps.ts'
 import { type Administrator, pictureOf } from './administrator.ts'
 
 export interface Procedure {

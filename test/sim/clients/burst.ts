@@ -5,9 +5,9 @@ import { AddWatchMode, CreateMode, OpCode, Xid } from '../../../lib/wire/opcodes
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { OPEN_ACL, readStat } from '../../../lib/wire/records/data.ts'
 import { createRequest } from '../../../lib/wire/records/proto.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
-import type { World } from '../world.ts'
 import { TIMEOUT_MS } from './client.ts'
 import { type ClientEnd, Socket } from './socket.ts'
 

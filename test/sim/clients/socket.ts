@@ -4,10 +4,10 @@
  */
 import type { Connection, Transport } from '../../../node/pipeline/connection.ts'
 import type { Server } from '../../../node/server.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Process } from '../machine/process.ts'
 import { Violation } from '../violation.ts'
-import type { World } from '../world.ts'
 import type { SimulatedLoop } from './loop.ts'
 
 export interface ClientEnd {

@@ -5,7 +5,7 @@
  */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { Perms } from '../../../lib/wire/opcodes.ts'
-import type { World } from '../world.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Client } from './client.ts'
 import type { Answer } from './history.ts'
 

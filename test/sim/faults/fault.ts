@@ -1,7 +1,7 @@
 /** A kind of fault. `heal` of the ensemble must end its effects. */
 
 import type { Ensemble } from '../ensemble.ts'
-import type { SeededRandom } from '../world.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 
 export interface Fault {
   readonly name: string

@@ -5,10 +5,10 @@
  */
 
 import type { Ensemble } from '../ensemble.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 import { MARKER_PATH, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
 import { Violation } from '../violation.ts'
-import type { SeededRandom } from '../world.ts'
 import type { Fault } from './fault.ts'
 
 /** Longer than the slowest write of a log. */

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { invariant } from '../../../lib/base/invariant.ts'
-import type { Scene } from '../scenes/scene.ts'
+import type { Scene } from '../scenes/scene-definition.ts'
 import type { Job, Result } from './player.ts'
 
 const SEEDS = 3

@@ -1,9 +1,9 @@
 /** What can be wrong with a member for good. `Ensemble.heal` ends none of these faults. */
 import type { Ensemble } from '../ensemble.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 import { Device } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { NetRule, Port } from '../net/rules.ts'
-import type { SeededRandom } from '../world.ts'
 
 /** Ends a fault. */
 export type Repair = () => void

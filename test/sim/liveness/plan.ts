@@ -1,11 +1,11 @@
 /** What a seed of the liveness check decides, and how long writes may pause in that ensemble. */
 import type { EnsembleOptions } from '../ensemble.ts'
+import { SeededRandom } from '../event-scheduler.ts'
 import { DISK_FAULTS } from '../faults/disks.ts'
 import type { Fault } from '../faults/fault.ts'
 import { LINK_FAULTS } from '../faults/links.ts'
 import { PROCESS_FAULTS } from '../faults/processes.ts'
 import { drawEnvironment, type Environment, LAN } from '../net/environment.ts'
-import { SeededRandom } from '../world.ts'
 
 export interface Timing {
   readonly tickMs: number

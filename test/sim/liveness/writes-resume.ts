@@ -4,9 +4,9 @@
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { type Answer, isWrite } from '../clients/history.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Property } from '../properties/property.ts'
 import { Violation } from '../violation.ts'
-import type { World } from '../world.ts'
 
 export class WritesResume implements Property {
   readonly name = 'a healthy majority serves'

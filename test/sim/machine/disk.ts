@@ -4,7 +4,7 @@
  */
 import type { ByteSink, Disk, LogFile } from '../../../node/storage/disk.ts'
 import { type VolumeSpace, writeReserve } from '../../../node/storage/space.ts'
-import type { World } from '../world.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Process } from './process.ts'
 import { type File, parentOf, type Volume } from './volume.ts'
 

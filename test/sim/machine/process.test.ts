@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { World } from '../world.ts'
+import { World } from '../event-scheduler.ts'
 import { Process } from './process.ts'
 
 test('after a pause, events enter the process in the order in which they came', () => {

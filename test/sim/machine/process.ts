@@ -3,7 +3,7 @@
  * can end or stop for a while between any two of them.
  */
 import type { Alarm, Timers } from '../../../lib/base/ports.ts'
-import type { World } from '../world.ts'
+import type { World } from '../event-scheduler.ts'
 
 export class Process {
   /** Called when the process ends. */

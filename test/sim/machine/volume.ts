@@ -6,7 +6,7 @@
 
 import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { invariant } from '../../../lib/base/invariant.ts'
-import type { SeededRandom } from '../world.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 
 const SECTOR_BYTES = 512
 const NOTHING: Uint8Array = new Uint8Array(0)

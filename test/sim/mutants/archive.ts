@@ -47,7 +47,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'the clock chooses the newest timeline',
-    file: 'archive/choice.ts',
+    file: 'archive/timeline-choice.ts',
     find: '[newestTimeline(catalog, choice)]',
     replace: 'all.toSorted((a, b) => a.untilMs - b.untilMs).slice(-1)',
     scene: 'clock is wrong',

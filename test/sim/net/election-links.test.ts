@@ -9,10 +9,10 @@ import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { ElectionLinks } from '../../../node/links/election-links.ts'
 import { seeds } from '../../../tools/seed.ts'
 import { serverLine } from '../ensemble.ts'
+import { World } from '../event-scheduler.ts'
 import { Process } from '../machine/process.ts'
 import { ProcessSockets } from '../machine/sockets.ts'
 import { type Endpoint, SimNet } from '../sim-net.ts'
-import { World } from '../world.ts'
 import { describeEnvironment, drawEnvironment, type Environment, LAN } from './environment.ts'
 
 const IDS = [1, 2, 3]

@@ -3,7 +3,7 @@
  * can reach each other, and an ensemble must work.
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { SeededRandom } from '../world.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 import type { AddressKind, NetRule } from './rules.ts'
 
 export interface Host {

@@ -2,7 +2,7 @@
  * One end of a TCP connection, as the kernel keeps it. Messages keep their order and take time.
  * Simplification: buffers are unlimited.
  */
-import type { World } from '../world.ts'
+import type { World } from '../event-scheduler.ts'
 import type { Block, Flow, Port } from './rules.ts'
 
 /** What the network does to packets at present. */

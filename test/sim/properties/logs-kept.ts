@@ -6,7 +6,7 @@
 import { counterOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { zxidOfName } from '../../../node/storage/file-names.ts'
-import { isLogged } from '../machine/logged.ts'
+import { isLogged } from '../machine/durable-history.ts'
 import { type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { Property } from './property.ts'

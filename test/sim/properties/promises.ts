@@ -14,7 +14,7 @@ import {
 } from '../../../lib/wire/records/quorum.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { EPOCH_FILES } from '../../../node/storage/epoch-files.ts'
-import { isDurable } from '../machine/logged.ts'
+import { isDurable } from '../machine/durable-history.ts'
 import { type LogFacts, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { Property } from './property.ts'

@@ -4,8 +4,8 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import { Client } from '../clients/client.ts'
 import type { Answer, Witness } from '../clients/history.ts'
 import type { Ensemble } from '../ensemble.ts'
+import { SeededRandom } from '../event-scheduler.ts'
 import type { Machine } from '../machine/machine.ts'
-import { SeededRandom } from '../world.ts'
 import type { BulkWrites } from './plan.ts'
 
 /** A failed request costs as much as one that takes this long, and no request costs more. */

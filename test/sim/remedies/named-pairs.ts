@@ -1,6 +1,6 @@
 /** Paired scenes with a name: `npm run sim -- --remedies --scene NAME`. */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { leaderOf } from '../scenes/stage.ts'
+import { leaderOf } from '../scenes/shared-steps.ts'
 import {
   type Episode,
   type Outcome,

@@ -1,6 +1,6 @@
 /** What happens in a paired scene: where the members are, what fails and when, and the load. */
 import type { Ensemble } from '../ensemble.ts'
-import { SeededRandom } from '../world.ts'
+import { SeededRandom } from '../event-scheduler.ts'
 import { drawTrouble, type Trouble } from './troubles.ts'
 
 export interface Episode {

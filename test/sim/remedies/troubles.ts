@@ -1,10 +1,10 @@
 /** Faults that leave a member working, but badly. Unlike a crash, they tempt the remedies. */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Ensemble } from '../ensemble.ts'
+import type { SeededRandom } from '../event-scheduler.ts'
 import { addRules, flap, freeze, type Repair, troubleDisk } from '../liveness/lasting-faults.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { Impairment } from '../net/rules.ts'
-import type { SeededRandom } from '../world.ts'
 
 export interface Trouble {
   readonly name: string

@@ -6,8 +6,8 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import { isConfirmedId } from '../../../node/zab/disks/ensemble-id.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
-import { members, scene, serve, start, stopAll, write } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { members, scene, serve, start, stopAll, write } from './shared-steps.ts'
 
 async function play(ensemble: Ensemble): Promise<void> {
   const [apache, one, two, observer] = ensemble.machines as [Machine, Machine, Machine, Machine]

@@ -4,7 +4,7 @@
  * members with one id could then belong to two majorities, and no rule could detect it.
  */
 import type { Ensemble } from '../ensemble.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 const TURNS = 3
 

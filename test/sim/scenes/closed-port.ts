@@ -2,8 +2,8 @@
  * One voter of three is down, and the quorum port of another is closed. That voter can't lead, but
  * it can still follow, so the two must find the one arrangement that works.
  */
-import type { Scene } from './scene.ts'
-import { leaderOf, others, scene, serve, within } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { leaderOf, others, scene, serve, within } from './shared-steps.ts'
 
 /** Well below initLimit. */
 const RESUME_MS = 10_000

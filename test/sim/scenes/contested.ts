@@ -5,7 +5,7 @@
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 const TURNS = 2
 const LOSSES = 6

@@ -8,8 +8,8 @@ import { DISK_FAULTS } from '../faults/disks.ts'
 import { LINK_FAULTS } from '../faults/links.ts'
 import { PROCESS_FAULTS } from '../faults/processes.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
-import { members, scene, within } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { members, scene, within } from './shared-steps.ts'
 
 const ROUNDS = 3
 const FAULTY_MS = 2500

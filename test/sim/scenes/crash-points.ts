@@ -8,7 +8,7 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { addSnapshot } from './disks.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   anotherLeads,
   ask,
@@ -22,7 +22,7 @@ import {
   serve,
   start,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 type SyncKind =
   | 'diff'

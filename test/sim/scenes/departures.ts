@@ -14,9 +14,9 @@ import {
   TICK_MS,
   vanish,
   withLocks,
-} from './lease-stage.ts'
-import type { Scene } from './scene.ts'
-import { anotherLeads, leaderOf, members, others, serve, within } from './stage.ts'
+} from './lease-steps.ts'
+import type { Scene } from './scene-definition.ts'
+import { anotherLeads, leaderOf, members, others, serve, within } from './shared-steps.ts'
 
 const TIMEOUT_MS = 3 * TICK_MS
 const LEASE_MS = 5.5 * TICK_MS

@@ -4,8 +4,8 @@
  * its disk.
  */
 import type { Ensemble } from '../ensemble.ts'
-import type { Scene } from './scene.ts'
-import { breakLinks, leaderOf, others } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { breakLinks, leaderOf, others } from './shared-steps.ts'
 
 const TURNS = 4
 

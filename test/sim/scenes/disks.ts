@@ -5,7 +5,7 @@ import { PURGE_RETAIN_MIN, purgeOldFiles } from '../../../node/storage/purge.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { DATA_DIR, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   anotherLeads,
   ask,
@@ -22,7 +22,7 @@ import {
   start,
   stopAll,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 const FOR_EVER_MS = 1e9
 

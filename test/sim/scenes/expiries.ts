@@ -4,9 +4,9 @@ import { CLOSING_SESSIONS_MAX } from '../../../node/pipeline/session-closer.ts'
 import type { Client } from '../clients/client.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import { calmDown, cutOff, DIRECT, MASTERS, vanish, withLocks } from './lease-stage.ts'
-import type { Scene } from './scene.ts'
-import { leaderOf, listen, members, others, slowLog } from './stage.ts'
+import { calmDown, cutOff, DIRECT, MASTERS, vanish, withLocks } from './lease-steps.ts'
+import type { Scene } from './scene-definition.ts'
+import { leaderOf, listen, members, others, slowLog } from './shared-steps.ts'
 
 type Loss = (client: Client, member: Machine, ensemble: Ensemble) => void
 

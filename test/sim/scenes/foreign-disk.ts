@@ -4,7 +4,7 @@
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { insertForeignDisk } from '../faults/wrong-disks.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 export const foreignDisk: Scene = {
   name: 'foreign disk',

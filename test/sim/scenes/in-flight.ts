@@ -8,8 +8,8 @@ import { sessionId } from '../../../lib/wire/ids.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
-import { ask, epoch, leaderOf, others, scene, serve, slowLog, write } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { ask, epoch, leaderOf, others, scene, serve, slowLog, write } from './shared-steps.ts'
 
 const SLOW_MS = 400
 

@@ -6,7 +6,7 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   anotherLeads,
   ask,
@@ -20,7 +20,7 @@ import {
   slowLog,
   start,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 /**
  * A member with a slow disk synchronises while clients write. It does not lose what is committed

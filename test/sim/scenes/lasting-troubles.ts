@@ -4,7 +4,7 @@ import type { Ensemble } from '../ensemble.ts'
 import { addRules, troubleDisk } from '../liveness/lasting-faults.ts'
 import { NoFalseAlarms } from '../liveness/no-false-alarms.ts'
 import { pausingSteadily } from '../remedies/troubles.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   ask,
   epoch,
@@ -16,7 +16,7 @@ import {
   serve,
   within,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 const DEFAULTS = ['tickTime=2000', 'initLimit=10', 'syncLimit=5']
 

@@ -5,7 +5,7 @@
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   anotherLeads,
   ask,
@@ -19,7 +19,7 @@ import {
   start,
   within,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 const TICK_MS = 200
 /** The default of `leader.timeoutMs` with such a short tick. */

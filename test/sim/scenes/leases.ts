@@ -20,9 +20,17 @@ import {
   TICK_MS,
   vanish,
   withLocks,
-} from './lease-stage.ts'
-import type { Scene } from './scene.ts'
-import { anotherLeads, breakLinks, leaderOf, members, others, serve, within } from './stage.ts'
+} from './lease-steps.ts'
+import type { Scene } from './scene-definition.ts'
+import {
+  anotherLeads,
+  breakLinks,
+  leaderOf,
+  members,
+  others,
+  serve,
+  within,
+} from './shared-steps.ts'
 
 /** Each member in turn is cut off with its clients, which never learn of a close. */
 async function cutOffWithClients(ensemble: Ensemble): Promise<void> {

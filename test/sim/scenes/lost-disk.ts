@@ -6,7 +6,7 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 const TURNS = 3
 const RESTARTS = 8

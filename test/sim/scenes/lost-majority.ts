@@ -6,8 +6,8 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { MARKER_PATH, type Machine } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
-import type { Scene } from './scene.ts'
-import { recover } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { recover } from './shared-steps.ts'
 
 const TURNS = 4
 /** After this time, an administrator reads the log of a member that stays out. */

@@ -2,8 +2,8 @@
 import type { PeerDescription } from '../../../node/zab/peer.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
-import { isolate, leaderOf, members, others, scene, within } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { isolate, leaderOf, members, others, scene, within } from './shared-steps.ts'
 
 const TURNS = 8
 const SETTINGS = { size: members(2, 0), settings: ['oraclePath=/oracle'] }

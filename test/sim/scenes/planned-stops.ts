@@ -3,8 +3,18 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { NetTimes } from '../sim-net.ts'
-import type { Scene } from './scene.ts'
-import { ask, connected, epoch, leaderOf, listen, members, others, scene, within } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import {
+  ask,
+  connected,
+  epoch,
+  leaderOf,
+  listen,
+  members,
+  others,
+  scene,
+  within,
+} from './shared-steps.ts'
 
 type Slowness = Omit<NetTimes, 'delayMs'>
 

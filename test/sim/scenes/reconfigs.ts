@@ -9,7 +9,7 @@ import {
 import { type Ensemble, serverLine } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   ask,
   breakLinks,
@@ -25,7 +25,7 @@ import {
   stopAll,
   within,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 function versionOf({ peer }: Machine): bigint {
   return peer?.committedConfig.version ?? 0n

@@ -3,8 +3,8 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { DelayFinding } from '../../../lib/wire/slow-members.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { LogFacts, Machine } from '../machine/machine.ts'
-import type { Scene } from './scene.ts'
-import { epoch, leaderOf, listen, members, others, scene, slowLog, within } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { epoch, leaderOf, listen, members, others, scene, slowLog, within } from './shared-steps.ts'
 
 export const HANDED_OVER =
   'the leadership is handed over: writes would be faster under another member'

@@ -4,7 +4,7 @@ import { sessionId } from '../../../lib/wire/ids.ts'
 import { type Ensemble, serverLine } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { NoQuestions } from '../properties/no-questions.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   isolate,
   leaderOf,
@@ -16,7 +16,7 @@ import {
   serve,
   start,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 /** Long enough for every member to record what is committed. */
 const RECORDED_MS = 3000

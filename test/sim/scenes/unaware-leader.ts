@@ -4,7 +4,7 @@
  * leader commits meanwhile (ZOOKEEPER-1675).
  */
 import type { Ensemble } from '../ensemble.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 const TURNS = 4
 /** The restarted followers first wait two seconds for the leader. It gives up after four. */

@@ -5,8 +5,8 @@
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
-import type { Scene } from './scene.ts'
-import { leaderOf, others } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { leaderOf, others } from './shared-steps.ts'
 
 const TURNS = 4
 

@@ -12,7 +12,7 @@ import type { Ensemble } from '../ensemble.ts'
 import { MARKER_PATH, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'
 import { replaceDisk } from './disks.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 import {
   anotherLeads,
   asks,
@@ -27,7 +27,7 @@ import {
   start,
   stopAll,
   write,
-} from './stage.ts'
+} from './shared-steps.ts'
 
 /** Longer than an empty member waits for voters that are silent. */
 const LONG_WAIT_MS = 15_000

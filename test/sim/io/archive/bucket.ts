@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { ArchiveError, damagedObjectError } from '../../../../archive/errors.ts'
 import type { ListedObject, ObjectStore } from '../../../../archive/store.ts'
-import type { World } from '../../world.ts'
+import type { World } from '../../event-scheduler.ts'
 import { sleep, trueMs } from './runtime.ts'
 
 export interface StoredObject extends ListedObject {

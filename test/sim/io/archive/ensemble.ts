@@ -16,7 +16,7 @@ import { Writer } from '../../../../lib/wire/writer.ts'
 import { SNAPSHOT_SIGNATURE } from '../../../../node/io/links/quorum-receiver.ts'
 import { TreeWriter } from '../../../../node/storage/tree-stream.ts'
 import type { Database } from '../../../../node/tree/database.ts'
-import type { World } from '../../world.ts'
+import type { World } from '../../event-scheduler.ts'
 import { after, every, type Host, trueMs } from './runtime.ts'
 
 /** The part of a socket that a link uses. */

@@ -2,9 +2,9 @@
 import { NEWEST_TARGET } from '../../../../archive/target.ts'
 import { reportsLoss } from './checker.ts'
 import type { SimEnsemble } from './ensemble.ts'
+import { PRODUCTION, type Stage } from './episode-steps.ts'
 import { sleep } from './runtime.ts'
 import { COPY_MS, MINUTE_MS, RETENTION_MS, type Site } from './site.ts'
-import { PRODUCTION, type Stage } from './stage.ts'
 
 const DAY_MS = 86_400_000
 

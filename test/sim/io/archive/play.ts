@@ -1,10 +1,10 @@
 /** One seed of the simulation of the archive. */
-import { World } from '../../world.ts'
+import { World } from '../../event-scheduler.ts'
 import type { Checker } from './checker.ts'
+import { DeadEnd, Stage } from './episode-steps.ts'
 import { EPISODES } from './episodes.ts'
 import { simulate } from './runtime.ts'
 import { MINUTE_MS } from './site.ts'
-import { DeadEnd, Stage } from './stage.ts'
 
 const RANDOM_EPISODES = 2
 

@@ -9,7 +9,7 @@ import { Transform } from 'node:stream'
 import timers from 'node:timers/promises'
 import zlib from 'node:zlib'
 import type { Alarm } from '../../../../lib/base/ports.ts'
-import { World } from '../../world.ts'
+import { World } from '../../event-scheduler.ts'
 
 /** Where a process runs. */
 export interface Host {

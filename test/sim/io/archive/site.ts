@@ -4,7 +4,7 @@ import { Archiver, type ArchiverOptions } from '../../../../archive/io/archiver.
 import type { ObjectStore } from '../../../../archive/store.ts'
 import type { ArchiverStatus } from '../../../../lib/wire/archiver-status.ts'
 import { PLAINTEXT } from '../../../../node/io/links/link-security.ts'
-import type { World } from '../../world.ts'
+import type { World } from '../../event-scheduler.ts'
 import { Connection, type SimEnsemble } from './ensemble.ts'
 import { after, type Host, onHost } from './runtime.ts'
 

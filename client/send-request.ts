@@ -13,7 +13,7 @@ import type { Writer } from '../lib/wire/writer.ts'
 import type { PendingCall } from './calls.ts'
 import type { SessionDriver } from './driver.ts'
 import { type Asked, replyError, ZkError } from './errors.ts'
-import type { Signal } from './persist.ts'
+import type { Signal } from './retry.ts'
 
 export type { Signal }
 

@@ -3,7 +3,7 @@
  * standalone. Without the check in this file, the new pods would form a quorum on their own, and
  * begin an ensemble with an empty tree.
  */
-import { askPlainFourLetterWord } from '../../../lib/base/io/ask.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import type { Config } from '../../config/config.ts'

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { createServer as createHttpServer } from 'node:http'
 import { type AddressInfo, createServer, type Server } from 'node:net'
 import { type TestContext, test } from 'node:test'
-import { askJson, askPlainFourLetterWord } from './ask.ts'
+import { askJson, askPlainFourLetterWord } from './query-member.ts'
 
 const HOST = '127.0.0.1'
 const LONG_MS = 30_000

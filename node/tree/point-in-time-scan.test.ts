@@ -4,8 +4,8 @@ import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import { pathAndData } from '../../lib/wire/records/path-and-data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import { DataTree, ROOT } from './data-tree.ts'
+import { PointInTimeScan } from './point-in-time-scan.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
-import { PointInTimeScan } from './still-scan.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
 
 /**

@@ -16,7 +16,7 @@ import type { ByteChunks } from '../../store.ts'
 import { ArchiveHistory } from '../archive-history.ts'
 import { Archiver, type ArchiverOptions } from '../archiver.ts'
 import { FolderStore } from '../folder-store.ts'
-import { plaintextMemberAccess } from '../members.ts'
+import { plaintextMemberAccess } from '../member-access.ts'
 
 /** A folder store that can simulate the faults of real stores. */
 class FaultyStore extends FolderStore {

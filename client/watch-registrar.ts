@@ -1,11 +1,11 @@
 /** Adds and removes persistent watches, and the one-shot watches that `for await` loops use. */
 import { AddWatchMode, WatcherType } from '../lib/wire/opcodes.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'
-import { type Signal, sendOperation, sendRequest } from './ask.ts'
 import type { Chroot } from './chroot.ts'
 import type { SessionDriver } from './driver.ts'
 import { type Asked, ZkError } from './errors.ts'
 import type { RemovalOptions, WatchOptions } from './options.ts'
+import { type Signal, sendOperation, sendRequest } from './send-request.ts'
 import type { LastingKind, WatchType } from './server-watches.ts'
 import { Watch } from './watch.ts'
 import type { Watcher, WatchKind } from './watches.ts'

@@ -2,12 +2,13 @@
  * A waiting line of clients, each represented by a child of the same znode. The clients at the
  * front hold a lock, a semaphore lease or the leadership.
  */
-import type { Signal } from '../ask.ts'
+
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { isWatchRefusal } from '../errors.ts'
 import type { Watched } from '../options.ts'
-import { raceWithAbort } from '../persist.ts'
+import { raceWithAbort } from '../retry.ts'
+import type { Signal } from '../send-request.ts'
 import type { Created, Data } from '../znodes.ts'
 import { Hold } from './hold.ts'
 import {

@@ -1,7 +1,7 @@
 /** The currently known servers, and which of them a client prefers. */
 import type { HostPort } from '../../lib/wire/config-string.ts'
 import { type Chooser, type Server, STRATEGIES, type Strategy } from '../strategy.ts'
-import { HostNameResolver } from './names.ts'
+import { HostNameResolver } from './host-names.ts'
 import { waitAtMost } from './ports.ts'
 import { probeServer, type TlsOptions } from './sockets.ts'
 

@@ -3,7 +3,7 @@
  * recovery.
  */
 
-import { escapeName } from '../../lib/base/shown.ts'
+import { escapeName } from '../../lib/base/escape-text.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { memberListText } from '../../node/zab/disks/disk-text.ts'
 import { isForeignEnsemble } from '../../node/zab/disks/ensemble-id.ts'

@@ -1,7 +1,7 @@
 import { equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Id, OPEN_ACL } from '../../lib/wire/records/data.ts'
-import { hasProvenIdentity } from './proof.ts'
+import { hasProvenIdentity } from './proven-identity.ts'
 
 const USER: Id = { scheme: 'digest', id: 'u:hash' }
 

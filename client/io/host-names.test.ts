@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { HostNameResolver, type LookUp } from './names.ts'
+import { HostNameResolver, type LookUp } from './host-names.ts'
 
 const SERVERS = [
   { host: 'zk-1', port: 2181 },

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import fc from 'fast-check'
 import type { Alarm } from './ports.ts'
-import { sortInSlices, TEXT_LENGTH_PER_ROUND, TimeSlicer, WORK_ROUND_MS } from './slices.ts'
+import { sortInSlices, TEXT_LENGTH_PER_ROUND, TimeSlicer, WORK_ROUND_MS } from './time-slicer.ts'
 
 /** Each piece takes a hundredth of a round. The test ends the rounds. */
 class Rounds {

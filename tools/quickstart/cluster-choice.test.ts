@@ -1,6 +1,6 @@
 import { deepEqual, throws } from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Choice, choose, type Situation } from './choice.ts'
+import { type Choice, choose, type Situation } from './cluster-choice.ts'
 import { kubectlFor } from './clusters.ts'
 
 const LOCAL = { kind: ['dev'], k3d: ['dev'], minikube: ['kind-of-mine'] }

@@ -16,7 +16,7 @@ import {
   type ServerWithoutReport,
   stepsAfterRecovery,
   suggestVoters,
-} from './sides.ts'
+} from './split-check.ts'
 
 function disk(member: number, state: ReportedDisk['state'], ensembleId = 0xabn): ReportedDisk {
   return { member, state, report: diskOf('1a:9', { ensembleId }) }

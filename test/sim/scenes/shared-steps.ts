@@ -3,7 +3,7 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { LogFacts, Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
-import type { Scene } from './scene.ts'
+import type { Scene } from './scene-definition.ts'
 
 type Play = (ensemble: Ensemble) => Promise<void>
 

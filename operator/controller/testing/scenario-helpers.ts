@@ -1,6 +1,6 @@
 /** Helpers that set up scenario tests and check their results. */
 import type { JsonObject } from '../../api/manifest.ts'
-import { TestWorld } from './world.ts'
+import { TestWorld } from './simulated-cluster.ts'
 
 export const SEED = 7
 

@@ -5,8 +5,8 @@ import { EPHEMERALS } from '../clients/workload.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
-import type { Scene } from './scene.ts'
-import { others, scene, serve } from './stage.ts'
+import type { Scene } from './scene-definition.ts'
+import { others, scene, serve } from './shared-steps.ts'
 
 export const DIRECT: readonly string[] = ['observerMasterPort=0']
 export const MASTERS: readonly string[] = ['observerMasterPort=2889']

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import type { Member } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
 import type { Batch } from './batches.ts'
+import type { Stage, StageOptions } from './ensemble-setup.ts'
 import type { Service } from './judge.ts'
-import type { Stage, StageOptions } from './stage.ts'
 
 export interface Scene {
   readonly name: string
