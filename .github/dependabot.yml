@@ -17,7 +17,7 @@ updates:
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
   # The base's tag follows minor versions and patches by itself, so this announces major versions.
-  # tools/tidy.test.ts then fails until the tests and the packages have the same one.
+  # tools/checks/tidy.test.ts then fails until the tests and the packages have the same one.
   - package-ecosystem: docker
     directory: /
     schedule:

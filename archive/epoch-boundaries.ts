@@ -11,7 +11,7 @@
 import { counterOf, epochOf, type Zxid } from '../lib/wire/ids.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn } from '../lib/wire/records/txn.ts'
-import { canFollowZxid } from '../node/storage/recovery.ts'
+import { canFollowZxid } from '../node/storage/recovery/recovery.ts'
 
 /**
  * A place in the log where the epoch changes. `after` is the last zxid before that place, and

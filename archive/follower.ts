@@ -21,7 +21,7 @@ import {
 } from '../lib/wire/records/quorum.ts'
 import { isSameTxn, matchesAncestry } from '../lib/wire/records/txn-identity.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
-import { canFollowZxid } from '../node/storage/recovery.ts'
+import { canFollowZxid } from '../node/storage/recovery/recovery.ts'
 import type { Database } from '../node/tree/database.ts'
 import { NO_ENSEMBLE_ID, proposedEnsembleId } from '../node/zab/disks/ensemble-id.ts'
 import type { TimelineStartCause } from './records.ts'

@@ -4,7 +4,7 @@ import { OpCode } from '../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH } from '../lib/wire/paths.ts'
 import type { Reader } from '../lib/wire/reader.ts'
 import type { Txn } from '../lib/wire/records/txn.ts'
-import { databaseTarget, type TreeTarget } from '../node/storage/tree-stream.ts'
+import { databaseTarget, type TreeTarget } from '../node/storage/snapshots/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
 /** How much to keep at a path: only the znode, the znode and its children, or its whole subtree. */

@@ -8,7 +8,7 @@ import {
   LOG_HEADER_BYTES,
   RECORD_HEAD_BYTES,
   writeLogHeader,
-} from '../node/storage/txn-log.ts'
+} from '../node/storage/log/txn-log.ts'
 
 /** Offset of `time` in TxnHeader: clientId 8, cxid 4, zxid 8. */
 const TIME_OFFSET = 20

@@ -2,8 +2,8 @@
 import { ADLER_START, adler32 } from '../lib/base/adler32.ts'
 import { DIGEST_VERSION } from '../lib/wire/records/txn.ts'
 import { Writer } from '../lib/wire/writer.ts'
-import { writeSnapshotHeader, writeTrailer } from '../node/storage/snapshot-format.ts'
-import { TreeWriter } from '../node/storage/tree-stream.ts'
+import { writeSnapshotHeader, writeTrailer } from '../node/storage/snapshots/snapshot-format.ts'
+import { TreeWriter } from '../node/storage/snapshots/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
 /** Yields the snapshot in chunks, which the caller may keep. */

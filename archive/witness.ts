@@ -5,7 +5,7 @@
  */
 import { type Zxid, zxid } from '../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../lib/wire/paths.ts'
-import type { TreeTarget } from '../node/storage/tree-stream.ts'
+import type { TreeTarget } from '../node/storage/snapshots/tree-stream.ts'
 import { Field } from '../node/tree/columns.ts'
 import type { Database } from '../node/tree/database.ts'
 

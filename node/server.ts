@@ -19,13 +19,14 @@ import type { AllowedSubtreesLookup } from './auth/subtrees.ts'
 import { X509 } from './auth/x509.ts'
 import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
-import { DiskTasks } from './member/disk-tasks.ts'
+import { giveRootToUsers } from './member/clients/root-users.ts'
+import type { TreeLimitStore } from './member/clients/voter-limits.ts'
+import { DiskTasks } from './member/consensus/disk-tasks.ts'
 import { Ensemble } from './member/ensemble.ts'
-import { FinalHandOver } from './member/final-hand-over.ts'
-import { neededVotersLowOnDisk } from './member/full-voters.ts'
-import { Housekeeping } from './member/housekeeping.ts'
-import { recordLostAcls } from './member/lost-acls.ts'
-import { durableStateOf, type MemberDisk, openMemberDisk } from './member/member-disk.ts'
+import { Housekeeping } from './member/health/housekeeping.ts'
+import { recordLostAcls } from './member/health/lost-acls.ts'
+import { FinalHandOver } from './member/leadership/final-hand-over.ts'
+import { neededVotersLowOnDisk } from './member/leadership/full-voters.ts'
 import {
   buildAuthSchemes,
   newDatabase,
@@ -34,29 +35,33 @@ import {
   zabOptions,
 } from './member/options.ts'
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
-import { startOrRecover } from './member/recovery-marker.ts'
+import { durableStateOf, type MemberDisk, openMemberDisk } from './member/recovery/member-disk.ts'
+import { startOrRecover } from './member/recovery/recovery-marker.ts'
 import {
   chunksWithinMemoryLimit,
   installRestoredTree,
   readRestoredSnapshot,
-} from './member/restore.ts'
-import { closeRestoredSessions } from './member/restored-sessions.ts'
-import { giveRootToUsers } from './member/root-users.ts'
-import { openStandaloneDisk, type StandaloneDisk } from './member/standalone-branch.ts'
-import type { TreeLimitStore } from './member/voter-limits.ts'
-import { deliverUpTo } from './pipeline/commit.ts'
-import type { Connection, Listener, RemoteEndpoint, Transport } from './pipeline/connection.ts'
-import { ConnectionDrain } from './pipeline/drain.ts'
-import { adoptSessions, PeriodicRoleTasks } from './pipeline/expiry.ts'
+} from './member/recovery/restore.ts'
+import { closeRestoredSessions } from './member/recovery/restored-sessions.ts'
+import { openStandaloneDisk, type StandaloneDisk } from './member/recovery/standalone-branch.ts'
+import type {
+  Connection,
+  Listener,
+  RemoteEndpoint,
+  Transport,
+} from './pipeline/connections/connection.ts'
+import { ConnectionDrain } from './pipeline/connections/drain.ts'
+import { ClientShedding } from './pipeline/connections/shed.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
 import type { ProposalPort } from './pipeline/ports.ts'
-import { ClientShedding } from './pipeline/shed.ts'
+import { adoptSessions, PeriodicRoleTasks } from './pipeline/sessions/expiry.ts'
 import { PIPELINE_STAGES } from './pipeline/stages.ts'
+import { deliverUpTo } from './pipeline/writes/commit.ts'
 import type { Compression, Disk } from './storage/disk.ts'
 import { type DataDirs, dataDirs } from './storage/file-names.ts'
-import { LogWriter } from './storage/log-writer.ts'
-import type { RecoveredDatabase, RecoveryOptions } from './storage/recovery.ts'
-import { SnapshotKeeper } from './storage/snapshot-keeper.ts'
+import { LogWriter } from './storage/log/log-writer.ts'
+import type { RecoveredDatabase, RecoveryOptions } from './storage/recovery/recovery.ts'
+import { SnapshotKeeper } from './storage/snapshots/snapshot-keeper.ts'
 import { ioError, type StorageError } from './storage/storage-error.ts'
 import type { Database } from './tree/database.ts'
 

@@ -9,5 +9,5 @@ function addOnsOf(file: string): string {
   return list?.split(', ').sort().join('+') ?? 'no add-ons'
 }
 
-const groups = Map.groupBy(globSync('test/e2e/*.test.ts').sort(), addOnsOf)
+const groups = Map.groupBy(globSync('test/e2e/**/*.test.ts').sort(), addOnsOf)
 console.log(JSON.stringify([...groups].map(([addOns, all]) => ({ addOns, files: all.join(' ') }))))

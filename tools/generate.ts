@@ -2,10 +2,10 @@
 import { isAbsolute, relative } from 'node:path'
 import { summaryPages } from '../test/bench/summary.ts'
 import { installHelm } from '../test/interop/peers/helm.ts'
-import { chartFiles } from './gen-charts.ts'
-import { generatedFiles, inRepository, staleFiles, writeFiles } from './gen-crd.ts'
-import { CONFIGURATION_PATH, renderConfiguration } from './gen-docs.ts'
-import { installFiles, staleInstallFiles } from './gen-install.ts'
+import { chartFiles } from './generators/gen-charts.ts'
+import { generatedFiles, inRepository, staleFiles, writeFiles } from './generators/gen-crd.ts'
+import { CONFIGURATION_PATH, renderConfiguration } from './generators/gen-docs.ts'
+import { installFiles, staleInstallFiles } from './generators/gen-install.ts'
 import { monitoringFiles } from './monitoring/rules.ts'
 
 function update(generated: Iterable<readonly [path: string, text: string]>): void {

@@ -9,7 +9,7 @@ import { type Job, runJob } from './runner/job.ts'
 import type { Result } from './runner/reporter.ts'
 import { SUITES } from './runner/suites.ts'
 import { listOf, secondsOf, timesOf, totalOf, withoutPasses } from './runner/summary.ts'
-import { SEED } from './seed.ts'
+import { SEED } from './test-helpers/seed.ts'
 
 const [name = '', ...texts] = process.argv.slice(2)
 const filters = texts.map(filterOf)

@@ -41,7 +41,7 @@ interface Image {
 
 const IMAGES: readonly Image[] = [
   // Node.js runs the TypeScript sources of tests directly.
-  { name: 'load', entry: 'test/e2e/load.ts', packages: [] },
+  { name: 'load', entry: 'test/e2e/harness/load.ts', packages: [] },
   {
     name: 'node',
     entry: 'dist/node/main.js',

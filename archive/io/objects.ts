@@ -9,7 +9,7 @@ import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { matchesAnyTxnForm, txnHeaderOf } from '../../lib/wire/records/txn-identity.ts'
-import { SnapshotParser } from '../../node/storage/snapshot-format.ts'
+import { SnapshotParser } from '../../node/storage/snapshots/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { ArchiveError, damagedObjectError } from '../errors.ts'
 import {

@@ -6,7 +6,7 @@ import { setDataRecord } from '../../lib/wire/records/set-data.ts'
 import { writeTxn } from '../../lib/wire/records/txn.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { Disk } from '../../node/storage/disk.ts'
-import { beginRecord, endRecord, writeLogHeader } from '../../node/storage/txn-log.ts'
+import { beginRecord, endRecord, writeLogHeader } from '../../node/storage/log/txn-log.ts'
 import { type LogEnd, logEntries } from './log-entries.ts'
 
 const FILE_BYTES = 4 << 20

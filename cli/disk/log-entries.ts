@@ -4,8 +4,8 @@ import { type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { Reader, UNLIMITED_FIELD_BYTES } from '../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../lib/wire/records/txn.ts'
 import type { Disk } from '../../node/storage/disk.ts'
+import { type FileEnd, FileScan, type RecordVisitor } from '../../node/storage/log/txn-log.ts'
 import { StorageError } from '../../node/storage/storage-error.ts'
-import { type FileEnd, FileScan, type RecordVisitor } from '../../node/storage/txn-log.ts'
 
 export interface LogEntry {
   readonly zxid: Zxid

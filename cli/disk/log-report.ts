@@ -1,7 +1,7 @@
 /** Checks a transaction log: how much of it can be read, and whether transactions are missing. */
 
 import { hex, type Zxid } from '../../lib/wire/ids.ts'
-import { canFollowZxid } from '../../node/storage/recovery.ts'
+import { canFollowZxid } from '../../node/storage/recovery/recovery.ts'
 import type { LogEnd, LogEntry } from './log-entries.ts'
 
 /** The most problems that are listed. Further ones are only counted. */

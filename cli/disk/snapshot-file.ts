@@ -14,14 +14,14 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import type { ByteSource, Compression, Disk } from '../../node/storage/disk.ts'
 import { fileSource } from '../../node/storage/disk.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
-import { unnamedSnapshotSource } from '../../node/storage/snapshot.ts'
+import { unnamedSnapshotSource } from '../../node/storage/snapshots/snapshot.ts'
 import {
   SNAPSHOT_HEADER_BYTES,
   SnapshotParser,
   type SnapshotTrailer,
-} from '../../node/storage/snapshot-format.ts'
+} from '../../node/storage/snapshots/snapshot-format.ts'
+import type { TreeTarget } from '../../node/storage/snapshots/tree-stream.ts'
 import { StorageError } from '../../node/storage/storage-error.ts'
-import type { TreeTarget } from '../../node/storage/tree-stream.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { findLostAcls } from '../../node/tree/lost-acls.ts'
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
-import { SEED } from '../../tools/seed.ts'
+import { SEED } from '../../tools/test-helpers/seed.ts'
 import { Cache, connect, type ZkClient, ZkError } from './index.ts'
 import { changed } from './testing/client-double.ts'
 

@@ -5,7 +5,7 @@
 import { after, before, describe, test } from 'node:test'
 import { guardedServer, testLogins } from '../../test/interop/clients/logins.ts'
 import { type Server, startServer } from '../../test/interop/harness/server.ts'
-import { freePorts } from '../../tools/free-ports.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
 import { playScenes } from './testing/scenes.ts'
 
 const [securePort = 0] = await freePorts(1)

@@ -15,8 +15,8 @@ import {
   connectResponse,
 } from '../../lib/wire/records/proto.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { Authority, LOCALHOST } from '../../tools/certificates.ts'
-import { freePorts } from '../../tools/free-ports.ts'
+import { Authority, LOCALHOST } from '../../tools/test-helpers/certificates.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
 import type { LinkEvents } from '../driver.ts'
 import { SessionDriver } from '../driver.ts'
 import { oldMemberQueries } from '../migration/io/questions.ts'

@@ -19,9 +19,9 @@ import { promisify } from 'node:util'
 import { fourLetter } from '../../test/interop/harness/four-letter.ts'
 import { poll } from '../../test/interop/harness/wait.ts'
 import { OLDER_NODES, olderNode } from '../../test/interop/peers/older-node.ts'
-import { runEveryCommand } from '../../tools/every-command.ts'
-import { freePorts } from '../../tools/free-ports.ts'
-import { runInstalledServers } from '../../tools/installed-servers.ts'
+import { runEveryCommand } from '../../tools/test-helpers/every-command.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
+import { runInstalledServers } from '../../tools/test-helpers/installed-servers.ts'
 
 const run = promisify(execFile)
 const ROOT = resolve(import.meta.dirname, '..', '..')

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { cpuTimeMs } from '../../tools/cpu-time.ts'
+import { cpuTimeMs } from '../../tools/test-helpers/cpu-time.ts'
 import type { Hash } from '../base/ports.ts'
 import { TestRandom } from '../base/testing/random.ts'
 import {

@@ -3,9 +3,9 @@
  * clients. The operator scales observers by these figures.
  */
 import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
-import type { Connection } from '../pipeline/connection.ts'
+import type { Connection } from '../pipeline/connections/connection.ts'
+import { ownsEphemerals } from '../pipeline/connections/shed.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
-import { ownsEphemerals } from '../pipeline/shed.ts'
 import type { LoadView } from './view.ts'
 
 /** The interval between samples. The figures cover the last two intervals. */

@@ -2,7 +2,7 @@
  * Commands that Apache does not have. They change something, so they require POST and the same
  * credentials as snapshot and restore.
  */
-import { parseVoters } from '../member/recovery-marker.ts'
+import { parseVoters } from '../member/recovery/recovery-marker.ts'
 import type { QueryParameters } from './command.ts'
 import { recoveryTokenOf } from './quorum-commands.ts'
 import type { AdminView } from './view.ts'

@@ -7,12 +7,12 @@ import type { DelayMeasurements } from '../delays/measurements.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { LinkId, PeerInput } from '../zab/inputs.ts'
 import { Peer } from '../zab/peer.ts'
-import { ClientService } from './client-service.ts'
-import type { DiskTasks } from './disk-tasks.ts'
-import type { JoinWatch } from './join-watch.ts'
-import { Leases } from './leases.ts'
-import { QuorumMetrics } from './quorum-metrics.ts'
-import { SharedResources } from './shared-resources.ts'
+import { ClientService } from './clients/client-service.ts'
+import { Leases } from './clients/leases.ts'
+import { SharedResources } from './clients/shared-resources.ts'
+import type { DiskTasks } from './consensus/disk-tasks.ts'
+import { QuorumMetrics } from './consensus/quorum-metrics.ts'
+import type { JoinWatch } from './health/join-watch.ts'
 
 export interface EnsembleParts {
   /** The consensus state, for queries only. Every change goes through `input`. */

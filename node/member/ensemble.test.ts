@@ -12,7 +12,7 @@ import type { Effect } from '../zab/effects.ts'
 import type { TxnEntry } from '../zab/inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { emptyState } from '../zab/testing/state.ts'
-import type { DiskTasks } from './disk-tasks.ts'
+import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
 import type { Network, NetworkEvents } from './ports.ts'
 

@@ -10,10 +10,10 @@ import type { AllowedSubtreesLookup } from '../auth/subtrees.ts'
 import { x509Scheme } from '../auth/x509.ts'
 import type { Config, QuorumConfig } from '../config/config.ts'
 import type { DataDirs } from '../storage/file-names.ts'
-import type { RecoveryOptions } from '../storage/recovery.ts'
+import type { RecoveryOptions } from '../storage/recovery/recovery.ts'
 import { Database } from '../tree/database.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from '../zab/options.ts'
-import { writeConfigZnode } from './config-in-force.ts'
+import { writeConfigZnode } from './consensus/config-in-force.ts'
 
 export function newDatabase(config: Config, hashSeed: number, crc32: Crc32 | undefined): Database {
   return new Database({

@@ -16,7 +16,6 @@ import type { Database } from '../tree/database.ts'
 import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
 import type { Watches } from '../tree/watches.ts'
 import type { TxnEntry } from '../zab/inputs.ts'
-import { CommitBacklog } from './commit-backlog.ts'
 import {
   Connection,
   type ConnectionOwner,
@@ -24,26 +23,27 @@ import {
   type Listener,
   type RemoteEndpoint,
   type Transport,
-} from './connection.ts'
-import { FairQueue, FROZEN_CLOCK_LOOP } from './fair-queue.ts'
+} from './connections/connection.ts'
+import { PauseReason } from './connections/pause-reason.ts'
+import { SentToLeader } from './forwarding/sent-to-leader.ts'
 import { EventLag } from './limits/event-lag.ts'
 import { PipelineLimits } from './limits/limits.ts'
 import { hasTooMuchUnreadOutput, limitUnreadReplies } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
 import { RecentExpiries } from './observe/expiries.ts'
 import { LastConnections, type OwnConnection } from './observe/last-connections.ts'
+import { NamespaceTraffic } from './observe/namespace-traffic.ts'
 import { LoadRanker } from './observe/ranking.ts'
 import { SlowRequests } from './observe/slow-requests.ts'
 import type { WriteOperation } from './ops/operation.ts'
-import { PauseReason } from './pause.ts'
 import type { PipelinePorts, ProposalPort } from './ports.ts'
-import type { OpenSyncOf, WriteRequest } from './request.ts'
-import { SendGate } from './send-gate.ts'
-import { SentToLeader } from './sent-to-leader.ts'
-import { Sessions } from './sessions.ts'
-import { NamespaceTraffic } from './traffic.ts'
-import { OutputBuffers, SENT_AT_ONCE, TurnTime } from './turn.ts'
-import { type EnsembleState, WriteChecks } from './write-checks.ts'
+import type { OpenSyncOf, WriteRequest } from './requests/request.ts'
+import { FairQueue, FROZEN_CLOCK_LOOP } from './scheduling/fair-queue.ts'
+import { OutputBuffers, SENT_AT_ONCE, TurnTime } from './scheduling/turn.ts'
+import { SendGate } from './sessions/send-gate.ts'
+import { Sessions } from './sessions/sessions.ts'
+import { CommitBacklog } from './writes/commit-backlog.ts'
+import { type EnsembleState, WriteChecks } from './writes/write-checks.ts'
 
 /** The roles that the pipeline distinguishes. A `learner` is a follower or an observer. */
 export type RoleName = 'standalone' | 'leader' | 'learner' | 'readOnly'

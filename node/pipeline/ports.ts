@@ -6,8 +6,8 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { SystemMemory } from './memory/system-memory.ts'
-import type { WriteRequest } from './request.ts'
-import type { EnsembleState } from './write-checks.ts'
+import type { WriteRequest } from './requests/request.ts'
+import type { EnsembleState } from './writes/write-checks.ts'
 
 /**
  * Logs and commits transactions. Each committed transaction is reported through `deliverUpTo` or

@@ -11,14 +11,14 @@ import { PacketType, readForwardedRequest } from '../../lib/wire/records/quorum.
 import { DIGEST_VERSION, type TxnBody, writeTxn } from '../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { Writer } from '../../lib/wire/writer.ts'
-import { deliverEntry } from './commit.ts'
 import type { RoleName } from './pipeline.ts'
 import type { EnsemblePort } from './ports.ts'
-import { proposeCloseSession } from './prepare.ts'
 import type { EstablishedEpoch } from './role-change.ts'
 import { assumeRole, loseRole, startServing, stopServing, useDatabase } from './role-change.ts'
 import { TestEnsemble } from './testing/ensemble.ts'
 import { type Keys, TestMember, type TestMemberSettings } from './testing/member.ts'
+import { deliverEntry } from './writes/commit.ts'
+import { proposeCloseSession } from './writes/prepare.ts'
 
 function leader(settings: TestMemberSettings = {}): TestMember {
   const member = new TestMember({ ...settings, serverId: 1 })

@@ -4,10 +4,8 @@
  * from this member's own tree. Once a write is committed, `commit.ts` handles it.
  */
 
-import { deliverEntry } from './commit.ts'
-import { onBadFrameLength } from './four-letter-words.ts'
-import { reattachHere } from './handshake.ts'
-import { syncOnLeader } from './leader.ts'
+import { onBadFrameLength } from './connections/four-letter-words.ts'
+import { syncOnLeader } from './forwarding/leader.ts'
 import {
   confirmSession,
   forwardSession,
@@ -15,12 +13,14 @@ import {
   forwardUpgrade,
   forwardWrite,
   revalidateSession,
-} from './learner.ts'
+} from './forwarding/learner.ts'
 import { resumeHeldWork, serveConnection } from './limits/resume.ts'
 import type { PipelineStages, RoleName, RoleStages } from './pipeline.ts'
-import { prepareWrite, proposeSession, proposeSessionUpgrade } from './prepare.ts'
-import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './read-only.ts'
-import { onFrame } from './receive.ts'
+import { refuseNewSession, refuseReattach, refuseSync, refuseWrite } from './requests/read-only.ts'
+import { onFrame } from './requests/receive.ts'
+import { reattachHere } from './sessions/handshake.ts'
+import { deliverEntry } from './writes/commit.ts'
+import { prepareWrite, proposeSession, proposeSessionUpgrade } from './writes/prepare.ts'
 
 const ROLES: Readonly<Record<RoleName, RoleStages>> = {
   standalone: {

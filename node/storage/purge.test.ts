@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { newestIntactSnapshot, purgeBefore, purgeOldFiles } from './purge.ts'
-import { recoverDatabase } from './recovery.ts'
+import { recoverDatabase } from './recovery/recovery.ts'
 import { noCompression, recoveryOptions } from './testing/fixtures.ts'
 import { member } from './testing/members.ts'
 

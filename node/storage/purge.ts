@@ -3,9 +3,9 @@
 import type { Compression, Disk } from './disk.ts'
 import type { DataDirs } from './file-names.ts'
 import { listLogs, listSnapshots, type SnapshotFile, type StorageFile } from './file-names.ts'
-import { checkSnapshot } from './snapshot.ts'
-import { looksLikeSnapshot } from './snapshot-format.ts'
-import { logFilesFromZxid } from './txn-log.ts'
+import { logFilesFromZxid } from './log/txn-log.ts'
+import { checkSnapshot } from './snapshots/snapshot.ts'
+import { looksLikeSnapshot } from './snapshots/snapshot-format.ts'
 
 /** The minimum value of `autopurge.snapRetainCount`. */
 export const PURGE_RETAIN_MIN = 3

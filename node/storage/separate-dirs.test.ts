@@ -1,15 +1,15 @@
 /** With a `dataLogDir`, syncing one directory does nothing for the files in the other. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { discardAll, installDatabase } from './discard.ts'
 import { dataDirs } from './file-names.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { purgeOldFiles } from './purge.ts'
-import { type RecoveryOptions, recoverDatabase } from './recovery.ts'
-import { setAside } from './set-aside.ts'
+import { discardAll, installDatabase } from './recovery/discard.ts'
+import { type RecoveryOptions, recoverDatabase } from './recovery/recovery.ts'
+import { setAside } from './recovery/set-aside.ts'
+import { truncateHistory } from './recovery/truncate.ts'
 import { createTxn, newDatabase, recoveryOptions } from './testing/fixtures.ts'
 import { at, DIR, member } from './testing/members.ts'
-import { truncateHistory } from './truncate.ts'
 
 const dirs = dataDirs('/data', '/log')
 const log = (counter: number) => `${dirs.logs}/log.${at(counter).toString(16)}`

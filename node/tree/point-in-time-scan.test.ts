@@ -9,7 +9,7 @@ import { writeSnapshotNode } from './snapshot-node.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
 
 /**
- * Changes that only quotas and replay make; storage/snapshot.test.ts covers those of
+ * Changes that only quotas and replay make; storage/snapshots/snapshot.test.ts covers those of
  * transactions.
  */
 const CHANGES: Readonly<Record<string, (tree: DataTree, id: number) => void>> = {

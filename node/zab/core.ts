@@ -21,7 +21,6 @@ import {
   type QuorumPacket,
   UNUSED_ZXID,
 } from '../../lib/wire/records/quorum.ts'
-import { PeerContacts } from './contacts.ts'
 import { adminQuestionText } from './disks/disk-text.ts'
 import { isForeignEnsemble } from './disks/ensemble-id.ts'
 import { OtherVoters } from './disks/other-voters.ts'
@@ -30,15 +29,16 @@ import { configWithChosenRoles } from './disks/recovery.ts'
 import { type AdminQuestion, DiskSurvey } from './disks/survey.ts'
 import { type DiskReports, type DiskVerdict, judgeDisks, judgeRecovery } from './disks/verdict.ts'
 import type { AddressedPacket, DiskStep, Effect, LogFacts } from './effects.ts'
-import { FailedLeaders } from './failed-leaders.ts'
-import { LogHistory } from './history.ts'
+import { PeerContacts } from './election/contacts.ts'
+import { FailedLeaders } from './election/failed-leaders.ts'
+import type { ElectionResult, Vote } from './election/vote.ts'
+import { VotingState } from './election/voting-state.ts'
+import { LogHistory } from './history/history.ts'
 import type { AlarmName, DurableState, LinkId, TreeFacts, TxnEntry } from './inputs.ts'
-import { ObserverMasterChoice } from './master-choice.ts'
-import { configOfTxn, MembershipTracker } from './members.ts'
+import { QuorumWait } from './leading/quorum-wait.ts'
+import { configOfTxn, MembershipTracker } from './membership/membership-tracker.ts'
+import { ObserverMasterChoice } from './observing/master-choice.ts'
 import type { ZabOptions } from './options.ts'
-import { QuorumWait } from './quorum-wait.ts'
-import type { ElectionResult, Vote } from './vote.ts'
-import { VotingState } from './voting.ts'
 
 /** Why this member's role ends, and what must happen next. */
 export interface RoleExit {

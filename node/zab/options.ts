@@ -119,7 +119,7 @@ export interface ZabOptions {
   readonly hasObserverMasters: boolean
   /**
    * If true, an external oracle decides whether one of two voters may continue while the other is
-   * unreachable (`oraclePath`). See oracle.ts.
+   * unreachable (`oraclePath`). See membership/oracle.ts.
    */
   readonly hasOracle: boolean
   /**

@@ -27,7 +27,10 @@ import { isQuestionVote, SplitBrainWatch } from './disks/split-watch.ts'
 import type { AdminQuestion } from './disks/survey.ts'
 import { type DiskReports, replacesByRecovery } from './disks/verdict.ts'
 import type { DiskStep, Effect, Role } from './effects.ts'
-import { Election } from './election.ts'
+import { Election } from './election/election.ts'
+import { APPOINTED_ROUND, type ElectionResult } from './election/vote.ts'
+import { Learner } from './following/learner.ts'
+import type { LearnerPhase } from './following/learner-phase.ts'
 import {
   AlarmName,
   type DurableState,
@@ -37,14 +40,11 @@ import {
   type RoleInput,
   type TreeFacts,
 } from './inputs.ts'
-import { Leader } from './leader.ts'
-import type { LeaderPhase } from './leader-phase.ts'
-import { Learner } from './learner.ts'
-import type { LearnerPhase } from './learner-phase.ts'
-import { parseConfig } from './members.ts'
+import { Leader } from './leading/leader.ts'
+import type { LeaderPhase } from './leading/leader-phase.ts'
+import { parseConfig } from './membership/membership-tracker.ts'
+import { isQuorumOfAll } from './membership/quorum.ts'
 import type { ZabOptions } from './options.ts'
-import { isQuorumOfAll } from './quorum.ts'
-import { APPOINTED_ROUND, type ElectionResult } from './vote.ts'
 
 /** A description of the member's state, for example for four-letter words, metrics and tests. */
 export interface PeerDescription {

@@ -12,13 +12,13 @@ import {
 } from '../../lib/wire/records/quorum.ts'
 import { quorumPacket } from './core.ts'
 import type { Effect } from './effects.ts'
+import { APPOINTED_ROUND } from './election/vote.ts'
 import { DEFAULT_ZAB_OPTIONS } from './options.ts'
 import { Peer } from './peer.ts'
 import { membership } from './testing/configs.ts'
 import { diskOf } from './testing/disks.ts'
 import { infoOf, voteFor } from './testing/driver.ts'
 import { emptyState } from './testing/state.ts'
-import { APPOINTED_ROUND } from './vote.ts'
 
 /** Member 1, which follows member 2 in an empty ensemble. */
 function following(config = membership(3, 1)) {

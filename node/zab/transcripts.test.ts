@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
 import { test } from 'node:test'
-import { runTranscript } from '../../tools/transcript.ts'
+import { runTranscript } from '../../tools/test-helpers/transcript.ts'
 import { ScriptedEnsemble } from './testing/scripted-ensemble.ts'
 
 const DATA = new URL('./testdata/', import.meta.url).pathname

@@ -1,6 +1,6 @@
 /**
  * Writes the Secrets for TLS between members, if the operator manages those certificates
- * (plan/certificates.ts).
+ * (plan/security/certificates.ts).
  */
 import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'

@@ -1,6 +1,6 @@
 /**
  * The schema of the status that the operator writes while it frees up capacity for a voter's pod
- * (plan/room.ts).
+ * (plan/placement/room.ts).
  */
 import { POOLS_MAX } from './limits.ts'
 import { type Field, integerSchema } from './schema.ts'

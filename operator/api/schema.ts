@@ -1,7 +1,7 @@
 /**
- * The types in which the API's schema is written. From that one schema, tools/gen-crd.ts generates
- * the CRDs, the TypeScript types, the defaults and docs/reference/custom-resources.md. A test fails
- * if any of them is outdated.
+ * The types in which the API's schema is written. From that one schema, tools/generators/gen-crd.ts
+ * generates the CRDs, the TypeScript types, the defaults and docs/reference/custom-resources.md. A
+ * test fails if any of them is outdated.
  */
 
 /** A CEL rule for the API server. A rule that mentions `oldSelf` applies only to updates. */

@@ -9,8 +9,8 @@ import { isWithin } from '../../lib/wire/paths.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { Tenant } from '../api/types.ts'
 import { anySaslUser } from '../desired/auth.ts'
-import type { ConditionFinding } from '../plan/finding.ts'
-import { conditionFalse } from '../plan/finding.ts'
+import type { ConditionFinding } from '../plan/status/finding.ts'
+import { conditionFalse } from '../plan/status/finding.ts'
 import { type Application, applicationNameOf, type ZkNode, type ZkUser } from './objects.ts'
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import { writeReadyStatus } from '../controller/write-status.ts'
-import { conditionFalse } from '../plan/finding.ts'
+import { conditionFalse } from '../plan/status/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { TreeError } from '../ports/tree-api.ts'
 import { applicationKeyOf, readNode, type ZkNode } from './objects.ts'

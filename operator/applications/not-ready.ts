@@ -1,8 +1,8 @@
 /** Errors that are reported in the Ready condition of a single ZkUser or ZkNode. */
 
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import type { ConditionFinding } from '../plan/finding.ts'
-import { conditionFalse } from '../plan/finding.ts'
+import type { ConditionFinding } from '../plan/status/finding.ts'
+import { conditionFalse } from '../plan/status/finding.ts'
 
 /**
  * Thrown when a ZkUser or ZkNode isn't ready, with the reason. It stops the work on that one

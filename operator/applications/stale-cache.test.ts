@@ -1,7 +1,7 @@
 /** ZkUsers and ZkNodes are read from the cache, which must cost no password and no data. */
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { textAt } from '../api/read.ts'
 import { formatTime } from '../api/time.ts'

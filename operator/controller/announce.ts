@@ -1,7 +1,7 @@
 /** Creates Kubernetes events when conditions change, for users who only watch events. */
 import type { Condition, ZkClusterStatus, ZkObserversStatus } from '../api/types.ts'
-import { hasRebalanceEnded } from '../plan/rebalance.ts'
-import { SCALING_OBSTACLES } from '../plan/scaling-obstacles.ts'
+import { hasRebalanceEnded } from '../plan/clients/rebalance.ts'
+import { SCALING_OBSTACLES } from '../plan/observers/scaling-obstacles.ts'
 import type { EventRecord } from '../ports/kube-api.ts'
 
 /**

@@ -6,7 +6,7 @@ import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import { awaitedMembers, SECRET_DELIVERY_MS } from '../plan/certificates.ts'
+import { awaitedMembers, SECRET_DELIVERY_MS } from '../plan/security/certificates.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { ObservedState } from '../ports/observed.ts'
 

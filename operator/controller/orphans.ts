@@ -7,7 +7,7 @@ import { controllerUid, numberAt } from '../api/read.ts'
 import { Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
 import { readPool } from '../observe/resources.ts'
-import { orphanStatus } from '../plan/status.ts'
+import { orphanStatus } from '../plan/status/status.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import { writePoolStatus } from './write-status.ts'
 

@@ -5,7 +5,7 @@
 import { hasErrorReason, PERMANENT_ERROR_REASONS } from '../../lib/kubernetes/errors.ts'
 import { formatTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
-import { refusedPod } from '../plan/world.ts'
+import { refusedPod } from '../plan/context.ts'
 import { annotate, type KubeApi } from '../ports/kube-api.ts'
 import type { ObservedState, ObservedStatefulSet } from '../ports/observed.ts'
 

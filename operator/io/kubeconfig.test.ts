@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test'
 import type { TLSSocket } from 'node:tls'
 import { http, https } from '../../lib/base/io/builtin-http.ts'
 import { findAccount, type KubeAccount } from '../../lib/kubernetes/io/account.ts'
-import { Authority, LOCALHOST } from '../../tools/certificates.ts'
+import { Authority, LOCALHOST } from '../../tools/test-helpers/certificates.ts'
 import { KubeClient } from './kube-client.ts'
 
 const PODS = { apiVersion: 'v1', kind: 'Pod' } as const

@@ -1,7 +1,7 @@
 /** Live migrations in which an administrator does exactly what the status says. */
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { objectAt, textAt } from '../api/read.ts'
 import { Administrator, HABITS, type Habit } from '../controller/testing/administrator.ts'
 import { assertHealthy, SEED, voters } from '../controller/testing/scenario-helpers.ts'

@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import type { JsonObject } from '../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../api/read.ts'
 import { runBothLoops } from '../applications/testing/both-loops.ts'

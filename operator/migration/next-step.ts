@@ -9,9 +9,9 @@ import type { NextStep, ObstacleStatus } from '../api/types.ts'
 import { clientHost } from '../desired/names.ts'
 import { copySettings } from '../desired/old-settings.ts'
 import type { DesiredInput } from '../desired/settings.ts'
+import { joinWithAnd, knownVoters, voterPods } from '../plan/context.ts'
 import { quorumSize, servingLeader } from '../plan/gate.ts'
 import type { Step } from '../plan/steps.ts'
-import { joinWithAnd, knownVoters, voterPods } from '../plan/world.ts'
 import type { ObservedMigration, ObservedState, OldMember } from '../ports/observed.ts'
 import {
   addSuperUser,

@@ -8,9 +8,6 @@ import { ANY_HOST, type MemberRole, printMember } from '../../lib/wire/config-st
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { MigrateFrom } from '../api/types.ts'
 import { voterName } from '../desired/names.ts'
-import { checkChangeGate, type OpenGate, problemSuffix } from '../plan/gate.ts'
-import { promoteToVoter } from '../plan/grow.ts'
-import type { Step } from '../plan/steps.ts'
 import {
   committedMember,
   hasOldVoters,
@@ -24,7 +21,10 @@ import {
   voterPods,
   voterSetOf,
   waitStep,
-} from '../plan/world.ts'
+} from '../plan/context.ts'
+import { checkChangeGate, type OpenGate, problemSuffix } from '../plan/gate.ts'
+import type { Step } from '../plan/steps.ts'
+import { promoteToVoter } from '../plan/voters/grow.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember, ObservedMigration, ObservedState } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'

@@ -3,7 +3,7 @@
  * migration.
  */
 
-import { hasOldVoters, joinWithAnd, knownVoters } from '../plan/world.ts'
+import { hasOldVoters, joinWithAnd, knownVoters } from '../plan/context.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { isOldMember } from './desired.ts'
 

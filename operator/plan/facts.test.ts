@@ -8,11 +8,10 @@ import type { ObservedFacts } from '../desired/settings.ts'
 import { testPool } from '../desired/testing/input.ts'
 import type { ObservedState, PodSetup } from '../ports/observed.ts'
 import { type CertificateSecret } from '../ports/observed.ts'
-import { memberStage } from './auth.ts'
-import { configRefused } from './held-values.ts'
-import { reportObserversWithoutKerberos } from './kerberos.ts'
-import { memberTlsOf, reportOldObservers } from './member-tls.ts'
-import { rolloutRestartTimes } from './restarts.ts'
+import { memberStage } from './security/auth.ts'
+import { reportObserversWithoutKerberos } from './security/kerberos.ts'
+import { memberTlsOf, reportOldObservers } from './security/member-tls.ts'
+import { awaitSecrets, clientTlsOf, whenPodsCanStart } from './security/tls-secrets.ts'
 import { SETTLED_STEP } from './steps.ts'
 import {
   ago,
@@ -39,7 +38,8 @@ import {
   status,
   stepOf,
 } from './testing/cases.ts'
-import { awaitSecrets, clientTlsOf, whenPodsCanStart } from './tls-secrets.ts'
+import { configRefused } from './updates/held-values.ts'
+import { rolloutRestartTimes } from './updates/restarts.ts'
 
 const facts = (observed: ObservedState) => inputOf(observed).facts
 const running = (setup: Partial<PodSetup>) => all(set(setup), pod('all', setup))

@@ -18,7 +18,7 @@ import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember } from '../ports/observed.ts'
 import { allMembers, type ObservedPod, type ObservedState } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
-import { splitBrainText } from './split.ts'
+import { splitBrainText } from './recovery/split-brain.ts'
 
 export interface OpenGate {
   readonly isSettled: true

@@ -6,16 +6,13 @@ import { type Zxid } from '../../lib/wire/ids.ts'
 import { Annotation } from '../desired/labels.ts'
 import type { ObservedService, ObservedState } from '../ports/observed.ts'
 import { type ObservedLogins } from '../ports/observed.ts'
-import { conditionFindings } from './conditions.ts'
-import { applyVoterStatefulSet, awaitFirstQuorum } from './create.ts'
-import { extraServices } from './extra-services.ts'
-import { externalEndpoint, memberServices } from './member-services.ts'
-import { unsupportedFields } from './old-members.ts'
-import { pruneConfigMaps } from './prune.ts'
-import { applyRequestedRecovery, recoveryStatus } from './recover.ts'
-import { restartUnreadyFirst } from './repair.ts'
-import { rollingRestart } from './roll.ts'
-import { stopCluster } from './stop.ts'
+import { extraServices } from './clients/extra-services.ts'
+import { externalEndpoint, memberServices } from './clients/member-services.ts'
+import { applyVoterStatefulSet, awaitFirstQuorum } from './lifecycle/create.ts'
+import { pruneConfigMaps } from './lifecycle/prune.ts'
+import { stopCluster } from './lifecycle/stop.ts'
+import { applyRequestedRecovery, recoveryStatus } from './recovery/recover.ts'
+import { conditionFindings } from './status/conditions.ts'
 import {
   APPLIED,
   all,
@@ -48,6 +45,9 @@ import {
   stepOf,
 } from './testing/cases.ts'
 import { worldOf } from './testing/observed.ts'
+import { unsupportedFields } from './updates/old-members.ts'
+import { rollingRestart } from './updates/rolling-restart.ts'
+import { restartUnreadyFirst } from './voters/repair.ts'
 
 const stale = (place: number) => pod(place, { revision: 'old' })
 const LOST_DISK = all(down(2), claim(2, { initialized: undefined }))

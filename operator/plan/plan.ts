@@ -3,11 +3,18 @@
 import type { DesiredState } from '../desired/desired.ts'
 import { beginMigration, migrate, reportLateMigration, reportMigration } from '../migration/plan.ts'
 import type { ObservedState } from '../ports/observed.ts'
-import { checkAdoptedClaims } from './adopt.ts'
-import { awaitLogins, reportAuth } from './auth.ts'
-import { endLingeringRestore, restoreBackup, startArchiver } from './backups.ts'
-import { awaitCertificates, manageCertificates, reportCertificates } from './certificates.ts'
-import { annotateClaims, markMoves, renewClaimTemplates } from './claim-settings.ts'
+import { extraServices, reportForeignServices } from './clients/extra-services.ts'
+import { memberServices } from './clients/member-services.ts'
+import {
+  editedObjects,
+  hasMembers,
+  joinWithAnd,
+  type PlanRule,
+  setGenerations,
+  voterSetOf,
+} from './context.ts'
+import { type ChangeGate, checkChangeGate } from './gate.ts'
+import { checkAdoptedClaims } from './lifecycle/adopt.ts'
 import {
   admitClients,
   applyExtraObjects,
@@ -21,23 +28,50 @@ import {
   haltWhilePaused,
   markStatefulSetInitialized,
   refuseMovedLog,
-} from './create.ts'
-import { reportLowDiskSpace } from './disk-space.ts'
-import { extraServices, reportForeignServices } from './extra-services.ts'
-import { type ChangeGate, checkChangeGate } from './gate.ts'
-import { labelObjects } from './given-labels.ts'
-import { growVoters, promoteToVoter } from './grow.ts'
-import { configRefused, reportDowngrade } from './held-values.ts'
-import { reportObserversWithoutKerberos } from './kerberos.ts'
-import { memberServices } from './member-services.ts'
-import { reportOldObservers } from './member-tls.ts'
-import { beginVolumeMove, finishVolumeMove, reportHeldVolumeMove } from './move.ts'
-import { nameTaken, otherNameTaken } from './name-taken.ts'
-import { applyObserverPools, autoscale, dynamicObservers, observersReady } from './observers.ts'
-import { reportOldMembers } from './old-members.ts'
-import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './password.ts'
-import { pruneConfigMaps } from './prune.ts'
-import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recover.ts'
+} from './lifecycle/create.ts'
+import { nameTaken, otherNameTaken } from './lifecycle/name-taken.ts'
+import { pruneConfigMaps } from './lifecycle/prune.ts'
+import { labelObjects } from './lifecycle/spec-labels.ts'
+import { reportHeldStop, stopCluster } from './lifecycle/stop.ts'
+import {
+  applyObserverPools,
+  autoscale,
+  dynamicObservers,
+  observersReady,
+} from './observers/observers.ts'
+import { afterPendingPodsWithdrawn, awaitRoom } from './placement/room.ts'
+import { endLingeringRestore, restoreBackup, startArchiver } from './recovery/backups.ts'
+import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recovery/recover.ts'
+import { restoreFromVolumeSnapshot } from './recovery/restore.ts'
+import { awaitRestoredPods, awaitRestoredVoters } from './recovery/restored-pods.ts'
+import { awaitLogins, reportAuth } from './security/auth.ts'
+import {
+  awaitCertificates,
+  manageCertificates,
+  reportCertificates,
+} from './security/certificates.ts'
+import { reportObserversWithoutKerberos } from './security/kerberos.ts'
+import { reportOldObservers } from './security/member-tls.ts'
+import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './security/password.ts'
+import { awaitSecrets, secretMissing, whenPodsCanStart } from './security/tls-secrets.ts'
+import { SETTLED_STEP, type Step } from './steps.ts'
+import {
+  beginVolumeMove,
+  finishVolumeMove,
+  reportHeldVolumeMove,
+} from './storage/change-storage-class.ts'
+import { annotateClaims, markMoves, renewClaimTemplates } from './storage/claim-settings.ts'
+import { reportLowDiskSpace } from './storage/disk-space.ts'
+import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
+import { configRefused, reportDowngrade } from './updates/held-values.ts'
+import { reportOldMembers } from './updates/old-members.ts'
+import {
+  awaitTemplate,
+  handOverOnNodeDrain,
+  reportHeldObservers,
+  rollingRestart,
+} from './updates/rolling-restart.ts'
+import { growVoters, promoteToVoter } from './voters/grow.ts'
 import {
   awaitChangingMember,
   lostDisk,
@@ -45,24 +79,13 @@ import {
   reportDeletedClaims,
   restartUnreadyFirst,
   waitUntilSettled,
-} from './repair.ts'
-import { restoreFromVolumeSnapshot } from './restore.ts'
-import { awaitRestoredPods, awaitRestoredVoters } from './restored-pods.ts'
-import { awaitTemplate, handOverOnNodeDrain, reportHeldObservers, rollingRestart } from './roll.ts'
-import { afterPendingPodsWithdrawn, awaitRoom } from './room.ts'
-import { cleanUpRemovedVoter, removeDeadVoter, removeDemotedVoter, shrinkVoters } from './shrink.ts'
-import { SETTLED_STEP, type Step } from './steps.ts'
-import { reportHeldStop, stopCluster } from './stop.ts'
-import { awaitSecrets, secretMissing, whenPodsCanStart } from './tls-secrets.ts'
-import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './volumes.ts'
+} from './voters/repair.ts'
 import {
-  editedObjects,
-  hasMembers,
-  joinWithAnd,
-  type PlanRule,
-  setGenerations,
-  voterSetOf,
-} from './world.ts'
+  cleanUpRemovedVoter,
+  removeDeadVoter,
+  removeDemotedVoter,
+  shrinkVoters,
+} from './voters/shrink.ts'
 
 interface Options {
   /**

@@ -11,10 +11,12 @@ const REASON =
 
 test('conditions.md explains every reason', () => {
   const files = globSync(
-    fileURLToPath(new URL('../{plan,act,controller,applications,migration}/*.ts', import.meta.url)),
+    fileURLToPath(
+      new URL('../{plan,act,controller,applications,migration}/**/*.ts', import.meta.url),
+    ),
   )
   const source = files
-    .filter(file => !file.endsWith('.test.ts'))
+    .filter(file => !/\.test\.ts$|\/(io|testing)\/[^/]+$/.test(file))
     .map(read)
     .join('\n')
   const steps = [...read('steps.ts').matchAll(/step: '(\w)(\w+)'/g)]

@@ -14,7 +14,7 @@ import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import type { DesiredInput } from '../desired/settings.ts'
 import { lastCondition } from '../plan/clocks.ts'
-import { outdatedManifests, voterSetOf } from '../plan/world.ts'
+import { outdatedManifests, voterSetOf } from '../plan/context.ts'
 import type { ObservedState, ObservedStatefulSet } from '../ports/observed.ts'
 
 /** The voters, a pool or the archiver. */

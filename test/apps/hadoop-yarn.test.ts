@@ -1,7 +1,7 @@
 /** Two ResourceManagers of YARN, which elect their leader and store applications in ZooKeeper. */
 import { test } from 'node:test'
-import { freePorts } from '../../tools/free-ports.ts'
-import { commandBlocks } from '../../tools/manual.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
+import { commandBlocks } from '../../tools/test-helpers/manual.ts'
 import { Pair } from './active-standby.ts'
 import { siteXml } from './jvm.ts'
 import { type Application, type Scene, testApplication } from './scenario.ts'

@@ -19,7 +19,7 @@ import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../archive/o
 import { NEWEST_TARGET } from '../../archive/target.ts'
 import { windowForTarget } from '../../archive/timeline-choice.ts'
 import { hexDigits } from '../../lib/wire/ids.ts'
-import { freePorts } from '../../tools/free-ports.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
 import { ArchiverProcess } from '../interop/backups/commands.ts'
 import { run } from '../interop/peers/command.ts'
 import { BenchEnsemble } from './ensemble.ts'

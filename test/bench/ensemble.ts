@@ -1,6 +1,6 @@
 /** An ensemble of one kind of members, with the operations that measurements need. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { freePorts } from '../../tools/free-ports.ts'
+import { freePorts } from '../../tools/test-helpers/free-ports.ts'
 import { BenchServer, type LoadedKind } from './servers.ts'
 
 const LEADER_LIMIT_MS = 60_000

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { resolve } from 'node:path'
 import { test } from 'node:test'
-import { commandBlocks } from '../../tools/manual.ts'
+import { commandBlocks } from '../../tools/test-helpers/manual.ts'
 import { OFFICIAL, Project } from './project.ts'
 
 void test('a copy of both volumes restores the last write, also when it is repeated', async t => {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { test } from 'node:test'
-import { commandBlocks } from '../../tools/manual.ts'
+import { commandBlocks } from '../../tools/test-helpers/manual.ts'
 import { eventually, Project } from './project.ts'
 
 const TLS = 'servers/tls.md'

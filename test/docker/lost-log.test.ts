@@ -1,7 +1,7 @@
 /** Only /data is a named volume, so `compose down` and `up` give each server an empty /datalog. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { commandBlocks } from '../../tools/manual.ts'
+import { commandBlocks } from '../../tools/test-helpers/manual.ts'
 import { eventually, OFFICIAL, Project, three } from './project.ts'
 
 const ZOO_SERVERS = [1, 2, 3].map(id => `server.${id}=zoo${id}:2888:3888;2181`).join(' ')

@@ -28,9 +28,13 @@ lacking() { local a; for a in $(addons "$1"); do case " ${E2E_ADDONS:-} " in *" 
 
 TESTS=()
 [ "${1:-}" != --up ] || { unset KUBECONFIG; ONLY_UP=yes; }
-for file in test/e2e/*.test.ts; do
+# The folders affect neither the order of the scenarios nor what a NAME selects.
+for file in $(find test/e2e -name '*.test.ts' | awk -F/ '{ print $NF, $0 }' | sort | cut -d' ' -f2); do
   chosen=$([ $# -eq 0 ] && echo yes || true)
-  for name in "$@"; do case "$file" in *"$name"*) chosen=yes ;; esac; done
+  for name in "$@"; do
+    case "test/e2e/${file##*/}" in *"$name"*) chosen=yes ;; esac
+    [ "$name" != "$file" ] || chosen=yes
+  done
   [ -n "$chosen" ] || continue
   if [ -n "${KUBECONFIG:-}" ] && [ -n "$(lacking "$file")" ]; then
     echo "$file is left out: E2E_ADDONS does not name $(lacking "$file" | xargs)" >&2
@@ -41,7 +45,7 @@ for file in test/e2e/*.test.ts; do
     TESTS+=("$file")
   fi
 done
-[ ${#TESTS[@]} -gt 0 ] || [ -n "${ONLY_UP:-}" ] || { echo "nothing to run of test/e2e/*.test.ts: $*" >&2; exit 2; }
+[ ${#TESTS[@]} -gt 0 ] || [ -n "${ONLY_UP:-}" ] || { echo "nothing to run in test/e2e: $*" >&2; exit 2; }
 RUN=(node --test --test-concurrency=1 --test-timeout=1800000 "${TESTS[@]}")
 
 case "${E2E_HELM:=4}" in

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# npm run test:slice: runs test/e2e/basics.test.ts on its own Kubernetes, if this machine can run one (Linux, root, namespaces).
+# npm run test:slice: runs test/e2e/lifecycle/basics.test.ts on its own Kubernetes, if this machine can run one (Linux, root, namespaces).
 # Otherwise it prints the reason and succeeds, unless E2E_SLICE=required.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

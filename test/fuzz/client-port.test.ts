@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { fuzzMembers } from './member.ts'
 
 const INPUTS = 20_000

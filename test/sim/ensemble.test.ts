@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { PROCEDURES } from './administrator/procedures.ts'
 import { FAULTS } from './faults/table.ts'
 import { play } from './io/play.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { play } from './io/play.ts'
 
 const SEEDS = 200

@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { seeds } from '../../tools/seed.ts'
+import { seeds } from '../../tools/test-helpers/seed.ts'
 import { play } from './io/play.ts'
 import { NAMED_PAIRS } from './remedies/named-pairs.ts'
 

@@ -1,5 +1,5 @@
 /** One seed: it decides the size of the ensemble, its settings, its load and its faults. */
-import { COMMIT_PIECE_MS } from '../../node/pipeline/commit-backlog.ts'
+import { COMMIT_PIECE_MS } from '../../node/pipeline/writes/commit-backlog.ts'
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES, type Procedure } from './administrator/procedures.ts'
 import { TIMEOUT_MS } from './clients/client.ts'

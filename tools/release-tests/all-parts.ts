@@ -7,7 +7,7 @@ import { basename } from 'node:path'
 import { checkNamespaceSupport } from '../../test/interop/harness/namespace.ts'
 import { PROCEDURES } from '../../test/interop/procedures/cases.ts'
 import { MUTANTS } from '../../test/sim/mutants/table.ts'
-import { SEED } from '../seed.ts'
+import { SEED } from '../test-helpers/seed.ts'
 import {
   findDockerObstacle,
   findEmulatorObstacle,

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
-import { SEED } from '../seed.ts'
+import { SEED } from '../test-helpers/seed.ts'
 import { ALL_PARTS } from './all-parts.ts'
 import { formatResults, ResultFolder } from './results.ts'
 import { readCommit, runParts, selectParts } from './run.ts'

@@ -1,4 +1,6 @@
-/** The parts of a release that need no builder. test/e2e/release.test.ts runs all of it. */
+/**
+ * The parts of a release that need no builder. test/e2e/lifecycle/release.test.ts runs all of it.
+ */
 import { deepEqual, equal, match, throws } from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -1,5 +1,5 @@
 /** The runner loads this before tests that use fast-check, which otherwise draws its own seeds. */
 import { configureGlobal } from 'fast-check'
-import { SEED } from '../seed.ts'
+import { SEED } from '../test-helpers/seed.ts'
 
 configureGlobal({ seed: SEED })

@@ -1,4 +1,4 @@
-# Values of a widely used chart for ZooKeeper that have no counterpart here. tools/gen-charts.ts adds
+# Values of a widely used chart for ZooKeeper that have no counterpart here. tools/generators/gen-charts.ts adds
 # them to the schema and the README. templates/_helpers.tpl ignores empty values, and reports or refuses
 # others.
 #   here     the value that always applies here, and causes no message

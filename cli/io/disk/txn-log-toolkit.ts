@@ -12,7 +12,7 @@ import {
   LOG_HEADER_BYTES,
   LOG_MAGIC,
   RECORD_HEAD_BYTES,
-} from '../../../node/storage/txn-log.ts'
+} from '../../../node/storage/log/txn-log.ts'
 import { apacheTxnText } from '../../disk/apache-text.ts'
 import { decodeLogEntry, type LogEntry, logEntries } from '../../disk/log-entries.ts'
 import { CommandError } from '../../errors.ts'

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { createServer } from 'node:tls'
 import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { tlsFile } from '../../../test/interop/harness/tls-files.ts'
-import { Authority, type Certificate, LOCALHOST } from '../../../tools/certificates.ts'
+import { Authority, type Certificate, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { readConnectionSettings } from '../settings.ts'
 import { tlsOptionsOf } from './members.ts'
 

@@ -6,17 +6,17 @@ import { gunzipSync } from 'node:zlib'
 import { zxid } from '../../../lib/wire/ids.ts'
 import { fileSource, writeAtomically } from '../../storage/disk.ts'
 import { dataDirs, listSnapshots } from '../../storage/file-names.ts'
-import { LogWriter } from '../../storage/log-writer.ts'
-import { recoverDatabase } from '../../storage/recovery.ts'
+import { LogWriter } from '../../storage/log/log-writer.ts'
+import { recoverDatabase } from '../../storage/recovery/recovery.ts'
+import { truncateHistory } from '../../storage/recovery/truncate.ts'
 import {
   borrowedSnapshotSource,
   checkSnapshot,
   readSnapshot,
   startSnapshot,
-} from '../../storage/snapshot.ts'
+} from '../../storage/snapshots/snapshot.ts'
 import type { StorageError } from '../../storage/storage-error.ts'
 import { createTxn, newDatabase, RecordingLog } from '../../storage/testing/fixtures.ts'
-import { truncateHistory } from '../../storage/truncate.ts'
 import { FileDisk } from './file-disk.ts'
 import { zlibCompression } from './gzip.ts'
 

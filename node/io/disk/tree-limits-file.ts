@@ -5,8 +5,8 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
-import type { TreeLimitStore, TreeLimits } from '../../member/voter-limits.ts'
-import { LOCAL_FILES } from '../../storage/side-files.ts'
+import type { TreeLimitStore, TreeLimits } from '../../member/clients/voter-limits.ts'
+import { LOCAL_FILES } from '../../storage/metadata/side-files.ts'
 import { readText } from './text-file.ts'
 
 export class TreeLimitsFile implements TreeLimitStore {

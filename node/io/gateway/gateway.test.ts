@@ -12,8 +12,8 @@ import { fuzzSocket } from '../../../test/fuzz/socket.ts'
 import { type Server, startServer } from '../../../test/interop/harness/server.ts'
 import { AUTHORITY, pemStores } from '../../../test/interop/harness/tls-files.ts'
 import { poll, within } from '../../../test/interop/harness/wait.ts'
-import { LOCALHOST } from '../../../tools/certificates.ts'
-import { SEED } from '../../../tools/seed.ts'
+import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 
 const SETTINGS = {
   'admin.enableServer': true,

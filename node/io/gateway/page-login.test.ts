@@ -10,8 +10,8 @@ import { after, before, test } from 'node:test'
 import { type Server, startServer } from '../../../test/interop/harness/server.ts'
 import { AUTHORITY, pemStores } from '../../../test/interop/harness/tls-files.ts'
 import { poll } from '../../../test/interop/harness/wait.ts'
-import { LOCALHOST } from '../../../tools/certificates.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'zkcluster-login-'))
 const setPassword = (password: string): void => writeFileSync(join(folder, 'password'), password)

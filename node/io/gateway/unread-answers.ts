@@ -5,7 +5,7 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { RemoteEndpoint } from '../../pipeline/connection.ts'
+import type { RemoteEndpoint } from '../../pipeline/connections/connection.ts'
 import type { MemoryHolder } from '../../pipeline/memory/held-memory.ts'
 import type { Pipeline } from '../../pipeline/pipeline.ts'
 

@@ -12,7 +12,12 @@ import {
   type OperationName,
   type ResultOf,
 } from '../../../lib/wire/records/operations.ts'
-import type { Connection, Listener, RemoteEndpoint, Transport } from '../../pipeline/connection.ts'
+import type {
+  Connection,
+  Listener,
+  RemoteEndpoint,
+  Transport,
+} from '../../pipeline/connections/connection.ts'
 import type { Server } from '../../server.ts'
 
 /** The session closes after this time without a request. */

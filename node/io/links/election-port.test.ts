@@ -12,8 +12,8 @@ import {
   InitialVersion,
   readInitialMessage,
 } from '../../../lib/wire/records/quorum.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
-import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/test-helpers/loopback.ts'
 import { Secret } from '../../config/secret.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { ElectionPort } from './election-port.ts'

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { PacketType } from '../../../lib/wire/records/quorum.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { quorumPacket } from '../../zab/core.ts'

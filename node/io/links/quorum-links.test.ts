@@ -11,8 +11,8 @@ import {
   ProtocolFeature,
   type QuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
-import { WITH_SEVERAL_ADDRESSES } from '../../../tools/loopback.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { WITH_SEVERAL_ADDRESSES } from '../../../tools/test-helpers/loopback.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { QuorumLinks } from './quorum-links.ts'

@@ -14,7 +14,7 @@ import { PacketType, type QuorumPacket, readLearnerInfo } from '../../../lib/wir
 import { dial } from '../../links/dialer.ts'
 import { hasSpareAddress, type ProbeOptions, watchAddress } from '../../links/reachability.ts'
 import type { LinkPort, LinkTraffic, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
-import type { TreeWriter } from '../../storage/tree-stream.ts'
+import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
 import type { QuorumPortCall } from '../../zab/effects.ts'
 import type { LinkId, TxnEntry } from '../../zab/inputs.ts'

@@ -10,7 +10,7 @@ import {
   PacketType,
   type QuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
-import type { TreeWriter } from '../../storage/tree-stream.ts'
+import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import { LinkSpeed } from './link-speed.ts'
 import { QuorumOutput } from './quorum-output.ts'
 import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'

@@ -16,7 +16,7 @@ import {
 } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { BACKLOG_FULL } from '../../member/ports.ts'
-import type { TreeWriter } from '../../storage/tree-stream.ts'
+import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import type { TxnEntry } from '../../zab/inputs.ts'
 import { LinkSpeed } from './link-speed.ts'
 import { SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'

@@ -7,7 +7,7 @@ import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { pathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { PacketType, writeQuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
-import { TreeWriter } from '../../storage/tree-stream.ts'
+import { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import { Database } from '../../tree/database.ts'
 import { QuorumReceiver, type ReceivedQuorumData, SNAPSHOT_SIGNATURE } from './quorum-receiver.ts'
 

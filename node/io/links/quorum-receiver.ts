@@ -9,7 +9,7 @@ import type { Zxid } from '../../../lib/wire/ids.ts'
 import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 import { PacketType, packetName, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
-import { databaseTarget, TreeParser } from '../../storage/tree-stream.ts'
+import { databaseTarget, TreeParser } from '../../storage/snapshots/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
 
 /** Marks the end of the tree after a SNAP. */

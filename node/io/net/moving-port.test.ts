@@ -3,7 +3,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net'
 import { after, test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
 import { type HostPort, type Membership, parseMembership } from '../../../lib/wire/config-string.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { type AddressListener, followOwnServerLine, MovingPort } from './moving-port.ts'
 
 const errors: string[] = []

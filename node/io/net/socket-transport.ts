@@ -1,7 +1,7 @@
 /** Sends data to a client over a socket or another stream. */
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Transport } from '../../pipeline/connection.ts'
+import type { Transport } from '../../pipeline/connections/connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../../pipeline/memory/policy.ts'
 
 /** How long a client may take to read its last replies after the end of its session. */

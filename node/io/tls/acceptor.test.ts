@@ -11,8 +11,8 @@ import {
   setDefaultCACertificates,
 } from 'node:tls'
 import type { Log } from '../../../lib/base/ports.ts'
-import { Authority, type Certificate, LOCALHOST } from '../../../tools/certificates.ts'
-import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/tls-stores.ts'
+import { Authority, type Certificate, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
+import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/test-helpers/tls-stores.ts'
 import type { TlsConfig } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
 import { createHttpServer, listenTls } from '../http/http-listen.ts'

@@ -1,7 +1,11 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
-import { Authority, type Certificate, type Subject } from '../../../tools/certificates.ts'
+import {
+  Authority,
+  type Certificate,
+  type Subject,
+} from '../../../tools/test-helpers/certificates.ts'
 import { judgeCertificate, type TlsSide } from './certificate-path.ts'
 import { JAVA_STRENGTH, OPENSSL_STRENGTH, type RequiredStrength } from './weakness.ts'
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
-import { Authority } from '../../../tools/certificates.ts'
+import { Authority } from '../../../tools/test-helpers/certificates.ts'
 import { withStandInCas } from './same-named-cas.ts'
 
 test('authorities with the same name and different keys are replaced by stand-ins', () => {

@@ -2,8 +2,8 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
-import type { Certificate } from '../../../tools/certificates.ts'
-import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/tls-stores.ts'
+import type { Certificate } from '../../../tools/test-helpers/certificates.ts'
+import { AUTHORITY, storeFile, TLS_CONFIG } from '../../../tools/test-helpers/tls-stores.ts'
 import { systemTimers } from '../clock.ts'
 import { TlsCredentials } from './credentials.ts'
 

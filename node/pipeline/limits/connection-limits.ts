@@ -3,7 +3,7 @@ import type { Metrics } from '../../../lib/base/metrics.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import type { Config } from '../../config/config.ts'
-import type { Connection, Listener } from '../connection.ts'
+import type { Connection, Listener } from '../connections/connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 
 /**

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { SHARED_WATCHERS_MIN } from '../../tree/watch-table.ts'
-import { PauseReason } from '../pause.ts'
+import { PauseReason } from '../connections/pause-reason.ts'
 import type { TestClient } from '../testing/client.ts'
 import { NO_LOG, TestMember } from '../testing/member.ts'
 import { watchersOf } from '../testing/watchers.ts'

@@ -9,11 +9,11 @@
 import { formatBytes } from '../../../lib/base/amounts.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import type { EventFeed, FeedCursor } from '../../tree/event-feed.ts'
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connections/connection.ts'
+import { PauseReason } from '../connections/pause-reason.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
-import { PauseReason } from '../pause.ts'
 import type { PipelinePorts } from '../ports.ts'
-import type { TurnTime } from '../turn.ts'
+import type { TurnTime } from '../scheduling/turn.ts'
 import { UNREAD_REPLIES_MAX_BYTES } from './unread-replies.ts'
 
 /** A watcher is far behind if this much is waiting for it, or an eighth of the limit. */

@@ -1,4 +1,4 @@
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connections/connection.ts'
 
 /**
  * The size of the allowed burst, expressed as a time. A connection may send this many milliseconds'

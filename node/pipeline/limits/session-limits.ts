@@ -10,10 +10,10 @@ import { NOT_FOUND } from '../../tree/data-tree.ts'
 import type { AnyPath } from '../../tree/encoded-path.ts'
 import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
-import type { Connection, WantedWatch } from '../connection.ts'
+import type { Connection, WantedWatch } from '../connections/connection.ts'
+import { PauseReason } from '../connections/pause-reason.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
-import { PauseReason } from '../pause.ts'
-import type { WriteChecks } from '../write-checks.ts'
+import type { WriteChecks } from '../writes/write-checks.ts'
 import { BURST_MS, RateLimiter } from './rate-limiter.ts'
 
 interface Ports {

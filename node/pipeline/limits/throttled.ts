@@ -2,7 +2,7 @@
  * The requests that must wait because too much is already in flight (see
  * `PipelineLimits.mustWait`). A connection has at most one such request.
  */
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connections/connection.ts'
 import { HEAVY_WRITE_BYTES, LONG_WRITE_BYTES, UNWEIGHED_BYTES } from './lanes.ts'
 
 export type ThrottledRequest = {

@@ -1,5 +1,5 @@
 /** The limits for clients that do not read their replies and notifications. */
-import type { Connection } from '../connection.ts'
+import type { Connection } from '../connections/connection.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
 
 /**

@@ -4,8 +4,8 @@
  * backlog would overflow, and every attempt to synchronise the voter would fail.
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
-import type { Connection } from '../connection.ts'
-import { PauseReason } from '../pause.ts'
+import type { Connection } from '../connections/connection.ts'
+import { PauseReason } from '../connections/pause-reason.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
 /**

@@ -12,8 +12,8 @@ import type { SessionId } from '../../../lib/wire/ids.ts'
 import { parentLength } from '../../../lib/wire/path-bytes.ts'
 import { isWithin, parentOf, QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import { OwnerKind } from '../../tree/owner.ts'
-import type { PendingChanges } from '../pending-changes.ts'
-import type { PendingNode } from '../pending-nodes.ts'
+import type { PendingChanges } from '../writes/pending-changes.ts'
+import type { PendingNode } from '../writes/pending-nodes.ts'
 
 const SESSION_PART: number = 1 / 64
 const EPHEMERAL_VALUE_MAX_BYTES: number = 16 << 10

@@ -12,10 +12,10 @@ import { type MultiOp, readMultiResults, writeMulti } from '../../../lib/wire/re
 import { DataTree } from '../../tree/data-tree.ts'
 import { largestSubtree } from '../../tree/largest-subtree.ts'
 import { TREE_OPTIONS } from '../../tree/testing/model.ts'
-import { PendingChanges } from '../pending-changes.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestEnsemble } from '../testing/ensemble.ts'
 import { TestMember } from '../testing/member.ts'
+import { PendingChanges } from '../writes/pending-changes.ts'
 import { MemoryReserve, PATH_MAX_BYTES, TINY_VALUE_MAX_BYTES } from './reserve.ts'
 
 /** Leaves 7.5 MiB for the tree, and 512 KiB as the reserve. */

@@ -6,7 +6,7 @@
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
-import type { PendingChanges } from '../pending-changes.ts'
+import type { PendingChanges } from '../writes/pending-changes.ts'
 import { MemoryReserve } from './reserve.ts'
 import type { TreeLimit } from './tree-limit.ts'
 

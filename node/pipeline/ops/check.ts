@@ -8,7 +8,7 @@ import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import type { CheckTxn } from '../../../lib/wire/records/txn.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import { type DeleteRequest, deleteZnode } from './delete.ts'
 import type { PartOperation } from './operation.ts'
 

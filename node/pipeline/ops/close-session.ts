@@ -6,7 +6,7 @@ import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { int64FromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { CloseSessionTxn, DeleteTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation, WritePreparation } from './operation.ts'
 
 export const closeSession: WriteOperation<void, CloseSessionTxn> = {

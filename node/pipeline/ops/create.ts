@@ -18,7 +18,7 @@ import {
 import { INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
 import { OwnerKind, ownerWords, TTL_MS_MAX } from '../../tree/owner.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
 export interface CreateRequest {

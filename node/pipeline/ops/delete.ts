@@ -10,7 +10,7 @@ import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH, SYSTEM_PATH } from '../../../lib/wire/paths.ts'
 import type { DeleteTxn } from '../../../lib/wire/records/txn.ts'
 import { OwnerKind } from '../../tree/owner.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation, WritePreparation } from './operation.ts'
 
 export interface DeleteRequest {

@@ -7,8 +7,8 @@ import type { SingleTxn, TxnBody } from '../../../lib/wire/records/txn.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
-import type { Connection } from '../connection.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Connection } from '../connections/connection.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 
 /**
  * Executes a read immediately. It writes the body of the reply to `out`, or returns the error code

@@ -23,8 +23,8 @@ import {
 import { SharedStream } from '../../tree/shared-bytes.ts'
 import { ValueStream } from '../../tree/value-stream.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
-import type { Connection } from '../connection.ts'
-import { OUTPUT_PIECE_BYTES, STREAM_OVERHEAD_BYTES } from '../output.ts'
+import type { Connection } from '../connections/connection.ts'
+import { OUTPUT_PIECE_BYTES, STREAM_OVERHEAD_BYTES } from '../connections/output.ts'
 import type { ReadHandler } from './operation.ts'
 
 /**

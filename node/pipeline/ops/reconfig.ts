@@ -22,8 +22,8 @@ import { type SetDataRecord, setDataRecord } from '../../../lib/wire/records/set
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import type { Config } from '../../config/config.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
-import { isQuorumOfAll, quorumRule } from '../../zab/quorum.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import { isQuorumOfAll, quorumRule } from '../../zab/membership/quorum.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
 interface ReconfigRequest {

@@ -11,7 +11,7 @@ import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
 import type { SetAclTxn } from '../../../lib/wire/records/txn.ts'
 import { aclText, fixUpAcl, INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
 interface SetAclRequest {

@@ -8,7 +8,7 @@ import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import { readSetDataRecord, SetDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
-import type { Requester, WriteChecks } from '../write-checks.ts'
+import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 
 /**

@@ -14,7 +14,7 @@ import type { Database } from '../../tree/database.ts'
 import { EncodedPath } from '../../tree/encoded-path.ts'
 import { WatchMode } from '../../tree/watch-table.ts'
 import { writeNotification } from '../../tree/watches.ts'
-import type { Connection, WantedWatch } from '../connection.ts'
+import type { Connection, WantedWatch } from '../connections/connection.ts'
 import type { ReadHandler } from './operation.ts'
 
 const requested = new EncodedPath()

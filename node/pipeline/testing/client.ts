@@ -13,7 +13,7 @@ import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { sessionPassword } from '../../sessions/ids.ts'
-import { Connection, type Listener, type Transport } from '../connection.ts'
+import { Connection, type Listener, type Transport } from '../connections/connection.ts'
 import type { TestMember } from './member.ts'
 
 const LISTENER: Listener = { secure: false }

@@ -1,5 +1,5 @@
 import type { EventLoop } from '../../../lib/base/ports.ts'
-import { TIME_SLICE_MS } from '../fair-queue.ts'
+import { TIME_SLICE_MS } from '../scheduling/fair-queue.ts'
 import { TestMember, type TestMemberSettings } from './member.ts'
 
 /** An event loop that the test advances by hand, one iteration ("round") at a time. */

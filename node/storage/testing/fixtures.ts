@@ -12,7 +12,7 @@ import { Database } from '../../tree/database.ts'
 import type { ByteSink, ByteSource, Compression } from '../disk.ts'
 import { dataDirs } from '../file-names.ts'
 import type { MemoryDisk } from '../memory-disk.ts'
-import type { RecoveryOptions } from '../recovery.ts'
+import type { RecoveryOptions } from '../recovery/recovery.ts'
 
 export const SESSION: SessionId = sessionId(0x1000010238a0000n)
 

@@ -6,9 +6,9 @@ import { counterOf, epochOf, makeZxid, type Zxid, zxid } from '../../../lib/wire
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { createRecord } from '../../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
-import { LogWriter } from '../log-writer.ts'
+import { LogWriter } from '../log/log-writer.ts'
 import { MemoryDisk } from '../memory-disk.ts'
-import { startSnapshot } from '../snapshot.ts'
+import { startSnapshot } from '../snapshots/snapshot.ts'
 import { frozenClock, newDatabase, noCompression, promptTimers, settle, txnOf } from './fixtures.ts'
 
 export const DIR = '/data/version-2'

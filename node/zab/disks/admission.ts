@@ -15,10 +15,10 @@ import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../../lib/wire/
 import { matchesAncestry } from '../../../lib/wire/records/txn-identity.ts'
 import type { PeerCore } from '../core.ts'
 import type { DiskStep } from '../effects.ts'
-import { EPOCH_MAX, isAhead } from '../epochs.ts'
+import type { ElectionResult } from '../election/vote.ts'
 import type { PeerInput } from '../inputs.ts'
-import type { SyncKind } from '../sync-buffer.ts'
-import type { ElectionResult } from '../vote.ts'
+import { EPOCH_MAX, isAhead } from '../synchronisation/epochs.ts'
+import type { SyncKind } from '../synchronisation/sync-buffer.ts'
 import {
   type AncestryFinding,
   findLogEntry,

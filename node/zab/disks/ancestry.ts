@@ -8,7 +8,7 @@
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
-import type { LogHistory } from '../history.ts'
+import type { LogHistory } from '../history/history.ts'
 import { areDifferentIds, isConfirmedId } from './ensemble-id.ts'
 import { historyContains } from './terms.ts'
 import { acknowledgedZxidOf, lacksAcknowledgedWrites } from './verdict.ts'

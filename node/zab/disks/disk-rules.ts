@@ -5,7 +5,7 @@
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
-import type { ElectionResult, Vote } from '../vote.ts'
+import type { ElectionResult, Vote } from '../election/vote.ts'
 import { isForeignEnsemble } from './ensemble-id.ts'
 import { type DiskVerdict, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 

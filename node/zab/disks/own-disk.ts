@@ -6,7 +6,7 @@
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { DiskReport, Lineage, RecoveryDecision } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
-import type { LogHistory } from '../history.ts'
+import type { LogHistory } from '../history/history.ts'
 import type { DurableState, TreeFacts } from '../inputs.ts'
 import { confirmedEnsembleId, NO_ENSEMBLE_ID } from './ensemble-id.ts'
 import { truncateTerms } from './terms.ts'

@@ -15,7 +15,7 @@ import {
   zxid,
 } from '../../../lib/wire/ids.ts'
 import type { RecoveryOrder } from '../inputs.ts'
-import type { MembershipTracker } from '../members.ts'
+import type { MembershipTracker } from '../membership/membership-tracker.ts'
 import { giveUpText, memberListText } from './disk-text.ts'
 import { NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'
 import type { DiskReports } from './verdict.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseDiskReport, printDiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
-import { LogHistory } from '../history.ts'
+import { LogHistory } from '../history/history.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
 import {
   diskReportForPeer,

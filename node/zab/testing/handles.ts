@@ -4,7 +4,7 @@
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { LinkId } from '../inputs.ts'
-import { LearnerHandle } from '../learner-handle.ts'
+import { LearnerHandle } from '../leading/learner-handle.ts'
 
 const LIMIT_TICKS = 10
 

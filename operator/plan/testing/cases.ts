@@ -25,12 +25,12 @@ import type {
   ObservedStatefulSet,
 } from '../../ports/observed.ts'
 import { type ObservedArchiver } from '../../ports/observed.ts'
+import { type PlanRule, voterPods } from '../context.ts'
 import { desiredInput } from '../facts.ts'
 import { checkChangeGate } from '../gate.ts'
-import { allObjects } from '../name-taken.ts'
+import { allObjects } from '../lifecycle/name-taken.ts'
 import { type Plan, planNextStep } from '../plan.ts'
 import type { Step } from '../steps.ts'
-import { type PlanRule, voterPods } from '../world.ts'
 import { observedWhenSettled } from './observed.ts'
 
 export type Edit = (observed: ObservedState) => ObservedState

@@ -5,8 +5,8 @@ import { buildDesiredState } from '../../desired/desired.ts'
 import { testInput } from '../../desired/testing/input.ts'
 import { observeCluster } from '../../observe/observe.ts'
 import type { ObservedState } from '../../ports/observed.ts'
+import type { PlanContext } from '../context.ts'
 import { checkChangeGate } from '../gate.ts'
-import type { PlanContext } from '../world.ts'
 
 /**
  * Returns what the operator observes of a healthy cluster. A test of a single rule starts from this

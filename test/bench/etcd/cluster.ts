@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { startLogged } from '../../interop/harness/logged-process.ts'
 import type { BenchEnsemble } from '../ensemble.ts'
 import { endOnExit } from '../servers.ts'

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Builds localhost/apache-zookeeper:3.9 and :3.8 once, into the cache folder: the jars from Maven, a small Java runtime,
-# and this machine's shell. test/e2e/apache.ts runs them.
+# and this machine's shell. test/e2e/harness/apache.ts runs them.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 PEERS="$E2E_DIR/../../interop/peers/apache.ts"
 BUILT="${E2E_BIN%/bin}/apache-$(cat "${BASH_SOURCE[0]}" "$PEERS" | sha256sum | cut -c1-12)"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prepares test/e2e/release.test.ts, which cannot reach package registries from the cluster's network: Debian's
+# Prepares test/e2e/lifecycle/release.test.ts, which cannot reach package registries from the cluster's network: Debian's
 # docker-registry in E2E_BIN, and the base images localhost/node-tiny:amd64 and :arm64.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 if [ ! -x "$E2E_BIN/docker-registry" ]; then

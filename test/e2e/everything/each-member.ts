@@ -4,7 +4,7 @@ import { ZkError } from '../../../client/errors.ts'
 import { type ConnectOptions, connect } from '../../../client/io/connect.ts'
 import type { ZkClient } from '../../../client/io/index.ts'
 import { until } from '../../interop/harness/wait.ts'
-import { kubectl, pods } from '../kube.ts'
+import { kubectl, pods } from '../harness/kube.ts'
 
 export const MEMBERS = 'zkcluster.dev/cluster=zk,zkcluster.dev/role in (voter,observer)'
 export const SERVICE = 'zk.default.svc.cluster.local'

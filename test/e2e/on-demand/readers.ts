@@ -4,7 +4,7 @@
  */
 import { createInterface } from 'node:readline'
 import { pause } from '../../interop/harness/wait.ts'
-import { type ClientEvents, work } from '../application.ts'
+import { type ClientEvents, work } from '../harness/application.ts'
 
 /** One line of output each second. All figures are totals. */
 export interface ReadersReport {

@@ -4,7 +4,7 @@ import { Agent } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ContainerClient, StorageSharedKeyCredential } from '@azure/storage-blob'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { azuriteEntry } from '../peers/azurite.ts'
 import { type Emulator, runEmulator } from './emulator.ts'
 

@@ -4,7 +4,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { googleKey } from '../../../archive/io/testing/google-key.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { fakeGcsProgram } from '../peers/fake-gcs.ts'
 import { type Emulator, runEmulator } from './emulator.ts'
 

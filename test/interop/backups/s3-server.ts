@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { startLogged } from '../harness/logged-process.ts'
 import { until } from '../harness/wait.ts'
 import { s3Programs } from '../peers/s3.ts'

@@ -1,7 +1,7 @@
 /** AdminServer and Prometheus. Item 230 needs an ensemble. */
 import assert from 'node:assert/strict'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { fails, ok } from '../harness/client.ts'
 import { type HttpAnswer, http } from '../harness/http.ts'
 import { suite } from '../harness/suite.ts'

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { CreateMode, Perms } from '../../../lib/wire/opcodes.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { acl, type Client, eventText, fails, ok, op } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { http } from '../harness/http.ts'

@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { objectAt, textAt } from '../../../operator/api/read.ts'
-import { installFiles } from '../../../tools/gen-install.ts'
+import { installFiles } from '../../../tools/generators/gen-install.ts'
 import { capture } from '../peers/command.ts'
 import { installHelm } from '../peers/helm.ts'
 import { only, type Rendered, render } from './render.ts'
@@ -190,7 +190,7 @@ test('watchSecrets both allows the watch and turns it on', async () => {
   ok(JSON.stringify(only(objects, 'Deployment')).includes('ZKCLUSTER_WATCHES_SECRETS'))
 })
 
-test('install.yaml and rbac.yaml match the chart; run node tools/gen-install.ts', async () => {
+test('install.yaml and rbac.yaml match the chart; run node tools/generators/gen-install.ts', async () => {
   for (const [path, text] of installFiles(await installHelm())) {
     deepEqual(text.split('\n'), readFileSync(path, 'utf8').split('\n'), path)
   }

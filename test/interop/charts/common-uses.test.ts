@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { test } from 'node:test'
 import { stringify } from 'yaml'
-import { CHARTS } from '../../../tools/gen-charts.ts'
+import { CHARTS } from '../../../tools/generators/gen-charts.ts'
 import { only, render } from './render.ts'
 
 test('both charts work as subcharts, with global values', async t => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parse } from 'yaml'
-import { commandBlocks } from '../../../tools/manual.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { only, render } from './render.ts'
 
 const PAGE = 'kubernetes/production.md'

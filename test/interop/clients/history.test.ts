@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
 import { HistoryClients } from './history-clients.ts'

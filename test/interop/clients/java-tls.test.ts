@@ -1,7 +1,7 @@
 /** Apache's Java client over TLS. It uses Netty sockets, which plaintext clients do not use. */
 import assert from 'node:assert/strict'
-import { Authority, LOCALHOST } from '../../../tools/certificates.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { suite } from '../harness/suite.ts'
 import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
 import { apachePeer } from '../peers/apache.ts'

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { connect, type TlsOptions, type ZkClient } from '../../../client/io/index.ts'
 import { fails } from '../../../client/io/testing/scene-helpers.ts'
-import { LOCALHOST } from '../../../tools/certificates.ts'
+import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { jaasFile } from '../harness/jaas.ts'
 import type { ServerOptions } from '../harness/server.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict'
 import { before, describe, test } from 'node:test'
 import { OPERATIONS } from '../../../lib/wire/records/operations.ts'
-import { seeds } from '../../../tools/seed.ts'
+import { seeds } from '../../../tools/test-helpers/seed.ts'
 import { type ServerKind, startServer } from '../harness/server.ts'
 import { firstDifference } from './allowed.ts'
 import { quotaScript, randomScript } from './random.ts'

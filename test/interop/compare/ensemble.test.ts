@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { seeds } from '../../../tools/seed.ts'
+import { seeds } from '../../../tools/test-helpers/seed.ts'
 import { Ensemble, type Settings } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { firstDifference } from './allowed.ts'

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { build } from 'vite'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { type Disks, Ensemble, type Member } from '../ensemble/ensemble.ts'
 import { jaasFile } from '../harness/jaas.ts'
 import { openBrowser } from '../peers/chromium.ts'

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { Client, ok } from '../harness/client.ts'
 import { ClosedError, type ConnectKnobs } from '../harness/raw-client.ts'
 import { pause } from '../harness/wait.ts'

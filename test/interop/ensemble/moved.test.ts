@@ -1,7 +1,7 @@
 /** A member has a new address that some others do not know yet. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { ok } from '../harness/client.ts'
 import { Ensemble, type Member, OURS } from './ensemble.ts'
 import { writeSome } from './faults.ts'

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { ok } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import type { ServerKind } from '../harness/server.ts'

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { LOCALHOST } from '../../../tools/certificates.ts'
+import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { jaasFile } from '../harness/jaas.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { poll } from '../harness/wait.ts'

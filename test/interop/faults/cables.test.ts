@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { type Ensemble, OURS } from '../ensemble/ensemble.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { pause, until } from '../harness/wait.ts'

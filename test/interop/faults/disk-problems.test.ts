@@ -1,7 +1,7 @@
 /** What members do and report when disks hang or a majority of them is full. Needs root. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import {
   type Ensemble,
   type Member,

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { OURS } from '../ensemble/ensemble.ts'
 import { FullDisks, SLOW_WRITE_MS, SlowDisks, SmallDisks } from './disks.ts'
 import { runFaults } from './run.ts'

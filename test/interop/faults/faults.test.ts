@@ -1,7 +1,7 @@
 /** A short run of `npm run faults`. `ZKCLUSTER_SEED=n` repeats the choices of a run. */
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { APACHE, type MemberPlan, OUR_OBSERVER, OURS } from '../ensemble/ensemble.ts'
 import { runFaults } from './run.ts'
 

@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { loopback, type MemberPorts, type Place, type Route } from '../ensemble/ensemble.ts'
 
 /** One connection through a relay: from the member that opened it, to the one that accepted. */

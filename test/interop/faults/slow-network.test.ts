@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { test } from 'node:test'
-import { LOCALHOST } from '../../../tools/certificates.ts'
+import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { APACHE, Ensemble, type MemberPlan, OURS } from '../ensemble/ensemble.ts'
 import { skipBecause } from '../harness/capabilities.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'

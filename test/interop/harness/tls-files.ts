@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Authority, type Certificate } from '../../../tools/certificates.ts'
+import { Authority, type Certificate } from '../../../tools/test-helpers/certificates.ts'
 
 /** One folder, which is removed when the process ends. */
 const folder = mkdtempSync(join(tmpdir(), 'zkcluster-tls-'))

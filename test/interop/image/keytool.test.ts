@@ -9,7 +9,7 @@ import { after, test } from 'node:test'
 import type { StoreConfig } from '../../../node/config/config.ts'
 import { Secret } from '../../../node/config/secret.ts'
 import { readKeyStore, readTrustStore } from '../../../node/io/tls/stores.ts'
-import { Authority } from '../../../tools/certificates.ts'
+import { Authority } from '../../../tools/test-helpers/certificates.ts'
 
 const SCRIPT = join(import.meta.dirname, '../../../tools/stand-ins/bitnami-keytool.sh')
 const PASSWORD = 'two words'

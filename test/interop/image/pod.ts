@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { startLogged } from '../harness/logged-process.ts'
 import { until } from '../harness/wait.ts'

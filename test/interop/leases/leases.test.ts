@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { needProgram } from '../peers/command.ts'
 import { cut, timedFault } from './member-scenes.ts'

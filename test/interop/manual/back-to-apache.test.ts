@@ -3,8 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { connect, digestAcl, type ZkClient } from '../../../client/io/index.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
-import { commandBlocks } from '../../../tools/manual.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { apachePeer } from '../peers/apache.ts'
 import { type Replacements, Shell } from './shell.ts'
 
@@ -74,7 +74,7 @@ void test('the commands of the manual lead back to Apache', async t => {
   await zk.create('/orders', 'kept', { acl: [digestAcl('ann', 'secret')] })
   await zk.create('/lock', 'held', { mode: 'ephemeral' })
   const [orders, lock] = [await contentOf(zk, '/orders'), await contentOf(zk, '/lock')]
-  // The commands before curl reach the pod, and test/e2e/manual.test.ts runs them.
+  // The commands before curl reach the pod, and test/e2e/lifecycle/manual.test.ts runs them.
   const [download = ''] = commandBlocks('kubernetes/backup-restore.md', 'A snapshot file')
   await shell.run(`zk -server ${at(1, 2181)} sync /; ${download.slice(download.indexOf('curl'))}`, {
     $digest: 'super:password',

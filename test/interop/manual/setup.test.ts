@@ -1,8 +1,8 @@
 /** A reader sets up the ensemble of the guides for servers, secures it, and changes its members. */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { freePorts } from '../../../tools/free-ports.ts'
-import { commandBlocks } from '../../../tools/manual.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { until } from '../harness/wait.ts'
 import { type Replacements, Shell } from './shell.ts'

@@ -1,9 +1,9 @@
 /** Running members export every metric that the alerts and the dashboard use. */
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { freePorts } from '../../../tools/free-ports.ts'
 import { usedMetrics } from '../../../tools/monitoring/expressions.ts'
-import { TLS_CONFIG } from '../../../tools/tls-stores.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { TLS_CONFIG } from '../../../tools/test-helpers/tls-stores.ts'
 import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { http } from '../harness/http.ts'
 import { poll } from '../harness/wait.ts'

@@ -20,10 +20,10 @@ import {
   PORTS_EACH,
 } from '../../../operator/io/testing/members.ts'
 import { observeCluster } from '../../../operator/observe/observe.ts'
-import { manageCertificates } from '../../../operator/plan/certificates.ts'
 import { checkChangeGate } from '../../../operator/plan/gate.ts'
+import { manageCertificates } from '../../../operator/plan/security/certificates.ts'
 import { secretText } from '../../../operator/ports/kube-api.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { until } from '../harness/wait.ts'
 
 const WAIT_MS = 60_000

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import type { View } from '../wrong-disks/ensemble-setup.ts'
 import { casesOf } from './cases.ts'
 import { worseThan } from './compare.ts'

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestRandom } from '../../../lib/base/testing/random.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import type { Member, Settings } from '../ensemble/ensemble.ts'
 import { KNOWS_SUPER } from '../ensemble/super-user.ts'
 import type { ServerKind } from '../harness/server.ts'

@@ -1,7 +1,7 @@
 /** `zk rebalance`, `zk doctor` and the operator's request, with Java clients behind one address. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { commandBlocks } from '../../../tools/manual.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { Proxy } from '../clients/proxy.ts'
 import { OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { Shell } from '../manual/shell.ts'

@@ -6,8 +6,8 @@ import { cpSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
-import { freePorts } from '../../../tools/free-ports.ts'
-import { commandBlocks } from '../../../tools/manual.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import {
   APACHE,
   type Ensemble,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { RECORD_FILES } from '../../../node/storage/side-files.ts'
+import { RECORD_FILES } from '../../../node/storage/metadata/side-files.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { files } from '../storage/disk.ts'
 

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SEED } from '../../../tools/seed.ts'
+import { SEED } from '../../../tools/test-helpers/seed.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { playScene } from './play.ts'
 import { SCENES } from './scenes.ts'

@@ -2,7 +2,7 @@
  * A connection from a client to a member's client port. Bytes keep their order and take time. The
  * connection can break in the middle of a frame, or fall silent without either end noticing.
  */
-import type { Connection, Transport } from '../../../node/pipeline/connection.ts'
+import type { Connection, Transport } from '../../../node/pipeline/connections/connection.ts'
 import type { Server } from '../../../node/server.ts'
 import type { World } from '../event-scheduler.ts'
 import type { Machine } from '../machine/machine.ts'

@@ -1,6 +1,6 @@
 /** Checks the bound that docs/internals/pipeline.md states for the wait in the fair queue. */
-import type { Connection } from '../../../node/pipeline/connection.ts'
-import { TIME_SLICE_MS } from '../../../node/pipeline/fair-queue.ts'
+import type { Connection } from '../../../node/pipeline/connections/connection.ts'
+import { TIME_SLICE_MS } from '../../../node/pipeline/scheduling/fair-queue.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 

@@ -34,7 +34,7 @@ export function sentByApache(sent: QuorumPacket): QuorumPacket | undefined {
 
 /**
  * The packet as Apache understands it. Our leader would replace the history of a learner that reads
- * no ANCESTRY (node/zab/leader-sync.ts). Apache's trusts it.
+ * no ANCESTRY (node/zab/synchronisation/leader-sync.ts). Apache's trusts it.
  */
 export function readByApache(received: QuorumPacket): QuorumPacket {
   const packet = withoutLease(received)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { zxid } from '../../../lib/wire/ids.ts'
-import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from '../../../node/storage/txn-log.ts'
+import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from '../../../node/storage/log/txn-log.ts'
 import { isLogged } from './durable-history.ts'
 import { File } from './volume.ts'
 

@@ -2,7 +2,7 @@
 
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { zxidOfName } from '../../../node/storage/file-names.ts'
-import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from '../../../node/storage/txn-log.ts'
+import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from '../../../node/storage/log/txn-log.ts'
 import { type File, parentOf, type Volume } from './volume.ts'
 
 /** Offsets in a record: of its length, and of the zxid in the entry's header. */

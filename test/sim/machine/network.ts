@@ -19,7 +19,11 @@ import type { QuorumConfig } from '../../../node/config/config.ts'
 import { type DialerOptions, dial } from '../../../node/links/dialer.ts'
 import { ElectionLinks } from '../../../node/links/election-links.ts'
 import type { LinkPort, LinkTraffic, Network, NetworkEvents } from '../../../node/member/ports.ts'
-import { databaseTarget, TreeParser, type TreeWriter } from '../../../node/storage/tree-stream.ts'
+import {
+  databaseTarget,
+  TreeParser,
+  type TreeWriter,
+} from '../../../node/storage/snapshots/tree-stream.ts'
 import type { Database } from '../../../node/tree/database.ts'
 import type { QuorumPortCall } from '../../../node/zab/effects.ts'
 import type { LinkId, TxnEntry } from '../../../node/zab/inputs.ts'

@@ -11,14 +11,14 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'an expiry is reported while the session is still being closed',
-    file: 'node/pipeline/attach.ts',
+    file: 'node/pipeline/sessions/attach.ts',
     find: '!pipeline.database.sessions.has(id) ||',
     replace: 'true ||',
     scene: 'clients return while many sessions expire',
   },
   {
     name: 'a reply overtakes the events that wait in a feed',
-    file: 'node/pipeline/output.ts',
+    file: 'node/pipeline/connections/output.ts',
     find: `if (this.#isBehind) this.takeEvents()
     if (this.#isPostponed)`,
     replace: 'if (this.#isPostponed)',
@@ -26,7 +26,7 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'a long run of commits is applied in one piece',
-    file: 'node/pipeline/commit-backlog.ts',
+    file: 'node/pipeline/writes/commit-backlog.ts',
     find: 'this.#waiting.length === 0 && this.#hasTime()',
     replace: 'true',
     scene: 'a burst of writes meets many watchers',
@@ -51,13 +51,13 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'the leader does not hear of sessions on other members',
-    file: 'node/member/effect-runner.ts',
+    file: 'node/member/consensus/effect-runner.ts',
     find: '...quorumPacket(PacketType.ping, zxid, touches)',
     replace: '...quorumPacket(PacketType.ping, zxid, null)',
   },
   {
     name: 'followers let sessions expire by their own clocks',
-    file: 'node/pipeline/expiry.ts',
+    file: 'node/pipeline/sessions/expiry.ts',
     find: "role === 'learner' ? [] : global.expire(nowMs, mayExpire)",
     replace: 'global.expire(nowMs + marginMs)',
   },
@@ -69,19 +69,19 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'a learner keeps a session that has ended',
-    file: 'node/pipeline/learner.ts',
+    file: 'node/pipeline/forwarding/learner.ts',
     find: 'if (!answer.isValid) {',
     replace: 'if (answer.session === 0n) {',
   },
   {
     name: 'a new leader lets no session expire',
-    file: 'node/pipeline/expiry.ts',
+    file: 'node/pipeline/sessions/expiry.ts',
     find: '(tracker.get(id) ?? tracker.add(id, timeoutMs, nowMs)).isInherited = true',
     replace: '{}',
   },
   {
     name: 'a session that was moved may still write over its former connection',
-    file: 'node/pipeline/write-checks.ts',
+    file: 'node/pipeline/writes/write-checks.ts',
     find: 'return session.owner === requester.owner ? ErrorCode.ok : ErrorCode.sessionMoved',
     replace: 'return ErrorCode.ok',
     scene: 'in flight when the session moves',
@@ -125,19 +125,19 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'a multi that fails is applied in part',
-    file: 'node/pipeline/prepare.ts',
+    file: 'node/pipeline/writes/prepare.ts',
     find: 'if (firstErrorOf(body) !== undefined) changes.undo()',
     replace: 'if (body.type === OpCode.error) changes.undo()',
   },
   {
     name: 'a read does not wait for the write before it',
-    file: 'node/pipeline/receive.ts',
+    file: 'node/pipeline/requests/receive.ts',
     find: 'if (!isLocalRead || before > 0 ||',
     replace: 'if (!isLocalRead ||',
   },
   {
     name: 'clients that have used less time always overtake',
-    file: 'node/pipeline/fair-queue.ts',
+    file: 'node/pipeline/scheduling/fair-queue.ts',
     find: 'this.#serveUntil(this.#sliceEndMs, arrivalOf)',
     replace: 'this.#serveUntil(this.#sliceEndMs, (_group, index) => index)',
     scene: 'heavy clients saturate a member',

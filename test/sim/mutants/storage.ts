@@ -4,19 +4,19 @@ import type { Mutant } from './mutant.ts'
 export const STORAGE: readonly Mutant[] = [
   {
     name: 'proposals are acknowledged before they are synced',
-    file: 'node/storage/log-writer.ts',
+    file: 'node/storage/log/log-writer.ts',
     find: '{ sync: forceSync }',
     replace: '{ sync: false }',
   },
   {
     name: 'the name of a new log file is not synced',
-    file: 'node/storage/log-writer.ts',
+    file: 'node/storage/log/log-writer.ts',
     find: 'disk.syncDir(dir).then(',
     replace: 'Promise.resolve().then(',
   },
   {
     name: 'a truncation leaves the log',
-    file: 'node/storage/truncate.ts',
+    file: 'node/storage/recovery/truncate.ts',
     find: 'if (cut !== null) await cutLogs(options, cut)',
     replace: '',
     scene: 'deposed leader',
@@ -35,7 +35,7 @@ export const STORAGE: readonly Mutant[] = [
   },
   {
     name: 'a log that has lost its end is not noticed',
-    file: 'node/storage/disk-records.ts',
+    file: 'node/storage/metadata/disk-records.ts',
     find: 'await this.lose(`the log ends with',
     replace: 'void (`the log ends with',
     scene: 'lost disk',

@@ -13,7 +13,7 @@ import {
   readAckEpoch,
 } from '../../../lib/wire/records/quorum.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
-import { EPOCH_FILES } from '../../../node/storage/epoch-files.ts'
+import { EPOCH_FILES } from '../../../node/storage/metadata/epoch-files.ts'
 import { isDurable } from '../machine/durable-history.ts'
 import { type LogFacts, type Machine, VERSION_DIR } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'

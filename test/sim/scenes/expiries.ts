@@ -1,6 +1,6 @@
 /** Sessions expire. The leader's log says whose and why, and returning clients are told in time. */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { CLOSING_SESSIONS_MAX } from '../../../node/pipeline/session-closer.ts'
+import { CLOSING_SESSIONS_MAX } from '../../../node/pipeline/sessions/session-closer.ts'
 import type { Client } from '../clients/client.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'

@@ -4,8 +4,8 @@
  * is left alone or set aside.
  *
  * Most scenes here kill processes instead of cutting the power. A member syncs its record of
- * commits only once an epoch (node/storage/disk-records.ts), and without that record it cannot tell
- * that a disk is old.
+ * commits only once an epoch (node/storage/metadata/disk-records.ts), and without that record it
+ * cannot tell that a disk is old.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'

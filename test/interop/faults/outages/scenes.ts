@@ -1,6 +1,6 @@
 /** Failures that leave a healthy majority, with the ticks and limits that most ensembles have. */
 import assert from 'node:assert/strict'
-import { LOCALHOST } from '../../../../tools/certificates.ts'
+import { LOCALHOST } from '../../../../tools/test-helpers/certificates.ts'
 import { Ensemble, type EnsembleOptions, type Member } from '../../ensemble/ensemble.ts'
 import { ok } from '../../harness/client.ts'
 import { fourLetter } from '../../harness/four-letter.ts'

@@ -14,7 +14,7 @@ import {
 import { DIGEST_VERSION, type TxnBody, writeTxn } from '../../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../../lib/wire/writer.ts'
 import { SNAPSHOT_SIGNATURE } from '../../../../node/io/links/quorum-receiver.ts'
-import { TreeWriter } from '../../../../node/storage/tree-stream.ts'
+import { TreeWriter } from '../../../../node/storage/snapshots/tree-stream.ts'
 import type { Database } from '../../../../node/tree/database.ts'
 import type { World } from '../../event-scheduler.ts'
 import { after, every, type Host, trueMs } from './runtime.ts'

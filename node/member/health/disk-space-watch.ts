@@ -1,0 +1,223 @@
+/**
+ * Refuses writes before the transaction log runs out of disk space, and accepts them again when
+ * there is space. Between two checks of the volume it counts the logged bytes, so that a burst of
+ * writes can't fill the disk unnoticed.
+ */
+import type { Log } from '../../../lib/base/ports.ts'
+import type { Disk } from '../../storage/disk.ts'
+import type { DataDirs } from '../../storage/file-names.ts'
+import {
+  ballastBytes,
+  snapshotReserve,
+  type VolumeSpace,
+  writeReserve,
+} from '../../storage/space.ts'
+
+/**
+ * The member refuses writes when the free space falls below `writeReserve`. It accepts them again
+ * only when the free space reaches this multiple of `writeReserve`. The two different thresholds
+ * keep the member from switching back and forth.
+ */
+const RECOVERED_FACTOR = 1.5
+
+/** The free space that the epoch files and configuration files need on the snapshot volume. */
+const SMALL_FILES_BYTES: number = 64 << 10
+
+export interface DiskSpaceWatchOptions {
+  readonly disk: Disk
+  readonly dirs: DataDirs
+  readonly log: Log
+  /**
+   * The ways to free space, tried in order until there is enough. The list is empty if purging is
+   * off.
+   */
+  readonly reclaimSpace: readonly (() => Promise<void>)[]
+  /** Called when `isShort` has changed. */
+  readonly onChange: () => void
+  /**
+   * Whether other voters can serve while this member can't write its transaction log. If so, this
+   * member needs no ballast file. A ballast file only takes up disk space, and is deleted in an
+   * emergency to free that space.
+   */
+  readonly hasOthers: () => boolean
+}
+
+export class DiskSpaceWatch {
+  readonly #options: DiskSpaceWatchOptions
+  #isShort = false
+  #isChecking = false
+  #reserveBytes = 0
+  #freeBytes: number = Number.POSITIVE_INFINITY
+  #hasWarned = false
+  #hasBallast = false
+  #isStopped = false
+  /** Writes that wait for space. */
+  readonly #waiting: ((hasSpace: boolean) => void)[] = []
+  /** Size of the volume that holds the log. */
+  sizeBytes: number = Number.POSITIVE_INFINITY
+  /**
+   * The space on whichever volume has less of it free: that of `dataDir` or that of the transaction
+   * log.
+   */
+  scarcest: VolumeSpace | undefined = undefined
+
+  constructor(options: DiskSpaceWatchOptions) {
+    this.#options = options
+  }
+
+  get isShort(): boolean {
+    return this.#isShort
+  }
+
+  /** Whether a write is waiting for space. */
+  get isWaiting(): boolean {
+    return this.#waiting.length > 0
+  }
+
+  /** Subtracts the bytes that are written to the transaction log from the estimated free space. */
+  logged(bytes: number): void {
+    this.#freeBytes -= bytes
+    if (this.#freeBytes < this.#reserveBytes && !this.#isShort) this.#judge()
+  }
+
+  /**
+   * Deletes the ballast file, which reserves space, after a write has found the disk full. Returns
+   * true if the file existed, in which case the write is worth retrying.
+   */
+  releaseBallast(): Promise<boolean> {
+    this.#freeBytes = 0
+    this.#judge()
+    return this.#dropBallast()
+  }
+
+  /**
+   * Waits after a write has found no space. Resolves to true once there is space, or to false if
+   * the member stops first.
+   */
+  async waitForSpace(): Promise<boolean> {
+    this.#freeBytes = 0
+    this.#judge()
+    if (this.#isStopped) return false
+    return new Promise(resolve => this.#waiting.push(resolve))
+  }
+
+  /** Releases all waiting writes, because the member is stopping. */
+  stop(): void {
+    this.#isStopped = true
+    this.#resume(false)
+  }
+
+  #resume(hasSpace: boolean): void {
+    for (const resolve of this.#waiting.splice(0)) resolve(hasSpace)
+  }
+
+  /**
+   * Checks the free disk space. It is called periodically, and when a snapshot has failed for lack
+   * of space. It never rejects.
+   */
+  async check(): Promise<void> {
+    if (this.#isChecking) return
+    this.#isChecking = true
+    try {
+      let isTight = await this.#see()
+      for (const reclaim of this.#options.reclaimSpace) {
+        if (!isTight) break
+        await reclaim()
+        isTight = await this.#see()
+      }
+      this.#judge()
+      if (!this.#isShort && !this.#isFull) this.#resume(true)
+      if (this.#isShort) await this.#dropBallast()
+      else if (!isTight) await this.#takeBallast()
+    } catch (error) {
+      this.#resume(false)
+      if (!this.#hasWarned) {
+        this.#options.log.warn('the free disk space cannot be read', { error: String(error) })
+      }
+      this.#hasWarned = true
+    } finally {
+      this.#isChecking = false
+    }
+  }
+
+  /** Measures the free space. Returns whether it is time to free some. */
+  async #see(): Promise<boolean> {
+    const { disk, dirs } = this.#options
+    const space = await disk.space(dirs.logs)
+    this.sizeBytes = space.sizeBytes
+    this.#freeBytes = space.freeBytes
+    this.#reserveBytes = writeReserve(space.sizeBytes)
+    // If snapshots have their own volume, that volume can fill up too.
+    const other = dirs.snapshots === dirs.logs ? space : await disk.space(dirs.snapshots)
+    this.scarcest = other.freeBytes < space.freeBytes ? other : space
+    return isTight(space) || isTight(other)
+  }
+
+  /**
+   * Whether the log volume or the snapshot volume is too full even for a small file, such as
+   * `currentEpoch`.
+   */
+  get #isFull(): boolean {
+    return this.scarcest !== undefined && this.scarcest.freeBytes < SMALL_FILES_BYTES
+  }
+
+  get #ballast(): string {
+    return `${this.#options.dirs.logs}/ballast`
+  }
+
+  async #takeBallast(): Promise<void> {
+    const { disk, hasOthers } = this.#options
+    if (this.#hasBallast || hasOthers()) return
+    this.#hasBallast = true
+    const words = new Int32Array(ballastBytes(this.sizeBytes) / 4)
+    // An earlier process may already have written the ballast file.
+    if ((await disk.size(this.#ballast)) === words.byteLength) return
+    // Fill the file with pseudo-random data, because zeros would take no space on a file system
+    // that compresses.
+    for (let i = 0, x = 1; i < words.length; i++) {
+      x = Math.imul(x, 1_103_515_245) + 12_345
+      words[i] = x
+    }
+    await disk.writeFile(this.#ballast, new Uint8Array(words.buffer), { sync: true })
+  }
+
+  /**
+   * Deletes the ballast file, which reserves disk space, and returns true if the file existed. It
+   * checks the disk, because an earlier process may have written the file.
+   */
+  async #dropBallast(): Promise<boolean> {
+    const { disk, dirs } = this.#options
+    if ((await disk.size(this.#ballast)) === undefined) return false
+    this.#hasBallast = false
+    await disk.remove(this.#ballast)
+    await disk.syncDir(dirs.logs)
+    return true
+  }
+
+  #judge(): void {
+    const { log, dirs, reclaimSpace, onChange } = this.#options
+    const needed = this.#reserveBytes * (this.#isShort ? RECOVERED_FACTOR : 1)
+    const isShort = this.#freeBytes < needed
+    if (isShort === this.#isShort) return
+    this.#isShort = isShort
+    const facts = { dir: dirs.logs, freeBytes: Math.max(0, Math.round(this.#freeBytes)) }
+    if (isShort) {
+      log.error('the disk is nearly full: writes are refused until there is space', {
+        ...facts,
+        neededBytes: Math.round(this.#reserveBytes * RECOVERED_FACTOR),
+        ...(reclaimSpace.length === 0
+          ? { advice: 'autopurge.purgeInterval=1 removes old files' }
+          : {}),
+      })
+    } else log.info('there is disk space again: writes are accepted', facts)
+    onChange()
+  }
+}
+
+/**
+ * Whether the next snapshot wouldn't fit on the volume, or the transaction log will soon run out of
+ * space.
+ */
+function isTight({ freeBytes, sizeBytes }: VolumeSpace): boolean {
+  return freeBytes < 1.5 * snapshotReserve(sizeBytes)
+}

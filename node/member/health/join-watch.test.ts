@@ -1,0 +1,88 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { parseMembership } from '../../../lib/wire/config-string.ts'
+import { NO_LOG } from '../../pipeline/testing/member.ts'
+import type { QuorumPortCall, Role } from '../../zab/effects.ts'
+import type { PeerDescription } from '../../zab/peer.ts'
+import { JoinWatch } from './join-watch.ts'
+
+const CONFIG = parseMembership([1, 2, 3].map(n => `server.${n}=zk${n}:2888:3888`).join('\n'), true)
+const LINK = 7
+
+function member(peers = [2, 3]) {
+  const state = {
+    nowMs: 0,
+    role: 'looking' as Role,
+    phase: 'looking' as PeerDescription['phase'],
+    warnings: [] as unknown[],
+  }
+  const watch = new JoinWatch({
+    describe: () => ({ id: 1, ...state, committedConfig: CONFIG }),
+    observerMasterPort: 2191,
+    clock: { monotonicMs: () => state.nowMs },
+    log: { ...NO_LOG, warn: (_, facts) => void state.warnings.push(facts?.['why']) },
+  })
+  const become = (role: Role) => watch.became((state.role = role))
+  const call = (port: QuorumPortCall['port'] = 'quorum') => {
+    become('following')
+    watch.onCall({ to: 3, attempt: 1, port, isProof: false })
+  }
+  become('looking')
+  for (const peer of peers) watch.onPeerUp(peer)
+  return { watch, state, become, call }
+}
+
+const refused = (watch: JoinWatch) => watch.onConnectFailed(1, 'timed out')
+const opened = (watch: JoinWatch) => watch.onConnected(1, LINK)
+const heard = (watch: JoinWatch) => watch.onData(LINK)
+
+for (const [name, port, events, expected] of [
+  [
+    'a closed port',
+    'quorum',
+    [refused],
+    /connect to the quorum port of leader 3 at zk3:2888 \(timed/,
+  ],
+  ['an observer master', 'observerMaster', [refused], /observerMasterPort of member 3 at zk3:2191/],
+  ['a silent link', 'quorum', [opened], /zk3:2888 opens, but nothing arrives/],
+  ['lost large packets', 'quorum', [opened, heard], /zk3:2888 opens, but stalls .* MTU/],
+] as const) {
+  void test(`${name} is named until the member serves`, () => {
+    const { watch, state, become, call } = member()
+    call(port)
+    for (const event of events) event(watch)
+    assert.equal(watch.problem, undefined)
+    state.nowMs += 6000
+    assert.match(String(watch.problem), expected)
+    become('looking')
+    call(port)
+    assert.match(String(watch.problem), expected)
+    assert.match(state.warnings.join(), expected)
+    watch.served()
+    assert.equal(watch.problem, undefined)
+  })
+}
+
+void test('a member without a leader names the election ports that it cannot reach', () => {
+  const { watch, state } = member([2])
+  state.nowMs += 6000
+  assert.match(String(watch.problem), /election port of member 3 at zk3:3888\. /)
+})
+
+void test('a change of leader, a long transfer and a slow disk are not blamed on a connection', () => {
+  const { watch, state, become, call } = member()
+  call()
+  refused(watch)
+  become('looking')
+  call()
+  opened(watch)
+  for (let second = 0; second < 30; second++) {
+    state.nowMs += 1000
+    heard(watch)
+    assert.equal(watch.problem, undefined)
+  }
+  state.phase = 'logging'
+  state.nowMs += 30_000
+  assert.equal(watch.problem, undefined)
+  assert.deepEqual(state.warnings, [])
+})

@@ -1,0 +1,193 @@
+/**
+ * Explains which connection keeps this member from joining its ensemble. Consensus knows only
+ * member ids, and starts afresh after each failure. This class adds the addresses, and remembers
+ * the last failure until the member serves.
+ */
+import type { Clock, Log } from '../../../lib/base/ports.ts'
+import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
+import { findMember, printHostPort } from '../../../lib/wire/config-string.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { QuorumPortCall, Role } from '../../zab/effects.ts'
+import type { LinkId } from '../../zab/inputs.ts'
+import type { PeerDescription } from '../../zab/peer.ts'
+
+/** Failures are reported only after this long, because they are normal while a leader changes. */
+const LASTING_MS = 5000
+/** A failure is forgotten after this long. If its cause remains, it will have happened again. */
+const RECENT_MS = 60_000
+/** A link that has delivered data this recently is working. */
+const FLOWING_MS = 500
+
+export interface JoinWatchOptions {
+  readonly describe: () => Pick<PeerDescription, 'id' | 'role' | 'phase' | 'committedConfig'>
+  readonly observerMasterPort?: number
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly log: Log
+}
+
+/** An attempt to join through the leader or an observer master. */
+interface Attempt {
+  readonly call: QuorumPortCall
+  link: LinkId | undefined
+  /** When the connection was opened or last delivered data. */
+  heardAtMs: number
+  openedAtMs?: number
+  hasHeard: boolean
+  /** Why the connection couldn't be opened, or why it broke. */
+  error: string | undefined
+}
+
+export class JoinWatch {
+  readonly #options: JoinWatchOptions
+  readonly #warnings: WarningLimiter
+  /** The members to which an election connection is open. */
+  readonly #connected = new Set<PeerId>()
+  #attempt: Attempt | undefined = undefined
+  #failure: { readonly to: PeerId; readonly text: string; readonly atMs: number } | undefined
+  /** Since when the member hasn't served. Undefined while it serves. */
+  #outSinceMs: number | undefined
+
+  constructor(options: JoinWatchOptions) {
+    this.#options = options
+    this.#warnings = new WarningLimiter(options.log, options.clock)
+  }
+
+  /** Why the member doesn't serve, if a connection is to blame. */
+  get problem(): string | undefined {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs - (this.#outSinceMs ?? nowMs) < LASTING_MS) return undefined
+    const [attempt, failure] = [this.#attempt, this.#failure]
+    const isCurrent = failure !== undefined && nowMs - failure.atMs < RECENT_MS
+    if (isCurrent && this.#connected.has(failure.to) && !this.#isAdvancing) return failure.text
+    if (attempt === undefined) return this.#electionProblem()
+    const isStalled = !this.#isOwnTurn && nowMs - attempt.heardAtMs >= LASTING_MS
+    return isStalled ? this.#textOf(attempt) : undefined
+  }
+
+  /** The address of the leader or observer master, if `link` is the link to it. */
+  addressOf(link: LinkId): string | undefined {
+    return this.#attempt?.link === link ? this.#address(this.#attempt.call) : undefined
+  }
+
+  onPeerUp(peer: PeerId): void {
+    this.#connected.add(peer)
+  }
+
+  onPeerDown(peer: PeerId): void {
+    this.#connected.delete(peer)
+  }
+
+  onCall(call: QuorumPortCall): void {
+    if (call.isProof) return
+    const former = this.#attempt
+    const isRetry = former?.call.to === call.to && former.link === undefined
+    this.#attempt = {
+      call,
+      link: undefined,
+      heardAtMs: isRetry ? former.heardAtMs : this.#options.clock.monotonicMs(),
+      hasHeard: false,
+      error: isRetry ? former.error : undefined,
+    }
+  }
+
+  onConnected(attempt: number, link: LinkId): void {
+    if (this.#attempt?.call.attempt !== attempt) return
+    const heardAtMs = this.#options.clock.monotonicMs()
+    this.#attempt = { ...this.#attempt, link, heardAtMs, openedAtMs: heardAtMs, error: undefined }
+  }
+
+  onConnectFailed(attempt: number, reason: string): void {
+    const current = this.#attempt
+    if (current?.call.attempt !== attempt) return
+    const { call } = current
+    current.error = reason
+    const whom = call.port === 'quorum' ? 'the leader' : 'an observer master'
+    const facts = { member: call.to, at: this.#address(call), reason }
+    this.#options.log.info(`${whom} cannot be reached`, facts)
+  }
+
+  onData(link: LinkId): void {
+    if (this.#outSinceMs === undefined || this.#attempt?.link !== link) return
+    this.#attempt.hasHeard = true
+    this.#attempt.heardAtMs = this.#options.clock.monotonicMs()
+  }
+
+  onLinkDown(link: LinkId, reason: string): void {
+    if (this.#attempt?.link === link) this.#attempt.error = reason
+  }
+
+  became(role: Role): void {
+    const atMs = this.#options.clock.monotonicMs()
+    const attempt = this.#outSinceMs === undefined ? undefined : this.#attempt
+    this.#outSinceMs ??= atMs
+    if (role !== 'looking') return
+    this.#attempt = undefined
+    if (attempt === undefined) return
+    // The member also leaves for reasons that have nothing to do with the connection, such as its
+    // disk. Its link is then open, and has just delivered data.
+    const isLinkFine =
+      attempt.error === undefined && attempt.hasHeard && atMs - attempt.heardAtMs < FLOWING_MS
+    this.#failure = isLinkFine
+      ? undefined
+      : { to: attempt.call.to, text: this.#textOf(attempt), atMs }
+    if (this.#failure === undefined || atMs - this.#outSinceMs < LASTING_MS) return
+    this.#warnings.warn('cannot join the ensemble', { why: this.#failure.text })
+  }
+
+  served(): void {
+    this.#outSinceMs = undefined
+    this.#failure = undefined
+  }
+
+  /** Whether the current attempt has made progress for too long to be failing like the last one. */
+  get #isAdvancing(): boolean {
+    const { heardAtMs = 0, openedAtMs = heardAtMs } = this.#attempt ?? {}
+    return this.#isOwnTurn || heardAtMs - openedAtMs >= LASTING_MS / 2
+  }
+
+  /** Whether the member is waiting for its own disk, which explains a silent link. */
+  get #isOwnTurn(): boolean {
+    return ['promising', 'logging', 'delivering'].includes(this.#options.describe().phase)
+  }
+
+  #textOf({ call, link, hasHeard, heardAtMs, error }: Attempt): string {
+    const port = call.port === 'quorum' ? 'quorum port of leader' : 'observerMasterPort of member'
+    const target = `the ${port} ${call.to} at ${this.#address(call)}`
+    if (link === undefined) {
+      return `it cannot connect to ${target} (${error ?? 'no answer'}). Check that no firewall blocks this port, and that both members have the same TLS and SASL settings`
+    }
+    // The other side closes a stalled connection in the end, but the stall is the cause.
+    const hasStalled = this.#options.clock.monotonicMs() - heardAtMs >= LASTING_MS
+    if (error !== undefined && !hasStalled) {
+      return `its connection to ${target} ends before it is synchronised (${error}). The log of member ${call.to} may say why`
+    }
+    if (!hasHeard) {
+      return `its connection to ${target} opens, but nothing arrives on it. Check that member ${call.to} responds, and any proxy or firewall between the two`
+    }
+    return `its connection to ${target} opens, but stalls during the synchronisation. If member ${call.to} is healthy, the network probably drops large packets, so check the MTU between the two`
+  }
+
+  #electionProblem(): string | undefined {
+    const { id, role, committedConfig } = this.#options.describe()
+    const missing = committedConfig.members
+      .filter(each => each.role === 'participant' && each.id !== id)
+      .filter(each => !this.#connected.has(each.id))
+      .map(({ id, addresses }) => {
+        const places = addresses.map(({ host, electionPort: port }) =>
+          printHostPort({ host, port }),
+        )
+        return `member ${id} at ${places.join('|')}`
+      })
+    if (role !== 'looking' || missing.length === 0) return undefined
+    return `it has no connection to the election port of ${missing.join(' and of ')}. Check that the voters are running, that no firewall blocks this port in either direction, and whether the log reports failures of TLS or SASL`
+  }
+
+  #address({ to, port }: QuorumPortCall): string {
+    const { observerMasterPort = 0, describe } = this.#options
+    const addresses = findMember(describe().committedConfig, to)?.addresses ?? []
+    const places = addresses.map(({ host, quorumPort }) =>
+      printHostPort({ host, port: port === 'quorum' ? quorumPort : observerMasterPort }),
+    )
+    return places.join('|') || 'an unknown address'
+  }
+}

@@ -1,0 +1,21 @@
+import { LOST_ACL_REMEDY, lostZnodesText } from '../../../lib/wire/lost-acl.ts'
+import type { Pipeline } from '../../pipeline/pipeline.ts'
+import type { SnapshotKeeper } from '../../storage/snapshots/snapshot-keeper.ts'
+import { findLostAcls } from '../../tree/lost-acls.ts'
+
+/**
+ * Logs a warning if some znodes have lost their ACL. Call this when the member begins to serve a
+ * tree. Before that, replaying the log may still repair the ACLs.
+ */
+export function recordLostAcls({ database, ports }: Pipeline, snapshots: SnapshotKeeper): void {
+  const lost = findLostAcls(database.tree)
+  if (lost.count === 0) return
+  ports.log.warn('znodes have lost their ACL, and admit only the super user', {
+    affected: lostZnodesText(lost),
+    remedy: LOST_ACL_REMEDY,
+  })
+  // Take a new snapshot, to protect the znodes that lost their ACL in case the member is
+  // downgraded. If a release before 0.4.0 loaded the old snapshot, it would give every client
+  // access to those znodes.
+  snapshots.require()
+}

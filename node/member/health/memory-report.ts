@@ -1,0 +1,107 @@
+/** Tells administrators when memory is short, and which subtree or client is the cause. */
+import { formatBytes } from '../../../lib/base/amounts.ts'
+import type { Log } from '../../../lib/base/ports.ts'
+import { watchesText } from '../../pipeline/memory/offenders.ts'
+import type { Pipeline } from '../../pipeline/pipeline.ts'
+import { largestSubtree, type Subtree } from '../../tree/largest-subtree.ts'
+
+/**
+ * A memory shortage ends only when usage drops below this fraction of the limit. Otherwise usage
+ * that hovers around the limit would flood the log.
+ */
+const LOW_WATERMARK = 0.95
+const TREE_REMEDY =
+  "give the voters more memory, or delete znodes that their application no longer needs. Run zk du outside the member's container to find them"
+const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
+
+export class MemoryReport {
+  readonly #pipeline: Pipeline
+  readonly #log: Log
+  #isTreeFull = false
+  /** The largest subtree, or undefined while the search for it is running. */
+  #largest: Subtree | undefined = undefined
+  #clientText: string | undefined = undefined
+
+  constructor(pipeline: Pipeline, log: Log) {
+    this.#pipeline = pipeline
+    this.#log = log
+  }
+
+  /** Describes the memory shortage that the last check found. Undefined if there was none. */
+  get problem(): string | undefined {
+    const texts = [this.#clientText, this.#isTreeFull ? this.#treeText() : undefined]
+    return texts.filter(text => text !== undefined).join('; ') || undefined
+  }
+
+  check(): void {
+    const { database, limits, memory } = this.#pipeline
+    const isNewLimit = memory.followLimit()
+    if (isNewLimit) {
+      this.#log.info('the memory limit has changed', { limitBytes: memory.shares.limitBytes })
+    }
+    const mustReview = isNewLimit || limits.heldBack.size > 0 || !memory.canReviewWait
+    if (mustReview) this.#pipeline.turn(() => memory.review())
+    const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
+    const fullBytes = memory.tree.bytes * (wasTreeFull ? LOW_WATERMARK : 1)
+    this.#isTreeFull = database.tree.footprintBytes >= fullBytes
+    this.#clientText = this.#watchesText() ?? this.#crowdText() ?? memory.offenders.latest
+    if (this.#clientText !== undefined && !hadClient) this.#report(this.#clientText, CLIENT_REMEDY)
+    if (this.#isTreeFull && !wasTreeFull) this.#reportTree()
+    if ((wasTreeFull || hadClient) && this.problem === undefined) {
+      this.#log.info('there is free memory again')
+    }
+  }
+
+  #reportTree(): void {
+    const { database, ports } = this.#pipeline
+    const steps = this.#search()
+    this.#largest = undefined
+    ports.slices.run(() => {
+      if (!database.tree.isDiscarded && !ports.slices.take(steps).isLast) return true
+      this.#report(this.#treeText(), TREE_REMEDY)
+      return false
+    })
+  }
+
+  *#search(): Generator<string> {
+    this.#largest = yield* largestSubtree(this.#pipeline.database.tree)
+  }
+
+  #report(reason: string, remedy: string): void {
+    const { limitBytes } = this.#pipeline.memory.shares
+    this.#log.error('memory is short', { reason, limitBytes, remedy })
+  }
+
+  #treeText(): string {
+    const { database, memory, role } = this.#pipeline
+    const { bytes, ofOthers, ownBytes } = memory.tree
+    const other = ofOthers?.member === undefined ? 'a voter' : `member ${ofOthers.member}`
+    const has = `${bytes === ownBytes ? 'this member' : other} has memory for ${formatBytes(bytes)}`
+    const beside = bytes === ownBytes && memory.tree.isLowered ? ' beside its many clients' : ''
+    const { path = '/', part = 1 } = this.#largest ?? {}
+    const cause = path === '/' ? '' : ` (about ${Math.round(part * 100)} % for ${path})`
+    const { footprintBytes } = database.tree
+    const isHeard = role !== 'learner' || (ofOthers?.bytes ?? Infinity) <= bytes
+    const refusal = `writes that add data ${footprintBytes < bytes ? 'will soon be' : 'are'} refused`
+    const result = isHeard ? refusal : 'it may run out of memory'
+    return `the tree needs ${formatBytes(footprintBytes)}${cause}, and ${has}${beside}: ${result}`
+  }
+
+  #crowdText(): string | undefined {
+    const { connections, memory, watches } = this.#pipeline
+    if (!this.#isTreeFull || !memory.tree.isLowered) return undefined
+    const byAddress = [...Map.groupBy(connections, ({ remote }) => remote.address)]
+    const [address, most = []] = byAddress.sort(([, a], [, b]) => b.length - a.length)[0] ?? []
+    return (
+      `${connections.size} connections (${most.length} from ${address}) with ` +
+      `${formatBytes(watches.heldBytes)} of watches have lowered the limit of the tree`
+    )
+  }
+
+  #watchesText(): string | undefined {
+    const { connections, memory, watches } = this.#pipeline
+    if (watches.heldBytes < memory.watchesMaxBytes || connections.size === 0) return undefined
+    const largest = [...connections].reduce((a, b) => (b.watchBytes() > a.watchBytes() ? b : a))
+    return memory.admitsWatch(largest, 0) ? undefined : watchesText(largest)
+  }
+}

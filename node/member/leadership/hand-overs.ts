@@ -1,0 +1,148 @@
+/**
+ * Carries out the decisions of `delays/hand-over-rule.ts`, and remembers what has become of this
+ * member's hand-overs.
+ */
+import type { Clock, Log } from '../../../lib/base/ports.ts'
+import { votersOf } from '../../../lib/wire/config-string.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import { writeMsUnderLeader } from '../../delays/estimate.ts'
+import {
+  chooseHandOver,
+  type LeaderDisk,
+  type LeaderSituation,
+} from '../../delays/hand-over-rule.ts'
+import { LastingConditions } from '../../delays/lasting-conditions.ts'
+import type { DelayMeasurements } from '../../delays/measurements.ts'
+import type { HandOverRequest } from '../../zab/inputs.ts'
+import type { Peer, PeerDescription } from '../../zab/peer.ts'
+
+/** How long a member remembers that it has handed over because it was slow. */
+const YIELDED_MS = 3_600_000
+/** How long a successor that has failed to take over isn't chosen again. */
+const FAILED_MS = 60_000
+/** The pause after a hand-over that the successor hasn't answered. */
+const RETRY_MS = 2000
+/**
+ * The successor gets this many of the leader's round trips as extra time, because the messages of
+ * a hand-over may have to cross a slow link several times.
+ */
+const SUCCESSOR_ROUND_TRIPS = 3
+const SUCCESSOR_WAIT_MOST_MS = 10_000
+
+const HEALTHY_DISK: LeaderDisk = { isNearlyFull: false, overtakenMs: 0, hasBacklog: false }
+const REASON_TEXTS = {
+  asked: 'it was asked for',
+  fullDisk: 'another member has free disk space',
+  hungDisk: 'the disk of this member hangs',
+  slow: 'writes would be faster under another member',
+} as const
+
+interface HandOversOptions {
+  readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
+  readonly measurements: Pick<DelayMeasurements, 'isUnable' | 'reports'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  readonly log: Log
+  /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
+  readonly mayHandOver: boolean
+  readonly begin: (request: HandOverRequest) => void
+}
+
+interface Attempt {
+  readonly to: PeerId
+  readonly epoch: number
+  readonly endsAtMs: number
+  readonly isForSlowness: boolean
+}
+
+export class HandOvers {
+  readonly #options: HandOversOptions
+  readonly #reasons = new LastingConditions<true>()
+  readonly #failedAtMs = new Map<PeerId, number>()
+  #attempt: Attempt | undefined = undefined
+  #yieldedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(options: HandOversOptions) {
+    this.#options = options
+  }
+
+  /** Whether this member has recently handed over because it was slow. */
+  get hasYielded(): boolean {
+    return this.#options.clock.monotonicMs() - this.#yieldedAtMs < YIELDED_MS
+  }
+
+  /** Begins a hand-over that an administrator or a planned stop has asked for. */
+  ask(to: PeerId | undefined): void {
+    const { begin, peer } = this.#options
+    const choice = chooseHandOver(this.#situation(peer.describe(), HEALTHY_DISK, true))
+    begin({ to, preferred: choice?.successors })
+  }
+
+  /**
+   * Hands over if this member leads and should not. Call this about twice a second in every role.
+   * Returns true if a hand-over is under way, or may begin as soon as the followers have answered.
+   */
+  review(disk: LeaderDisk): boolean {
+    const { begin, clock, log, peer } = this.#options
+    const member = peer.describe()
+    const nowMs = clock.monotonicMs()
+    this.#closeAttempt(member, nowMs)
+    const isLeading = member.role === 'leading' && member.phase === 'established'
+    const situation = isLeading ? this.#situation(member, disk, false) : undefined
+    const choice = situation && chooseHandOver(situation)
+    const key = `${member.epoch} ${choice?.reason}`
+    this.#reasons.update(new Map(choice === undefined ? [] : [[key, true]]), nowMs)
+    if (situation === undefined || this.#attempt !== undefined) return this.#attempt !== undefined
+    const to = choice?.successors[0]
+    if (choice === undefined || to === undefined) {
+      return situation.followers.some(({ hasSpace }) => hasSpace === undefined)
+    }
+    if (!choice.isUrgent && !this.#reasons.lasting.has(key)) return false
+    const [writeMs = 0, expectedMs = 0] = [member.id, to].map(id =>
+      Math.round(writeMsUnderLeader(id, situation.reports, situation.isQuorum)),
+    )
+    const isForSlowness = choice.reason === 'slow'
+    const roundTripsMs = Number.isFinite(writeMs) ? SUCCESSOR_ROUND_TRIPS * writeMs : 0
+    const extraWaitMs = Math.min(roundTripsMs, SUCCESSOR_WAIT_MOST_MS)
+    const endsAtMs = nowMs + extraWaitMs + RETRY_MS
+    this.#attempt = { to, epoch: member.epoch, endsAtMs, isForSlowness }
+    const facts = isForSlowness ? { to, writeMs, expectedMs } : { to }
+    log.warn(`the leadership is handed over: ${REASON_TEXTS[choice.reason]}`, facts)
+    begin({ to, extraWaitMs })
+    return true
+  }
+
+  #closeAttempt({ epoch, isServing, leader, phase }: PeerDescription, nowMs: number): void {
+    const attempt = this.#attempt
+    if (attempt === undefined || !isServing) return
+    if (epoch === attempt.epoch && (phase !== 'established' || nowMs < attempt.endsAtMs)) return
+    this.#attempt = undefined
+    if (epoch === attempt.epoch) return
+    if (attempt.isForSlowness) this.#yieldedAtMs = nowMs
+    if (leader !== attempt.to) this.#failedAtMs.set(attempt.to, nowMs)
+  }
+
+  #situation(member: PeerDescription, disk: LeaderDisk, isAsked: boolean): LeaderSituation {
+    const { clock, mayHandOver, measurements, peer } = this.#options
+    const nowMs = clock.monotonicMs()
+    const voters = votersOf(member.committedConfig).map(({ id }) => id)
+    const hasFailed = (id: PeerId): boolean =>
+      nowMs - (this.#failedAtMs.get(id) ?? Number.NEGATIVE_INFINITY) < FAILED_MS
+    return {
+      me: member.id,
+      isAsked,
+      mindsSlowness: mayHandOver && !voters.some(id => measurements.isUnable(id)),
+      isReturned: member.isAppointed && this.hasYielded,
+      disk,
+      hasWaitingLearner: member.learners.some(({ isSynced }) => !isSynced),
+      followers: member.learners
+        .filter(({ id, isObserver, isSynced }) => isSynced && !isObserver && voters.includes(id))
+        .map(({ hasSpace, id }) => ({
+          id,
+          hasSpace,
+          isEligible: peer.mayLead(id) && !hasFailed(id),
+        })),
+      reports: measurements.reports(nowMs),
+      isQuorum: has => peer.isQuorum(has),
+    }
+  }
+}

@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { dataDirs, listLogs } from '../../storage/file-names.ts'
+import type { MemoryDisk } from '../../storage/memory-disk.ts'
+import { DiskRecords } from '../../storage/metadata/disk-records.ts'
+import { recoverMember } from '../../storage/recovery/recover-member.ts'
+import { recoveryOptions } from '../../storage/testing/fixtures.ts'
+import { at, crashEverywhere, DIR, member } from '../../storage/testing/members.ts'
+import { openStandaloneDisk } from './standalone-branch.ts'
+
+const SEPARATE = dataDirs('/data', '/datalog')
+const SHARED = dataDirs('/data')
+const OTHER = dataDirs('/data', '/other')
+const EMPTY = new Uint8Array(0)
+
+async function moveLogs(disk: MemoryDisk, from: string, to: string) {
+  for (const { name, path } of await listLogs(disk, from)) {
+    disk.poke(`${to}/${name}`, disk.peek(path))
+    await disk.remove(path)
+  }
+}
+
+const standalone = (disk: MemoryDisk, dirs = SEPARATE) =>
+  openStandaloneDisk(recoveryOptions(disk, { dirs }), () => 7n)
+const recordsOf = (disk: MemoryDisk) => DiskRecords.load(disk, DIR, recoveryOptions(disk).log)
+const voter = async (disk: MemoryDisk, dirs = SEPARATE) =>
+  recoverMember(() => recoveryOptions(disk, { dirs, hasOthers: true }), await recordsOf(disk))
+
+const KINDS = {
+  'a standalone server': {
+    record: standalone,
+    start: standalone,
+    notices: (disk: MemoryDisk, dirs = SEPARATE) =>
+      standalone(disk, dirs).then(
+        () => false,
+        (error: Error) => {
+          assert.match(error.message, /0x100000009 were acknowledged/)
+          return true
+        },
+      ),
+  },
+  'a voter': {
+    record: async (disk: MemoryDisk) => {
+      await voter(disk)
+      const records = await recordsOf(disk)
+      records.remember(at(9))
+      await records.sync()
+    },
+    start: voter,
+    notices: async (disk: MemoryDisk, dirs = SEPARATE) =>
+      (await voter(disk, dirs)).holeUpTo === at(9),
+  },
+}
+
+/** Nine transactions, whose log is now in /old. */
+async function withoutLog(record?: (disk: MemoryDisk) => Promise<unknown>, snapshots = [0, 4]) {
+  const disk = await member(9, [], snapshots)
+  await moveLogs(disk, DIR, SEPARATE.logs)
+  await record?.(disk)
+  await moveLogs(disk, SEPARATE.logs, '/old')
+  return disk
+}
+
+for (const [name, { record, start, notices }] of Object.entries(KINDS)) {
+  test(`${name} notices a lost log volume at every start, until it is back`, async () => {
+    const disk = await withoutLog(record)
+    await crashEverywhere(disk, notices, async left => assert.ok(await notices(left)))
+    assert.ok(await notices(disk))
+    await moveLogs(disk, '/old', SEPARATE.logs)
+    assert.equal(await notices(disk), false)
+  })
+
+  test(`${name} accepts a restored snapshot, a complete one, and logs deleted by hand`, async () => {
+    assert.equal(await notices(await withoutLog()), false)
+    assert.equal(await notices(await withoutLog(record, [9])), false)
+    const disk = await withoutLog(record)
+    disk.poke(`${SEPARATE.logs}/ballast`, EMPTY)
+    assert.equal(await notices(disk), false)
+  })
+
+  test(`${name} does not start without the line dataLogDir, and changes nothing`, async () => {
+    for (const snapshots of [[0], [0, 4], [9]]) {
+      const disk = await withoutLog(record, snapshots)
+      await moveLogs(disk, '/old', SEPARATE.logs)
+      const files = async () =>
+        (await disk.list(DIR)).map(file => [file, disk.peek(`${DIR}/${file}`).slice()])
+      const before = await files()
+      await assert.rejects(start(disk, SHARED), /dataLogDir was \/datalog at the last start/)
+      assert.deepEqual(await files(), before)
+      assert.equal(await notices(disk), false)
+      disk.poke('/data/recover', EMPTY)
+      await assert.doesNotReject(start(disk, SHARED))
+    }
+  })
+
+  test(`${name} notices that dataLogDir and its volume are gone, also in an upgrade`, async () => {
+    for (const isUpgrade of [false, true]) {
+      const disk = await withoutLog(record)
+      if (isUpgrade) await disk.remove(`${DIR}/logLocation`)
+      const noticesShared = async (left: MemoryDisk) => assert.ok(await notices(left, SHARED))
+      await crashEverywhere(disk, each => notices(each, SHARED), noticesShared)
+      await noticesShared(disk)
+      await moveLogs(disk, '/old', SEPARATE.logs)
+      assert.equal(await notices(disk), false)
+    }
+  })
+
+  test(`${name} notices another dataLogDir that is empty or has an older log`, async () => {
+    const older = await member(6, [], [0])
+    for (const logs of [[], await listLogs(older, DIR)]) {
+      const disk = await withoutLog(record)
+      disk.poke(`${OTHER.logs}/ballast`, EMPTY)
+      for (const log of logs) disk.poke(`${OTHER.logs}/${log.name}`, older.peek(log.path))
+      assert.ok(await notices(disk, OTHER))
+    }
+  })
+
+  test(`${name} accepts a log that moves with dataLogDir, and is later deleted by hand`, async () => {
+    for (const to of [SHARED, OTHER]) {
+      const disk = await withoutLog(record)
+      disk.poke(`${to.logs}/ballast`, EMPTY)
+      await moveLogs(disk, '/old', to.logs)
+      assert.equal(await notices(disk, to), false)
+      await moveLogs(disk, to.logs, '/old')
+      assert.equal(await notices(disk, to), false)
+    }
+  })
+}
+
+test('a standalone server that goes back to a snapshot warns once about the dropped writes', async t => {
+  const disk = await member(9, [], [0, 4])
+  const options = recoveryOptions(disk)
+  const { mock } = t.mock.method(options.log, 'warn')
+  const start = () => openStandaloneDisk(options, () => 7n)
+  await start()
+  await moveLogs(disk, DIR, '/old')
+  assert.equal((await start()).recovered.lastZxid, at(4))
+  await start()
+  assert.equal(mock.callCount(), 1)
+  assert.match(
+    JSON.stringify(mock.calls[0]?.arguments),
+    /writes are dropped.*0x100000009.*0x100000004/,
+  )
+})
+
+for (const marker of ['/data/recover', '/datalog/initialize']) {
+  test(`${marker} lets a standalone server accept one loss`, async () => {
+    const disk = await withoutLog(standalone)
+    disk.poke(marker, EMPTY)
+    assert.equal((await standalone(disk)).recovered.lastZxid, at(4))
+    const { lastLogged } = await standalone(disk)
+    lastLogged?.advance(at(5))
+    lastLogged?.advance(at(6))
+    await lastLogged?.close()
+    await assert.rejects(standalone(disk), /0x100000006 were acknowledged/)
+  })
+}

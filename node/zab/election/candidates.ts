@@ -1,0 +1,152 @@
+/**
+ * Decides which members this member passes over in an election, that is, refuses to vote for. A
+ * member is passed over if it has just failed as a leader
+ * (docs/internals/decisions/0018-a-healthy-majority-serves.md), provided that another voter can get
+ * a quorum. After a time limit, the failed leader becomes eligible again, because it may be the
+ * only reachable member with the newest history. A member that this member can't hear is passed
+ * over too, without a time limit.
+ */
+import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { PeerCore } from '../core.ts'
+import { parseConfig } from '../membership/membership-tracker.ts'
+import { isQuorumOfAll } from '../membership/quorum.ts'
+
+export class CandidateFilter {
+  readonly #core: PeerCore
+  /**
+   * Maps each member that has been heard from in this election to the candidates that it refuses to
+   * vote for (`LeaderContactReport.passesOver`).
+   */
+  readonly #objections = new Map<PeerId, number>()
+  #passedOver: readonly PeerId[] = []
+  #dispensable: readonly PeerId[] = []
+  #unheard: readonly PeerId[] = []
+  #isPatienceOver = false
+
+  constructor(core: PeerCore) {
+    this.#core = core
+  }
+
+  /**
+   * The members that this member won't vote for, and against which it has evidence of its own: it
+   * has seen them fail as leaders, or it can't hear them. The value is a bit mask, and is sent to
+   * the other members as `LeaderContactReport.passesOver`.
+   */
+  get ownObjections(): number {
+    const { failedLeaders } = this.#core
+    const own = [...this.#passedOver.filter(id => failedLeaders.has(id)), ...this.#unheard]
+    return own.reduce((bits, id) => bits | this.#bitOf(id), 0)
+  }
+
+  isPassedOver(id: PeerId): boolean {
+    return this.#passedOver.includes(id) || this.#unheard.includes(id)
+  }
+
+  /**
+   * Returns true if this election skips the member `id` as a candidate, and the other voters form a
+   * quorum without its vote.
+   */
+  isDispensable(id: PeerId): boolean {
+    return this.#dispensable.includes(id)
+  }
+
+  /**
+   * The mask names voters by their position in the sender's committed configuration. So it is
+   * ignored if that has other voters than ours, as can happen during a reconfig.
+   */
+  hear(from: PeerId, objections: number, config: string | undefined): void {
+    const ours = this.#core.members.proven
+    const theirs = objections === 0 || config === undefined ? ours : parseConfig(config)
+    const isComparable = sortedVoters(theirs ?? ours).join() === sortedVoters(ours).join()
+    this.#objections.set(from, isComparable ? objections : 0)
+  }
+
+  /**
+   * Recomputes the list of members that this member won't vote for. Returns whether the list has
+   * changed.
+   */
+  review(takesPart: (id: PeerId) => boolean): boolean {
+    const { contacts, disk, failedLeaders, members, options } = this.#core
+    const isQuorum = (has: (id: PeerId) => boolean): boolean =>
+      isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
+    // Also skip a candidate if it can't get a quorum because too many other voters reject it.
+    // Voting for that candidate would only block the election.
+    const isBlocked = (candidate: PeerId): boolean =>
+      !isQuorum(id => ((this.#objections.get(id) ?? 0) & this.#bitOf(candidate)) === 0)
+    // A member that has lost its disk considers every candidate. To find the newest history, it
+    // waits to hear from all voters before it votes. If it then skipped the only voter with the
+    // newest writes, those writes could be lost.
+    const hasLostDisk = disk.isBlank || disk.hasHeardAll
+    const isOn = options.leaderTimeoutMs > 0 && !hasLostDisk
+    // Another voter may hear a candidate that this member can't reach, and pass on its vote. Apache
+    // and version 0.4 would never drop such a candidate, so with them it has to be tried. A member
+    // that was heard earlier isn't dropped, because the votes would then follow its crash loop.
+    const isMixed = members.voters.some(id => contacts.givesNoStance(id))
+    const dropsAbsent = isOn && !isMixed && isQuorum(() => true)
+    const absent = members.voters.filter(
+      id => dropsAbsent && !takesPart(id) && !this.#objections.has(id),
+    )
+    const blocked = members.voters.filter(id => !absent.includes(id) && isBlocked(id))
+    const passedOver: PeerId[] = []
+    for (const id of isOn ? new Set([...failedLeaders.ids, ...blocked]) : []) {
+      const stands = (other: PeerId): boolean => other !== id && !passedOver.includes(other)
+      const helps = members.voters.some(
+        other => stands(other) && takesPart(other) && this.#canVoteFor(id, other),
+      )
+      if (isQuorum(other => stands(other) || (other === id && helps))) passedOver.push(id)
+    }
+    const unheard = [...absent, ...passedOver.filter(id => !takesPart(id))]
+    const hasOtherUnheard = unheard.join() !== this.#unheard.join()
+    this.#unheard = unheard
+    this.#dispensable = passedOver.filter(id => isQuorum(other => other !== id))
+    const text = passedOver.join(' ')
+    if (text === this.#passedOver.join(' ')) return hasOtherUnheard
+    this.#passedOver = passedOver
+    this.#core.note('lets others go first', { failedToLead: text || 'none' })
+    return true
+  }
+
+  /** How long after the start of the election the failed leaders become eligible again. */
+  get readmitAtMs(): number {
+    const isSkipping = !this.#isPatienceOver && this.#passedOver.length > 0
+    return isSkipping ? this.#core.failedLeaders.patienceMs : Number.POSITIVE_INFINITY
+  }
+
+  /**
+   * Makes the failed leaders eligible for election again if the election has taken too long.
+   * Returns true if it has done so.
+   */
+  readmitAfter(elapsedMs: number): boolean {
+    const { failedLeaders } = this.#core
+    if (this.#isPatienceOver) return false
+    if (this.#passedOver.length === 0 || elapsedMs < failedLeaders.patienceMs) return false
+    failedLeaders.forgive()
+    this.#isPatienceOver = true
+    return true
+  }
+
+  /**
+   * Checks whether `voter` would vote for `candidate` instead of for itself. That requires the
+   * candidate's log to be at least as new as the voter's.
+   */
+  #canVoteFor(voter: PeerId, candidate: PeerId): boolean {
+    const { contacts, history, me, survey } = this.#core
+    const [own, other] = [voter, candidate].map(id =>
+      id === me ? history.last : survey.reports.get(id)?.last,
+    )
+    if (own === undefined || other === undefined || contacts.givesNoStance(voter)) return false
+    return own <= other
+  }
+
+  #bitOf(id: PeerId): number {
+    const place = sortedVoters(this.#core.members.proven).indexOf(id)
+    return place < 0 ? 0 : 1 << place
+  }
+}
+
+function sortedVoters(config: Membership): readonly PeerId[] {
+  return votersOf(config)
+    .map(({ id }) => id)
+    .sort((a, b) => a - b)
+}

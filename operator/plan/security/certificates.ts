@@ -1,0 +1,208 @@
+/**
+ * Manages the certificates for `tls.members` when it has no `secretName`. One Secret holds the CA
+ * that should be in use, and no pod mounts it. A second Secret, which the members mount, switches
+ * to that CA in three steps:
+ * 1. The new CA is added to the trusted CAs.
+ * 2. The members get a certificate from the new CA.
+ * 3. All other CAs are removed.
+ *
+ * Each step waits until the members have loaded the result of the previous one. The two Secrets are
+ * the only state, so a deleted CA is replaced in the same way as an expiring one.
+ */
+import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
+import { formatTime } from '../../api/time.ts'
+import { CERTIFICATE_LIFETIME_SECONDS } from '../../api/tls-fields.ts'
+import { Annotation } from '../../desired/labels.ts'
+import { memberDomain, names } from '../../desired/names.ts'
+import type { CertificateSecret, ObservedPod, ObservedState } from '../../ports/observed.ts'
+import type { Certificate } from '../../ports/pki.ts'
+import {
+  joinWithAnd,
+  ownerOfName,
+  type PlanContext,
+  type PlanRule,
+  refusedStep,
+  waitStep,
+} from '../context.ts'
+import type { CertificateChange, Step } from '../steps.ts'
+
+/**
+ * A certificate's validity begins this long before it is issued, so that a member whose clock is
+ * behind the operator's accepts it too.
+ */
+const BACKDATED_MS = 86_400_000
+/**
+ * A CA is valid this many times as long as a member's certificate. The CA is replaced halfway
+ * through its validity.
+ */
+const AUTHORITY_LIFETIMES = 10
+/**
+ * How long members get to load a new Secret. Kubelets normally update a mounted one within two
+ * minutes.
+ */
+export const SECRET_DELIVERY_MS = 300_000
+
+export const manageCertificates: PlanRule = world => {
+  const { observed } = world
+  if (observed.certificates === undefined || hasForeignSecret(observed)) return undefined
+  const { authority, members } = observed.certificates
+  if (authority?.certificate === undefined) {
+    return newAuthority(world, 'there is no usable one')
+  }
+  const why = reasonToReplace(world, authority, authority.certificate)
+  if (why !== undefined) return newAuthority(world, why)
+  return adopt(authority) ?? adopt(members) ?? followAuthority(world, authority.certificate)
+}
+
+/**
+ * Whether one of the Secrets belongs to something else. The operator neither overwrites such a
+ * Secret nor lets members trust it.
+ */
+export function hasForeignSecret(observed: ObservedState): boolean {
+  const { authority, members } = observed.certificates ?? {}
+  return [authority, members].some(each => each && ownerOfName(observed, each) !== 'own')
+}
+
+function lifetimeMs({ cluster }: ObservedState): number {
+  return (cluster.spec.tls?.members?.lifetimeSeconds ?? CERTIFICATE_LIFETIME_SECONDS) * 1000
+}
+
+function isValid({ nowMs }: ObservedState, { fromMs, untilMs }: Certificate): boolean {
+  return fromMs <= nowMs && nowMs < untilMs
+}
+
+function reasonToReplace(
+  { observed, desired }: PlanContext,
+  secret: CertificateSecret,
+  certificate: Certificate,
+): string | undefined {
+  // A cluster that was restored as a copy of another needs its own CA. With a shared CA, the
+  // members of one cluster could join the other.
+  if (secret.domain !== memberDomain(desired.input)) return 'the old one is from another ensemble'
+  const { rotatedAt = secret.rotatedAt } = observed.cluster.spec.tls?.members ?? {}
+  if (rotatedAt !== secret.rotatedAt) return 'tls.members.rotatedAt has changed'
+  const neededMs = (lifetimeMs(observed) * AUTHORITY_LIFETIMES) / 2
+  const isFresh = isValid(observed, certificate) && certificate.untilMs - observed.nowMs > neededMs
+  return isFresh ? undefined : 'the old one is due for renewal'
+}
+
+function newAuthority({ observed, desired }: PlanContext, why: string): Step {
+  const { cluster, nowMs } = observed
+  const { authority } = observed.certificates ?? {}
+  return {
+    step: 'writeCertificates',
+    secret: authority ?? { name: names.managedCa(cluster.meta.name) },
+    annotations: omitUndefined({
+      [Annotation.domain]: memberDomain(desired.input),
+      [Annotation.rotatedAt]: cluster.spec.tls?.members?.rotatedAt,
+    }),
+    create: {
+      fromMs: nowMs - BACKDATED_MS,
+      untilMs: nowMs + lifetimeMs(observed) * AUTHORITY_LIFETIMES,
+    },
+    message: `creating a CA for the members, because ${why}`,
+  }
+}
+
+/** Adopts a Secret that has no owner. Backup tools restore Secrets without their owner. */
+function adopt(secret: CertificateSecret | undefined): Step | undefined {
+  if (secret === undefined || secret.controllerUid !== undefined) return undefined
+  return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
+}
+
+function followAuthority({ observed, desired }: PlanContext, ca: Certificate): Step | undefined {
+  const { cluster, nowMs } = observed
+  const { members } = observed.certificates ?? {}
+  const domain = memberDomain(desired.input)
+  const write = (change: Pick<CertificateChange, 'create' | 'trusted'>, message: string): Step => ({
+    step: 'writeCertificates',
+    secret: members ?? { name: names.managedTls(cluster.meta.name) },
+    annotations: { [Annotation.domain]: domain, [Annotation.changedAt]: formatTime(nowMs) },
+    ...change,
+    message,
+  })
+  const create = {
+    fromMs: nowMs - BACKDATED_MS,
+    untilMs: nowMs + lifetimeMs(observed),
+    member: { host: `*.${domain}`, issuer: ca },
+  }
+  const { certificate, issuer, trusted = [] } = members ?? {}
+  // If the members' current certificate is unusable, the members can't connect to each other
+  // anyway. So there is no need to switch to the new CA step by step. Issue a certificate from it
+  // right away.
+  if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
+    return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
+  }
+  if (!trusted.some(each => each.fingerprint === ca.fingerprint)) {
+    return write({ trusted: [...trusted, ca] }, 'adding the new CA to those that members trust')
+  }
+  const isFromCa = issuer.fingerprint === ca.fingerprint
+  if (isFromCa && isDue(observed, certificate)) {
+    return write({ create }, "renewing the members' certificate")
+  }
+  if (trusted.length === 1 || awaitedMembers(observed).length > 0) return undefined
+  return isFromCa
+    ? write({ trusted: [ca] }, 'removing the old CA from those that members trust')
+    : write({ create }, 'issuing a certificate for the members from the new CA')
+}
+
+/**
+ * Whether a certificate is due for renewal. Renewal is due after a third of the lifetime, so that
+ * the certificate stays valid during a long outage of the operator.
+ */
+function isDue(observed: ObservedState, { fromMs, untilMs }: Certificate): boolean {
+  const issuedMs = fromMs + BACKDATED_MS
+  return observed.nowMs - issuedMs >= Math.min(untilMs - issuedMs, lifetimeMs(observed)) / 3
+}
+
+/**
+ * Returns the members that may not have loaded the current Secret. If a member doesn't answer, or
+ * its version is too old to report certificates, the operator stops waiting for it after
+ * SECRET_DELIVERY_MS. Without that limit, one failed node could keep a leaked CA from ever being
+ * replaced.
+ */
+export function awaitedMembers({
+  certificates,
+  pods,
+  nowMs,
+}: ObservedState): readonly ObservedPod[] {
+  const secret = certificates?.members
+  if (secret === undefined) return []
+  const wanted = [secret.certificate, ...secret.trusted].map(each => each?.fingerprint).join()
+  return pods.filter(({ memberTls, isTerminating, address, answer }) => {
+    if (memberTls?.secretName !== secret.name || isTerminating || !address) return false
+    const loaded = answer?.certificates?.join()
+    return loaded === undefined
+      ? Math.abs(nowMs - secret.changedMs) < SECRET_DELIVERY_MS
+      : loaded !== wanted
+  })
+}
+
+/**
+ * Waits until the voters have loaded the current certificates. This matters if the Secrets with the
+ * CA and with the members' certificate were both lost and recreated. A voter that restarted with
+ * the new certificate couldn't connect to voters that still use the old one.
+ */
+export const awaitCertificates: PlanRule = ({ observed }) =>
+  waitFor(
+    observed,
+    awaitedMembers(observed).filter(pod => pod.isVoter && pod.answer?.certificates),
+  )
+
+/** The cluster isn't Ready until all members have stopped trusting the old CA. */
+export const reportCertificates: PlanRule = ({ observed }) => {
+  const isReplacing = (observed.certificates?.members?.trusted.length ?? 0) > 1
+  return waitFor(
+    observed,
+    awaitedMembers(observed).filter(pod => isReplacing || pod.answer?.certificates),
+  )
+}
+
+function waitFor(observed: ObservedState, pods: readonly ObservedPod[]): Step | undefined {
+  const secret = observed.certificates?.members
+  if (secret === undefined || pods.length === 0) return undefined
+  const text = `waiting for ${joinWithAnd(pods.map(pod => pod.name))} to load the certificates in Secret ${secret.name}`
+  return observed.nowMs - secret.changedMs < SECRET_DELIVERY_MS
+    ? waitStep('CertificatesPending', text)
+    : refusedStep('CertificatesNotLoaded', `${text}. Check their logs, or delete one pod at a time`)
+}

@@ -1,0 +1,35 @@
+/**
+ * The operator doesn't apply values from the spec that would keep members from starting, or would
+ * downgrade them. The members keep their current values. The rules in this file only report that a
+ * value was refused.
+ */
+import { startupProblem } from '../../desired/config-keys.ts'
+import { wantedImage } from '../../desired/pod.ts'
+import { zooCfg } from '../../desired/zoo-cfg.ts'
+import { type PlanRule, refusedStep } from '../context.ts'
+
+/**
+ * Reports a configuration that members would refuse. desired/config-map.ts keeps the members on
+ * their current configuration.
+ */
+export const configRefused: PlanRule = ({ desired: { input } }) => {
+  const { memberTls, kerberos, auth } = input.facts
+  const message = startupProblem(zooCfg(input.cluster.spec, memberTls, kerberos, auth), input)
+  if (message === undefined) return undefined
+  return refusedStep('ConfigInvalid', `members refuse spec.config: ${message}`)
+}
+
+/**
+ * Reports that the spec's image would be a downgrade. plan/facts.ts keeps the members on their
+ * current image.
+ */
+export const reportDowngrade: PlanRule = ({ desired }) => {
+  const held = desired.input.facts.heldImage
+  if (held === undefined) return undefined
+  const wanted = wantedImage(desired.input)
+  const way = 'update.allowDowngrade: true allows it'
+  return refusedStep(
+    'DowngradeRefused',
+    `${wanted} is older than ${held}, which all voters run; ${way}`,
+  )
+}

@@ -1,0 +1,178 @@
+/**
+ * The upgrade from the previous release and its rollback, under client writes. Neither sets an
+ * image tag: as in docs/kubernetes/upgrade.md, each chart brings its own.
+ *
+ * Add-ons: previous.
+ */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { after, before, describe, test } from 'node:test'
+import { parse } from 'yaml'
+import { packageVersion } from '../../../tools/release/version.ts'
+import { buildId } from '../../../tools/source-digest.ts'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
+import { poll } from '../../interop/harness/wait.ts'
+import { clustersIn, has, isArchiving } from '../harness/backups.ts'
+import { apply, awaitSettled, command, kubectl } from '../harness/kube.ts'
+import {
+  awaitCondition,
+  removeEnsemble,
+  replaced,
+  STEP_MS,
+  uids,
+  valuesOf,
+  zkIn,
+} from '../harness/members.ts'
+import { removeOperator } from '../harness/no-operator.ts'
+import {
+  assertUnnoticed,
+  createEnsemble,
+  leader,
+  NAME,
+  OPERATOR_NAMESPACE,
+  patch,
+  ready,
+  underLoad,
+} from '../harness/scenario-setup.ts'
+
+const PREVIOUS_CHART = join(process.env['E2E_STATE'] ?? '', 'previous', 'zk-operator')
+const { appVersion: PREVIOUS } = parse(
+  readFileSync(join(PREVIOUS_CHART, 'Chart.yaml'), 'utf8'),
+) as {
+  appVersion: string
+}
+const CURRENT = packageVersion()
+const REPOSITORY = 'localhost/zkcluster-node'
+const ARCHIVER = `deployment/${NAME}-archiver`
+const SECURED = 'secured'
+const CLAIM = 'upgrade-archive'
+const { awaitStatus } = clustersIn('default')
+
+/** Runs a code block of a section of the manual, with the names of this test. */
+function follow(heading: string, block = 0, name: string = NAME): Promise<string> {
+  return runBlock(commandBlocks('kubernetes/upgrade.md', heading)[block], name)
+}
+
+function runBlock(text: string | undefined, name: string): Promise<string> {
+  assert.ok(text !== undefined, 'the page has the commands')
+  const own = text
+    .replace('oci://registry.example/team/', '')
+    .replace('zk-system', OPERATOR_NAMESPACE)
+    .replace(' zk zk ', ` zk ${name} `)
+    .replace('zk-managed-tls', `${name}-managed-tls`)
+  return command('sh', '-ec', own)
+}
+
+function imageOf(...deployment: string[]): Promise<string> {
+  return kubectl('get', ...deployment, '-o=jsonpath={.spec.template.spec.containers[0].image}')
+}
+
+async function zk(...args: readonly string[]): Promise<string> {
+  return (await zkIn('default', await leader(), ...args)).trim()
+}
+
+/** Checks what the processes report, and that the archiver stores a new write. */
+async function assertRuns(version: string): Promise<void> {
+  await ready(3)
+  const build = version === CURRENT ? `-${buildId()}` : '(-[0-9a-f]{12})?'
+  const expected = new RegExp(`-zkcluster-${version}${build}$`)
+  await awaitStatus(
+    NAME,
+    status => status.members?.filter(each => expected.test(each.version ?? '')).length === 3,
+  )
+  const printed = (await follow('3. Check the running builds')).trim().split('\n')
+  assert.equal(printed.filter(line => expected.test(line)).length, 3, printed.join('\n'))
+  const operator = await imageOf('-n', OPERATOR_NAMESPACE, 'deployment/zk-operator')
+  assert.equal(operator, `localhost/zkcluster-operator:${version}`)
+  const isUpdated = async () =>
+    (await imageOf(ARCHIVER)) === `${REPOSITORY}:${version}` || undefined
+  await poll(`the archiver has version ${version}`, isUpdated, STEP_MS, 500)
+  await kubectl('rollout', 'status', ARCHIVER, '--timeout=2m')
+  const zxid = /^mZxid = (\w+)/m.exec(await zk('set', '-s', '/', version))?.[1]
+  assert.ok(zxid !== undefined)
+  await awaitStatus(
+    NAME,
+    status => isArchiving(status) && BigInt(status.backup?.lastZxid ?? 0) >= BigInt(zxid),
+  )
+}
+
+/** Waits under load until `change` has replaced all voters with this version. */
+async function moveTo(version: string, clients: string, change: () => Promise<unknown>) {
+  const old = await uids()
+  const report = await underLoad(clients, async () => {
+    await change()
+    await replaced(old)
+    await assertRuns(version)
+  })
+  assertUnnoticed(report)
+  assert.equal(await zk('get', '/before'), 'from the previous release')
+  assert.ok((await valuesOf(clients, NAME)) >= report.writes, 'no acknowledged write is lost')
+}
+
+void describe('the previous release', () => {
+  before(removeOperator)
+
+  after(async () => {
+    await kubectl('delete', 'zk', SECURED, '--ignore-not-found')
+    await removeEnsemble()
+    await kubectl('delete', 'pvc', CLAIM, '--ignore-not-found', '--timeout=2m')
+    await removeOperator()
+  })
+
+  void test('runs an ensemble with backups', async () => {
+    assert.notEqual(CURRENT, PREVIOUS, 'with the same image tag, an upgrade would change nothing')
+    const where = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace', '--wait']
+    const images = `--set=image.repository=localhost/zkcluster-operator,nodeImage.repository=${REPOSITORY}`
+    await command('helm', 'install', 'zk-operator', PREVIOUS_CHART, ...where, images)
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
+    const metadata = { name: CLAIM, namespace: 'default' }
+    await apply({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec })
+    await createEnsemble({ voters: 3, backup: { destination: { claimName: CLAIM } } })
+    await assertRuns(PREVIOUS)
+    await zk('create', '/before', 'from the previous release')
+  })
+
+  void test('is upgraded with helm; clients notice nothing, and the data stays', async () => {
+    await moveTo(CURRENT, 'upgrade', () => follow('2. Upgrade the operator'))
+    await zk('create', '/between', 'from this release')
+  })
+
+  void test('a typo in spec.image does not reach the archiver', async () => {
+    await patch({ image: `${REPOSITORY}:typo` })
+    try {
+      await awaitCondition('Degraded', 'False', /ErrImagePull|ImagePullBackOff/)
+      assert.equal(await imageOf(ARCHIVER), `${REPOSITORY}:${CURRENT}`)
+    } finally {
+      await patch({ image: null })
+    }
+    await assertRuns(CURRENT)
+  })
+
+  void test('an ensemble with managed TLS is prepared for the rollback', async () => {
+    const update = { allowDowngrade: true, minReadySeconds: 1 }
+    await createEnsemble(
+      { tls: { members: {} }, storage: { whenDeleted: 'Delete' }, update },
+      SECURED,
+    )
+    await awaitSettled(SECURED, 3, 2 * STEP_MS)
+    await runBlock(commandBlocks('../CHANGELOG.md', 'Before a rollback to 0.3.0')[0], SECURED)
+  })
+
+  void test('returns with a rollback, and reads the data and backups of this release', async () => {
+    await moveTo(PREVIOUS, 'rollback', async () => {
+      await follow('Roll back')
+      const held = await awaitStatus(NAME, status => has(status, 'Degraded', 'DowngradeRefused'))
+      assert.ok(held.version?.endsWith(buildId()), `members keep their build: ${held.version}`)
+      await follow('Roll back', 1)
+    })
+    assert.equal(await zk('get', '/between'), 'from this release')
+    await kubectl('exec', ARCHIVER, '--', 'node', '/app/bin/zk', 'backups', '--verify')
+    await awaitStatus(
+      SECURED,
+      status =>
+        has(status, 'Ready', 'Settled') &&
+        status.version?.includes(`-zkcluster-${PREVIOUS}`) === true,
+    )
+  })
+})

@@ -1,1 +1,0 @@
-export { freePorts } from '../node/io/dev/free-ports.ts'

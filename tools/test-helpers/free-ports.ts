@@ -1,0 +1,1 @@
+export { freePorts } from '../../node/io/dev/free-ports.ts'
