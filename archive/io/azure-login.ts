@@ -9,6 +9,7 @@ import {
 } from '@azure/identity'
 import { ContainerClient, StorageSharedKeyCredential } from '@azure/storage-blob'
 import { readText } from '../../node/io/disk/text-file.ts'
+import { secretPath } from './secret-path.ts'
 import { type AgentFor, agentsOf, type Environment } from './store-network.ts'
 
 const KEY = 'AZURE_STORAGE_KEY'
@@ -51,7 +52,7 @@ interface Keys {
 }
 
 function keysOf(env: Environment): Keys {
-  const folder = env['ZK_AZURE_KEYS']
+  const folder = secretPath(env, 'ZK_AZURE_KEYS', 'folder')
   if (!folder) return { key: env[KEY], sas: env[SAS] }
   const [key, sas] = [KEY, SAS]
     .map(name => join(folder, name))

@@ -182,6 +182,34 @@ test("Google's key is reread, and a broken one isn't quoted", async () => {
   }
 })
 
+test("Google's file for an external identity may be saved as UTF-16", async () => {
+  const identity = JSON.stringify({
+    type: 'external_account',
+    audience: 'pool',
+    subject_token_type: 'urn:ietf:params:oauth:token-type:jwt',
+    token_url: `http://${metadata}/token`,
+    credential_source: { file: ENV.AZURE_FEDERATED_TOKEN_FILE },
+  })
+  const file = saved('identity.json', asWindowsSaves(identity))
+  await (await open(GCS, { GOOGLE_APPLICATION_CREDENTIALS: file })).remove('a')
+  deepEqual(sent('authorization'), ['Bearer token-1'])
+})
+
+test('a secret that was set instead of its path is not quoted', async () => {
+  for (const [location, variable] of [
+    [AZURE, 'ZK_AZURE_KEYS'],
+    [GCS, 'GOOGLE_APPLICATION_CREDENTIALS'],
+    ['s3://backups/zk', 'ZK_S3_KEYS'],
+  ] as const) {
+    const env = { [variable]: 'PLANTED', AWS_ENDPOINT_URL: `https://${cloud}` }
+    await rejects((await open(location, env)).remove('a'), error => {
+      match(String(error), new RegExp(`${variable} must be the path`))
+      doesNotMatch(String(error), /PLANTED/)
+      return true
+    })
+  }
+})
+
 test('a token that Google rejects is replaced, but a refusal is final', async () => {
   answers = [[401], [403, { error: { message: 'needs storage.objects.delete' } }]]
   await rejects((await open(GCS)).remove('a'), /403: needs storage.objects.delete/)

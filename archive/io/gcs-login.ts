@@ -1,17 +1,19 @@
 /** Logs in to Google Cloud with a service account's key or the Application Default Credentials. */
 import { GoogleAuth, JWT, type JWTInput } from 'google-auth-library'
 import { readText } from '../../node/io/disk/text-file.ts'
+import { secretPath } from './secret-path.ts'
 import { type AgentFor, type Environment, SILENT_MS } from './store-network.ts'
 
+const KEY_FILE = 'GOOGLE_APPLICATION_CREDENTIALS'
 const SCOPES = ['https://www.googleapis.com/auth/devstorage.read_write']
 
 export class GcsLogin {
-  readonly #file: string | undefined
+  readonly #env: Environment
   readonly #agent: AgentFor
   #known: { readonly text: string; readonly client: JWT | GoogleAuth } | undefined = undefined
 
   constructor(env: Environment, agent: AgentFor) {
-    this.#file = env['GOOGLE_APPLICATION_CREDENTIALS']
+    this.#env = env
     this.#agent = agent
   }
 
@@ -20,7 +22,8 @@ export class GcsLogin {
    * reread each time, so that a key can be rotated without a restart.
    */
   async headers(): Promise<Headers> {
-    const text = this.#file ? readText(this.#file) : '{}'
+    const file = secretPath(this.#env, KEY_FILE, 'file')
+    const text = file === undefined ? '{}' : readText(file)
     if (this.#known?.text !== text) this.#known = { text, client: this.#clientFor(text) }
     let timer: NodeJS.Timeout | undefined
     // The library asks the metadata server without our agent, and without a timeout.
@@ -48,7 +51,8 @@ export class GcsLogin {
     if (credentials.type !== 'service_account') {
       // Objects need no project. Without one here, the library would search for it, which takes
       // further permissions.
-      return new GoogleAuth({ scopes: SCOPES, projectId: 'unused', clientOptions })
+      const options = { scopes: SCOPES, projectId: 'unused', clientOptions }
+      return new GoogleAuth(this.#env[KEY_FILE] ? { ...options, credentials } : options)
     }
     const client = new JWT({ scopes: SCOPES, ...clientOptions })
     client.fromJSON(credentials)
@@ -60,7 +64,7 @@ export class GcsLogin {
       return JSON.parse(text) as JWTInput
     } catch {
       // The parser's message would quote a part of the key.
-      throw new Error(`${this.#file} is not valid JSON`)
+      throw new Error(`${this.#env[KEY_FILE]} is not valid JSON`)
     }
   }
 }

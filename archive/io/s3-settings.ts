@@ -2,12 +2,13 @@
  * Reads the environment variables that stores.md lists. The SDK reads its other variables and files
  * itself.
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import type { PutObjectRequest, S3ClientConfig } from '@aws-sdk/client-s3'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { ArchiveError } from '../errors.ts'
+import { secretPath } from './secret-path.ts'
 import { type Environment, proxiesOf, SILENT_MS } from './store-network.ts'
 
 const CONNECT_MS = 5000
@@ -29,7 +30,7 @@ export function s3ClientConfig(env: Environment): S3ClientConfig {
   return {
     ...(endpoint ? { endpoint, forcePathStyle: env['ZK_S3_VIRTUAL_HOSTS'] !== 'true' } : {}),
     ...(region || !env['AWS_PROFILE'] ? { region: region || 'us-east-1' } : {}),
-    ...(keys ? { credentials: async () => keysIn(keys) } : {}),
+    ...(keys ? { credentials: async () => keysIn(env) } : {}),
     followRegionRedirects: true,
     // Many stores refuse the checksums that the SDK sends by default.
     requestChecksumCalculation: 'WHEN_REQUIRED',
@@ -50,8 +51,9 @@ export function s3ClientConfig(env: Environment): S3ClientConfig {
  * Reads credentials from the files of a mounted Secret. The credentials are marked as already
  * expired, so that the SDK calls this function again for each request.
  */
-function keysIn(folder: string) {
-  const read = (name: string): string => readFileSync(join(folder, name), 'utf8').trim()
+function keysIn(env: Environment) {
+  const folder = secretPath(env, 'ZK_S3_KEYS', 'folder')!
+  const read = (name: string): string => readText(join(folder, name)).trim()
   const hasToken = existsSync(join(folder, 'AWS_SESSION_TOKEN'))
   return {
     accessKeyId: read('AWS_ACCESS_KEY_ID'),
