@@ -13,11 +13,11 @@ function result(name: string, cpuMs: number, stalls: readonly number[]): AppResu
 const RESULTS = [result('registry', 1.25, [5, 90, 5]), result('write-900k', 20, [5, 5, 5])]
 
 test('the README names the worst workload even if it is not in the chart', () => {
-  assert.match(worstApps(RESULTS), /50% of Apache's .*\n.* 200%, for ".*900 kB"/)
+  assert.match(worstApps(RESULTS), /13% of Apache's .*\n.* 200%, for ".*900 kB"/)
 })
 
-test('counting znodes does not improve the mean', () => {
-  assert.match(worstApps([...RESULTS, result('count-2m', 0.001, [5])]), /\b50% of Apache's/)
+test('extreme cases do not improve the mean', () => {
+  assert.match(worstApps([...RESULTS, result('count-2m', 0.001, [5])]), /\b13% of Apache's/)
 })
 
 test('only the goals that are missed are listed', () => {
