@@ -48,6 +48,8 @@ async function shrinkNodes(): Promise<void> {
       metadata: { name: `filler-${nodeName}`, namespace: 'default', labels: { app: 'load' } },
       spec: {
         nodeName,
+        // If a voter could preempt this pod, the node would grow.
+        priorityClassName: 'system-node-critical',
         containers: [{ name: 'idle', image: IMAGES.load, command: idle, resources }],
       },
     })
