@@ -110,7 +110,10 @@ async function burstsUnderFaults(ensemble: Ensemble): Promise<void> {
   const { machines, world } = ensemble
   const { random } = world
   const faults = FAULTS.filter(fault => !WRONG_DISKS.includes(fault))
-  for (const machine of machines) machine.commitMs = 1
+  for (const machine of machines) {
+    machine.commitMs = 1
+    machine.loop?.setCost(0)
+  }
   for (let i = 0; i < 5; i++) {
     await ensemble.rest()
     const machine = random.pick(machines)
