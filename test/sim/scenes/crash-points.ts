@@ -50,12 +50,18 @@ interface Stage {
   readonly third: Machine
 }
 
+/**
+ * The number of events in a synchronisation varies, so a single short one doesn't show that there
+ * are no later points.
+ */
+const FINISHED_IN_A_ROW = 4
+
 /** One ensemble goes through all points, one after the other. */
 async function crashPoints(ensemble: Ensemble, kind: SyncKind, stop: Stop): Promise<void> {
   let begun = 0
   let seen = 0
   let at = 0
-  for (let isDone = false; !isDone; at++) {
+  for (let finishedInARow = 0; finishedInARow < FINISHED_IN_A_ROW; ) {
     const stage = await prepare(ensemble, kind)
     const { joiner, leader } = stage
     const syncs = listen(leader, 'sync')
@@ -63,9 +69,12 @@ async function crashPoints(ensemble: Ensemble, kind: SyncKind, stop: Stop): Prom
     await ensemble.until('the next point', () => {
       return joiner.serving !== undefined || eventsOf(stage) - before >= at
     })
-    isDone = joiner.serving !== undefined
-    if (syncs.length > 0) begun++
-    if (syncs.some(sync => isOfKind(sync, kind))) seen++
+    if (joiner.serving === undefined) {
+      finishedInARow = 0
+      at++
+      if (syncs.length > 0) begun++
+      if (syncs.some(sync => isOfKind(sync, kind))) seen++
+    } else finishedInARow++
     await inflict(ensemble, stage, stop)
     await proceed(ensemble, stage)
   }
