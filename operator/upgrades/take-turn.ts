@@ -43,9 +43,7 @@ export async function takeTurn(
   }
   const place = await queue.request(observed.cluster.meta, { ...request, writer })
   if (place.hasTurn) {
-    const message =
-      'other upgrades wait until this ensemble and its backups stay healthy with the new image'
-    return { desired, upgrade: { state: 'Upgrading', image, message } }
+    return { desired, upgrade: { state: 'Upgrading', image, message: turnText(desired) } }
   }
   if (waiting === undefined) {
     return { desired, upgrade: { state: isPinned(desired) ? 'Pinned' : 'Current', image } }
@@ -55,6 +53,18 @@ export async function takeTurn(
     desired: waiting.desired,
     upgrade: { state: 'Waiting', image, message, ...waiting.kept },
   }
+}
+
+function turnText(desired: DesiredState): string {
+  const { backup, paused, stopped } = desired.input.cluster.spec
+  if (isPinned(desired) || paused || stopped) {
+    return (
+      'other upgrades wait, because this ensemble was pinned, paused or stopped during its own. ' +
+      'Undo that, roll the operator back, or install a fixed image'
+    )
+  }
+  const what = backup === undefined ? 'this ensemble stays' : 'this ensemble and its backups stay'
+  return `any other upgrades wait until ${what} healthy with the operator's image`
 }
 
 function isPinned({ input }: DesiredState): boolean {

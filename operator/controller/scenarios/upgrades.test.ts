@@ -208,6 +208,7 @@ test('rescuing the first ensemble does not pass the bad image on', SLOW, async (
     a.edit(rescue)
     await fleet.run(2 * A_WHILE_MS)
     ok(runs(b, OLD_IMAGE), JSON.stringify(rescue))
+    match(JSON.stringify(a.cluster.status?.['upgrade']), /roll the operator back/)
     fleet.startOperator(GOOD)
     await fleet.until(() => runs(b, GOOD))
   }
