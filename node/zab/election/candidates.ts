@@ -8,6 +8,7 @@
  */
 import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
 import { parseConfig } from '../membership/membership-tracker.ts'
 import { isQuorumOfAll } from '../membership/quorum.ts'
@@ -54,8 +55,17 @@ export class CandidateFilter {
   /**
    * The mask names voters by their position in the sender's committed configuration. So it is
    * ignored if that has other voters than ours, as can happen during a reconfig.
+   *
+   * Only a member that is looking for a leader sends the mask. One that has finished its election
+   * keeps its objections, except to its own leader. Otherwise, the member that it has just elected
+   * could go back to voting for the failed leader.
    */
-  hear(from: PeerId, objections: number, config: string | undefined): void {
+  hear(from: PeerId, { config, leader, stance, state }: Notification): void {
+    if (state !== SenderState.looking) {
+      this.#objections.set(from, (this.#objections.get(from) ?? 0) & ~this.#bitOf(Number(leader)))
+      return
+    }
+    const objections = stance?.passesOver ?? 0
     const ours = this.#core.members.proven
     const theirs = objections === 0 || config === undefined ? ours : parseConfig(config)
     const isComparable = sortedVoters(theirs ?? ours).join() === sortedVoters(ours).join()

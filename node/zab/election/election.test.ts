@@ -446,6 +446,20 @@ test('a member drops a candidate that has no quorum without the voters that pass
   equal(vote().leader, 3n)
 })
 
+test('voters keep their objections when they begin to follow, except to their own leader', () => {
+  const voteOnceTheyFollow = (leader: number) => {
+    const { hear, vote } = looking(coreOf(REPORTING, membership(4, 0)))
+    const stance = { ...NO_LEADER_CONTACT_REPORT, passesOver: 8 }
+    hear(4, voteFor(4))
+    for (const id of [2, 3]) hear(id, voteFor(1, 'looking', { stance }))
+    equal(vote().leader, 1n)
+    hear(2, voteFor(leader, 'following', { stance: NO_LEADER_CONTACT_REPORT }))
+    return vote().leader
+  }
+  equal(voteOnceTheyFollow(1), 1n)
+  equal(voteOnceTheyFollow(4), 4n)
+})
+
 test('a member that has just started stands back only if the objections to it last', () => {
   const { alarm, hear, vote } = looking(coreOf(REPORTING))
   const stance = { ...NO_LEADER_CONTACT_REPORT, passesOver: 1 }

@@ -307,11 +307,12 @@ export class Election {
    * because Zab's safety doesn't depend on votes. It depends on the epochs that members accept
    * later, in the discovery phase.
    */
-  onReport(from: PeerId, { config, stance, state }: Notification): void {
+  onReport(from: PeerId, notification: Notification): void {
     const { disk, members } = this.#core
+    const { state } = notification
     const changed = this.#disks.onReport(from, state)
     this.#heard.set(from, state)
-    this.#candidates.hear(from, stance?.passesOver ?? 0, config)
+    this.#candidates.hear(from, notification)
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     if (disk.isBlank) return
     if (changed !== 'nothing') {
