@@ -157,6 +157,10 @@ export function futureDatesText({ windows }: Timeline, nowMs: number): string | 
   if (window === undefined || copy === undefined) return undefined
   const datedMs = window.momentMs(copy)
   if (datedMs <= Math.max(nowMs, copy.timeMs) + CLOCK_SKEW_MS) return undefined
+  return futureDatesAdvice(datedMs)
+}
+
+export function futureDatesAdvice(datedMs: number): string {
   return (
     `some files in the archive are dated in the future, up to ${timeText(datedMs)}. ` +
     'If the clock is right now, give them the current time with `touch`, or upload them again'

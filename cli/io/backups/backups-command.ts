@@ -20,7 +20,7 @@ import { readHeader } from '../../../archive/io/objects.ts'
 import { openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
 import { type ArchiveObject, objectKeyOf, snapshotOfCopy } from '../../../archive/object-names.ts'
-import { lostOldestBackupsText } from '../../../archive/retention.ts'
+import { futureDatesAdvice, lostOldestBackupsText } from '../../../archive/retention.ts'
 import type { ObjectStore } from '../../../archive/store.ts'
 import { timeText } from '../../../archive/target.ts'
 import {
@@ -38,7 +38,8 @@ import { historyLocation, parseDurationOption, timelineChoiceOf } from './histor
 export async function runBackups(given: CommandArgs): Promise<CommandResult> {
   const maxAge = given.values.get('max-age')
   const verifies = given.flags.has('verify')
-  const sinceMs = maxAge === undefined ? 0 : Date.now() - parseDurationOption('--max-age', maxAge)
+  const sinceMs =
+    maxAge === undefined ? undefined : Date.now() - parseDurationOption('--max-age', maxAge)
   const store = await openStore(given.words[0] ?? historyLocation(given), process.env)
   const catalog = await readCatalog(store)
   const choice = timelineChoiceOf(given)
@@ -65,7 +66,7 @@ async function checkNewest(
   store: ObjectStore,
   catalog: ArchiveCatalog,
   choice: TimelineChoice,
-  sinceMs: number,
+  sinceMs: number | undefined,
 ): Promise<{ readonly healthy: boolean; readonly message: string }> {
   try {
     const head = newestTimeline(catalog, choice)
@@ -83,7 +84,12 @@ async function checkNewest(
     const writtenMs = head.writtenMs || namedMs
     const untilMs = namedMs > writtenMs + CLOCK_SKEW_MS ? writtenMs : namedMs
     const state = `newest state is that of ${timeText(untilMs)}, in timeline ${timeline}`
-    if (untilMs >= sinceMs) return { healthy: true, message: `The ${state}` }
+    // If the store's clock was ahead too, no date shows whether the uploads have stopped.
+    if (sinceMs !== undefined && untilMs > Date.now() + CLOCK_SKEW_MS) {
+      return { healthy: false, message: `AGE UNKNOWN: ${futureDatesAdvice(untilMs)}` }
+    }
+    if (sinceMs === undefined || untilMs >= sinceMs)
+      return { healthy: true, message: `The ${state}` }
     return {
       healthy: false,
       message: `TOO OLD: the ${state}; expected ${timeText(sinceMs)} or later`,

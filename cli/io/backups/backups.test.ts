@@ -19,6 +19,21 @@ test('backups fails if the newest state is too old, or its chain lacks an object
   await expect('', 1, /NOT HEALTHY: .*snapshot.gz: is missing/)
 })
 
+test('backups that are dated in the future do not count as recent', async t => {
+  await using stage = new Stage()
+  cpSync('archive/io/testdata/format-1', stage.folder, { recursive: true })
+  const runAt = (time: string, options: string) => {
+    t.mock.timers.setTime(Date.parse(time))
+    return typed('127.0.0.1:1', [`backups ${options} ${stage.folder}`])
+  }
+  t.mock.timers.enable({ apis: ['Date'] })
+  const { out, exitCode } = await runAt('2026-12-25T12:00:00Z', '--max-age 5m')
+  match(out, /AGE UNKNOWN: .*in the future, up to 2026-12-26T12:06:26.*`touch`/)
+  equal(exitCode, 1)
+  equal((await runAt('2026-12-25T12:00:00Z', '')).exitCode, 0, 'the backups are still sound')
+  equal((await runAt('2026-12-26T12:04:00Z', '--max-age 5m')).exitCode, 0, 'clocks may differ')
+})
+
 test('a window that has vanished stays visible after the new copy', {
   tags: ['slow'],
 }, async () => {
