@@ -17,9 +17,11 @@ const PER_REQUEST_MS = 10
 const PAUSE_MS = 2500
 /**
  * Chance decides which packets are lost and where a client reconnects. So a scene that looks worse
- * is played up to this many times, and is judged by the totals.
+ * is played this many times, and is judged by the totals. One unlucky reconnect can cost 40 s, which
+ * has to average out to less than `PAUSE_MS`. Stopping as soon as the totals look good would let a
+ * harmful remedy pass by luck.
  */
-const PLAYS_MOST = 6
+const PLAYS_IN_DOUBT = 20
 /** What one client has waited in one period, summed over the plays. */
 interface Balance {
   withMs: number
@@ -48,12 +50,13 @@ export async function judgeRemedies(
     const waitedMs = { with: totalMs(withRemedies), without: totalMs(without) }
     first ??= { ensemble: withRemedies.ensemble, remedies: withRemedies.remedies, waitedMs }
     const worse = [...balances].filter(([, { allowedMs, withMs }]) => withMs > allowedMs)
+    const isInDoubt = play > 0 || worse.length > 0
+    if (isInDoubt && play + 1 < PLAYS_IN_DOUBT) continue
     if (worse.length === 0) {
       plan.expect?.(first)
       return first
     }
-    if (play + 1 < PLAYS_MOST) continue
-    const seconds = (ms: number): string => `${(ms / PLAYS_MOST / 1000).toFixed(1)} s`
+    const seconds = (ms: number): string => `${(ms / PLAYS_IN_DOUBT / 1000).toFixed(1)} s`
     const lines = worse.map(
       ([who, each]) => `${who} waits ${seconds(each.withMs)} instead of ${seconds(each.withoutMs)}`,
     )
