@@ -3,6 +3,7 @@
  * the manual states (docs/reference/ensemble.md#automatic-remedies).
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import { DELAY_WINDOW_MS } from '../../../node/delays/link-meter.ts'
 import type { Cost } from './applications.ts'
 import type { Run, Strike } from './play.ts'
 
@@ -39,14 +40,19 @@ export class Exceptions {
 
   /**
    * A leader that loses packets waits only for the luckiest of its links. As a follower, it has
-   * one link, so the writes of its own clients can take twice as long.
+   * one link, so the writes of its own clients can take twice as long. In a distant site, they can
+   * take three times as long. That is accepted only as bad luck, if the member handed over before
+   * the loss could be measured.
    */
   extraFactorAt(home: PeerId): number {
     const { handOvers, strikes } = this.#run
-    const losesPackets = strikes.some(
-      ({ trouble }) => trouble.impairment?.lossPercent !== undefined,
+    const losses = strikes.filter(({ trouble }) => trouble.impairment?.lossPercent !== undefined)
+    const handOver = handOvers.findLast(({ from }) => from === home)
+    if (losses.length === 0 || handOver === undefined) return 0
+    const isUnforeseen = losses.every(
+      ({ atMs, victim }) => victim === home && handOver.atMs < atMs + DELAY_WINDOW_MS,
     )
-    return losesPackets && handOvers.some(({ from }) => from === home) ? 1 : 0
+    return isUnforeseen ? 2 : 1
   }
 
   #isInHandOver(ms: number): boolean {
