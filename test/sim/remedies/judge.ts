@@ -17,9 +17,9 @@ const PER_REQUEST_MS = 10
 const PAUSE_MS = 2500
 /**
  * Chance decides which packets are lost and where a client reconnects. So a scene that looks worse
- * is played this many times, and is judged by the totals. One unlucky reconnect can cost 40 s, which
- * has to average out to less than `PAUSE_MS`. Stopping as soon as the totals look good would let a
- * harmful remedy pass by luck.
+ * is played this many times, and is judged by the totals. One unlucky reconnect can cost 40 s,
+ * which has to average out to less than `PAUSE_MS`. Stopping as soon as the totals look good would
+ * let a harmful remedy pass by luck.
  */
 const PLAYS_IN_DOUBT = 20
 /** What one client has waited in one period, summed over the plays. */
