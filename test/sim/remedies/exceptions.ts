@@ -3,7 +3,6 @@
  * the manual states (docs/reference/ensemble.md#automatic-remedies).
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { DELAY_WINDOW_MS } from '../../../node/delays/link-meter.ts'
 import type { Cost } from './applications.ts'
 import type { Run, Strike } from './play.ts'
 
@@ -40,19 +39,14 @@ export class Exceptions {
 
   /**
    * A leader that loses packets waits only for the luckiest of its links. As a follower, it has
-   * one link, so the writes of its own clients can take twice as long. In a distant site, they can
-   * take three times as long. That is accepted only as bad luck, if the member handed over before
-   * the loss could be measured.
+   * one link, so the writes of its own clients can take twice as long.
    */
   extraFactorAt(home: PeerId): number {
     const { handOvers, strikes } = this.#run
-    const losses = strikes.filter(({ trouble }) => trouble.impairment?.lossPercent !== undefined)
-    const handOver = handOvers.findLast(({ from }) => from === home)
-    if (losses.length === 0 || handOver === undefined) return 0
-    const isUnforeseen = losses.every(
-      ({ atMs, victim }) => victim === home && handOver.atMs < atMs + DELAY_WINDOW_MS,
+    const losesPackets = strikes.some(
+      ({ trouble }) => trouble.impairment?.lossPercent !== undefined,
     )
-    return isUnforeseen ? 2 : 1
+    return losesPackets && handOvers.some(({ from }) => from === home) ? 1 : 0
   }
 
   #isInHandOver(ms: number): boolean {
