@@ -27,6 +27,11 @@ const JITTER_COUNTS_FROM_MS = 50
  * milliseconds longer. They must also take at least twice as long.
  */
 const GAIN_LEAST_MS = 20
+/**
+ * Members whose round trips take at most this long are in one site. That includes the zones of one
+ * cloud region.
+ */
+export const NEAR_MS = 5
 
 export type IsQuorum = (has: (id: PeerId) => boolean) => boolean
 
@@ -79,16 +84,20 @@ export function linkBetween(reports: DelayReports, a: PeerId, b: PeerId): LinkDe
   const sides = [sideOf(reports, a, b), sideOf(reports, b, a)].filter(side => side !== undefined)
   if (sides.length === 0) return undefined
   const distanceMs = Math.min(...sides.map(({ leastMs }) => leastMs))
-  // A round trip includes the time that packets wait for the process at each end. That time isn't
-  // the link's fault, so subtract it. We estimate it from `cpuMs`, the average lateness of each
-  // process's timers. The estimate is doubled, because `cpuMs` is only a rough average.
-  const waitedMs = 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
-  const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs
+  const excessMs = meanOf(sides.map(({ meanMs }) => meanMs)) - distanceMs - waitedMs(reports, a, b)
   return {
     distanceMs,
     jitterMs: excessMs >= Math.max(JITTER_COUNTS_FROM_MS, distanceMs / 4) ? excessMs : 0,
     isSilent: sides.some(({ isSilent }) => isSilent),
   }
+}
+
+/**
+ * Estimates how long a round trip waits for the processes at its two ends, which isn't the link's
+ * fault. The lateness of their timers is doubled, because it is only a rough average.
+ */
+export function waitedMs(reports: DelayReports, a: PeerId, b: PeerId): number {
+  return 2 * ((reports.get(a)?.cpuMs ?? 0) + (reports.get(b)?.cpuMs ?? 0))
 }
 
 /** Whether `listener` has recently received a ping or an answer from `speaker`. */

@@ -7,11 +7,20 @@ const HEALTHY = { isNearlyFull: false, overtakenMs: 0, hasBacklog: false }
 const FULL = { ...HEALTHY, isNearlyFull: true }
 const HUNG = { ...HEALTHY, overtakenMs: 60_000 }
 const PAUSING = { 3: { cpuMs: 900 } }
+const LEADER_IS_FAR = { 13: [30, 30], 23: [30, 30] } as const
 const MEMBER_1_IS_FAR = { 12: [80, 80], 13: [80, 80] } as const
 
 /** `spaces` says whether the followers 1 and 2 have disk space. */
 function followersWith(...spaces: readonly (boolean | undefined)[]) {
   return { followers: spaces.map((hasSpace, i) => ({ id: i + 1, hasSpace, isEligible: true })) }
+}
+
+/** `pings` has the fastest and the mean recent round trip to the followers 1 and 2. */
+function followersAt(...pings: readonly (readonly [number, number])[]) {
+  const followers = pings.map(([fastestMs, meanMs], i) => {
+    return { id: i + 1, hasSpace: true, isEligible: true, roundTrips: { fastestMs, meanMs } }
+  })
+  return { followers }
 }
 
 /** What leader 3 decides, as the reason and the successors. */
@@ -111,6 +120,29 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
   ],
   'it is far from two near voters': [
     { reports: reportsOf({ 13: [80, 80], 23: [80, 80] }) },
+    'slow 1,2',
+  ],
+  'it is far away, and has just lost a packet to the other site': [
+    { reports: reportsOf(LEADER_IS_FAR), ...followersAt([30, 30], [30, 70]) },
+    'stays',
+  ],
+  'it is far away, and its line delays every packet': [
+    {
+      reports: reportsOf({ 13: [30, 330], 23: [30, 330] }),
+      ...followersAt([280, 330], [280, 330]),
+    },
+    'slow 1,2',
+  ],
+  'it is far away, and its pauses delay some pings': [
+    { reports: reportsOf(LEADER_IS_FAR, PAUSING), ...followersAt([30, 900], [30, 900]) },
+    'slow 1,2',
+  ],
+  'it is far away, loses packets, and has a full disk': [
+    { disk: FULL, reports: reportsOf(LEADER_IS_FAR), ...followersAt([30, 300], [30, 300]) },
+    'fullDisk! 1,2',
+  ],
+  'it loses packets within one site': [
+    { reports: reportsOf({ 13: [1, 300], 23: [1, 300] }), ...followersAt([1, 300], [1, 300]) },
     'slow 1,2',
   ],
   'it is far away, and its disk hangs': [

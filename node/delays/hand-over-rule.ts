@@ -11,9 +11,12 @@ import {
   type IsQuorum,
   isClearlySlower,
   linkBetween,
+  NEAR_MS,
   reportsWithoutFaults,
+  waitedMs,
   writeMsUnderLeader,
 } from './estimate.ts'
+import type { RecentRoundTrips } from './link-meter.ts'
 
 /** A disk counts as hung once the other voters have committed without it for this long. */
 const HUNG_FROM_MS = 5000
@@ -40,6 +43,8 @@ export interface SyncedFollower {
   readonly hasSpace: boolean | undefined
   /** False if it may not lead, or has just failed to take over. */
   readonly isEligible: boolean
+  /** The leader's own pings to this follower, if it has sent any. */
+  readonly roundTrips?: RecentRoundTrips | undefined
 }
 
 export interface LeaderSituation {
@@ -140,7 +145,7 @@ function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly 
     const link = hasHeardRecently(reports, me, id) ? linkBetween(reports, me, id) : undefined
     const writeMs = successorMs(id, reports, isQuorum)
     if (link === undefined || !isClearlySlower(ownMs, writeMs)) return false
-    if (strandsFollower(situation, id)) return false
+    if (strandsFollower(situation, id) || crossesLossyLine(situation, id)) return false
     return link.distanceMs + link.jitterMs + writeMs <= DETOUR_MOST * ownMs
   })
 }
@@ -154,6 +159,20 @@ function strandsFollower({ followers, me, reports }: LeaderSituation, successor:
   const isFaulty = (a: PeerId, b: PeerId): boolean =>
     (linkBetween(reports, a, b)?.jitterMs ?? 0) > 0
   return followers.some(({ id }) => isFaulty(id, successor) && !isFaulty(id, me))
+}
+
+/**
+ * Whether `successor` is in another site, and the line to that site loses packets. The clients in
+ * the leader's site would then lose the luckiest link too, and have no other member nearby. Loss
+ * shows as an average far above the fastest round trip, whereas a mere delay raises both.
+ */
+function crossesLossyLine({ followers, me, reports }: LeaderSituation, successor: PeerId): boolean {
+  const isInItsSite = (id: PeerId): boolean =>
+    id === successor || (linkBetween(reports, id, successor)?.distanceMs ?? 0) <= NEAR_MS
+  const isLossy = ({ id, roundTrips }: SyncedFollower): boolean =>
+    roundTrips !== undefined &&
+    isClearlySlower(roundTrips.meanMs - waitedMs(reports, me, id), roundTrips.fastestMs)
+  return !isInItsSite(me) && followers.some(each => isInItsSite(each.id) && isLossy(each))
 }
 
 /**

@@ -15,6 +15,12 @@ const DISTANCE_KEPT_MS = 3_600_000
  */
 const UNANSWERED_MAX = 30
 
+/** The round trips of one link during the last `DELAY_WINDOW_MS`. */
+export interface RecentRoundTrips {
+  readonly fastestMs: number
+  readonly meanMs: number
+}
+
 export class LinkMeter {
   readonly #roundTrips = new RecentSamples(DELAY_WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
@@ -60,15 +66,22 @@ export class LinkMeter {
   /** Returns the link's current measurements, or undefined if no ping has been answered yet. */
   read(nowMs: number): Pick<LinkReport, 'isSilent' | 'leastMs' | 'meanMs'> | undefined {
     if (!Number.isFinite(this.#leastMs)) return undefined
+    return {
+      leastMs: this.#leastMs,
+      meanMs: this.recent(nowMs).meanMs,
+      isSilent: nowMs - this.#heardAtMs > DELAY_WINDOW_MS,
+    }
+  }
+
+  recent(nowMs: number): RecentRoundTrips {
     const recent = this.#roundTrips.since(nowMs - DELAY_WINDOW_MS)
     // Take unanswered pings into account too. Their round trip is at least as long as the time
     // since they were sent.
     const answeredMs = meanOf(recent)
     const late = this.#unanswered.map(each => nowMs - each.sentAtMs).filter(ms => ms > answeredMs)
     return {
-      leastMs: this.#leastMs,
+      fastestMs: recent.length === 0 ? this.#leastMs : Math.min(...recent),
       meanMs: meanOf([...recent, ...late]),
-      isSilent: nowMs - this.#heardAtMs > DELAY_WINDOW_MS,
     }
   }
 }

@@ -5,8 +5,8 @@
  */
 import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { type DelayReports, linkBetween } from './estimate.ts'
-import { DELAY_WINDOW_MS, LinkMeter } from './link-meter.ts'
+import { type DelayReports, linkBetween, NEAR_MS } from './estimate.ts'
+import { DELAY_WINDOW_MS, LinkMeter, type RecentRoundTrips } from './link-meter.ts'
 import { PortCheck } from './port-check.ts'
 import { meanOf, RecentSamples } from './samples.ts'
 import { TrafficMeter } from './traffic.ts'
@@ -21,11 +21,6 @@ const REPORT_KEPT_MS = 30_000
  * If the election connection to a member is missing, we try to open it once per this many pings.
  */
 const REOPEN_EVERY = 5
-/**
- * Members whose round trips take at most this long are in one site. That includes the zones of one
- * cloud region.
- */
-const NEAR_MS = 5
 /** The maximum number of members to track. No real ensemble has this many. */
 const PEERS_MAX = 1024
 
@@ -112,6 +107,11 @@ export class DelayMeasurements {
       if (heard !== undefined && nowMs - heard.atMs < REPORT_KEPT_MS) reports.set(id, heard.report)
     }
     return reports
+  }
+
+  /** Unlike a report, this includes everything that has been measured up to this moment. */
+  roundTripsTo(id: PeerId, nowMs: number): RecentRoundTrips | undefined {
+    return this.#peers.get(id)?.meter.recent(nowMs)
   }
 
   /** Records whether a member understands delay frames. Its election notification tells us that. */

@@ -11,6 +11,12 @@ for (const scene of Object.keys(NAMED_PAIRS)) {
   })
 }
 
+test('a distant leader stays when its line has just begun to lose packets', {
+  tags: ['slow'],
+}, async () => {
+  await play({ seed: 613, isPaired: true })
+})
+
 test('no client is worse off in random scenes', { tags: ['slow'] }, async () => {
   for (const seed of seeds(RANDOM_SCENES)) await play({ seed, isPaired: true })
 })

@@ -40,7 +40,7 @@ const REASON_TEXTS = {
 
 interface HandOversOptions {
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
-  readonly measurements: Pick<DelayMeasurements, 'isUnable' | 'reports'>
+  readonly measurements: Pick<DelayMeasurements, 'isUnable' | 'reports' | 'roundTripsTo'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly log: Log
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
@@ -146,6 +146,7 @@ export class HandOvers {
           id,
           hasSpace,
           isEligible: peer.mayLead(id) && !hasFailed(id),
+          roundTrips: measurements.roundTripsTo(id, nowMs),
         })),
       unanswered: this.#unanswered,
       reports: measurements.reports(nowMs),

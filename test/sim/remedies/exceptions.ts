@@ -10,6 +10,8 @@ import type { Run, Strike } from './play.ts'
 const NEXT_HAND_OVER_MS = 25_000
 /** A hand-over pauses the requests at a member for about this many of its round trips. */
 const HAND_OVER_ROUND_TRIPS = 7
+/** The longest round trip between members that the manual counts as being in one site. */
+const NEARBY_MS = 5
 
 export class Exceptions {
   readonly #run: Run
@@ -39,14 +41,16 @@ export class Exceptions {
 
   /**
    * A leader that loses packets waits only for the luckiest of its links. As a follower, it has
-   * one link, so the writes of its own clients can take twice as long.
+   * one link, so the writes of its own clients can take twice as long. We accept that only if the
+   * successor is nearby, so that these clients have another member to turn to.
    */
   extraFactorAt(home: PeerId): number {
     const { handOvers, strikes } = this.#run
     const losesPackets = strikes.some(
       ({ trouble }) => trouble.impairment?.lossPercent !== undefined,
     )
-    return losesPackets && handOvers.some(({ from }) => from === home) ? 1 : 0
+    const nearby = handOvers.filter(({ distanceMs }) => distanceMs <= NEARBY_MS)
+    return losesPackets && nearby.some(({ from }) => from === home) ? 1 : 0
   }
 
   #isInHandOver(ms: number): boolean {

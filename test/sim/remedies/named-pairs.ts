@@ -19,6 +19,7 @@ import {
 const ONE_SITE = { voters: 3, sites: [0, 0, 0], siteRoundTripsMs: [0] }
 /** Member 3 is the first leader. */
 const ONE_FAR_VOTER = { voters: 3, sites: [1, 0, 0], siteRoundTripsMs: [0, 80] }
+const THREE_SITES = { voters: 3, sites: [0, 1, 2], siteRoundTripsMs: [0, 30, 30] }
 const STALL = pausingSteadily(1700, 100)
 
 function once(trouble: Trouble, victim: number, durationMs: number): readonly Episode[] {
@@ -53,6 +54,16 @@ export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
     siteRoundTripsMs: [0, 2, 2],
     episodes: once(congestedLine({ lossPercent: 30 }), 0, 45_000),
     expect: nothingActs,
+  },
+  "the line of the leader's site loses packets": {
+    ...THREE_SITES,
+    episodes: once(congestedLine({ lossPercent: 30 }), 0, 90_000),
+    expect: nothingActs,
+  },
+  "the line of the leader's site only delays packets": {
+    ...THREE_SITES,
+    episodes: once(congestedLine({ delayMs: 150 }), 0, 45_000),
+    expect: ({ ensemble }) => invariant(leaderOf(ensemble).id !== 3, 'another site leads'),
   },
   'two near voters stall one after the other': {
     ...ONE_FAR_VOTER,

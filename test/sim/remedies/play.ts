@@ -37,6 +37,8 @@ export interface Strike {
 export interface HandOver {
   readonly atMs: number
   readonly from: PeerId
+  /** The round trip to the successor, without any fault. */
+  readonly distanceMs: number
   /** How long the former leader's writes took, by its own estimate. */
   readonly writeMs: number
 }
@@ -56,6 +58,11 @@ function environmentOf({ siteRoundTripsMs, sites }: PairedPlan): Environment {
   const members = sites.map((site, i) => [i + 1, { ...PLAIN_HOST, site }] as const)
   const clients = sites.map(site => [CLIENT_HOSTS_FROM + site, { ...PLAIN_HOST, site }] as const)
   return { ...LAN, hosts: new Map([...members, ...clients]), siteRoundTripsMs }
+}
+
+function distanceBetween({ siteRoundTripsMs, sites }: PairedPlan, a: PeerId, b: PeerId): number {
+  const [from, to] = [sites[a - 1]!, sites[b - 1]!]
+  return from === to ? 0 : Math.max(siteRoundTripsMs[from]!, siteRoundTripsMs[to]!)
 }
 
 /** `see` gets the ensemble before the run. */
@@ -88,8 +95,9 @@ export async function playRun(
     onLog: ({ id }, event, facts) => {
       if (!REMEDY.test(event) || facts['connections'] === 0) return
       remedies.push(`${Math.round(world.nowMs / 1000)} s: member ${id}: ${event}`)
-      if ('writeMs' in facts)
-        handOvers.push({ atMs: world.nowMs, from: id, writeMs: Number(facts['writeMs']) })
+      if (!('writeMs' in facts)) return
+      const distanceMs = distanceBetween(plan, id, Number(facts['to']))
+      handOvers.push({ atMs: world.nowMs, from: id, distanceMs, writeMs: Number(facts['writeMs']) })
     },
     afterEvent: () => {
       for (const application of applications) application.poll()
