@@ -4,7 +4,7 @@
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Cost } from './applications.ts'
-import type { Run, Strike } from './play.ts'
+import type { HandOver, Run, Strike } from './play.ts'
 
 /** The time in which a member notices that it is a slow leader, and hands over. */
 const NEXT_HAND_OVER_MS = 25_000
@@ -41,16 +41,17 @@ export class Exceptions {
 
   /**
    * A leader that loses packets waits only for the luckiest of its links. As a follower, it has
-   * one link, so the writes of its own clients can take twice as long. We accept that only if the
-   * successor is nearby, so that these clients have another member to turn to.
+   * one link, so the writes of its own clients can take twice as long. That doesn't excuse a
+   * hand-over to another site while packets are already being lost.
    */
   extraFactorAt(home: PeerId): number {
     const { handOvers, strikes } = this.#run
-    const losesPackets = strikes.some(
-      ({ trouble }) => trouble.impairment?.lossPercent !== undefined,
-    )
-    const nearby = handOvers.filter(({ distanceMs }) => distanceMs <= NEARBY_MS)
-    return losesPackets && nearby.some(({ from }) => from === home) ? 1 : 0
+    const losses = strikes.filter(({ trouble }) => trouble.impairment?.lossPercent !== undefined)
+    const isExcused = ({ atMs, distanceMs }: HandOver): boolean =>
+      distanceMs <= NEARBY_MS || !losses.some(loss => loss.atMs <= atMs && atMs < loss.endsAtMs)
+    return losses.length > 0 && handOvers.some(each => each.from === home && isExcused(each))
+      ? 1
+      : 0
   }
 
   #isInHandOver(ms: number): boolean {

@@ -28,6 +28,7 @@ export interface RunOptions {
 
 export interface Strike {
   readonly atMs: number
+  readonly endsAtMs: number
   readonly trouble: Trouble
   readonly victim: PeerId
   /** Whether the victim led at that time, or took over before the fault could be measured. */
@@ -117,6 +118,7 @@ export async function playRun(
       world.trace(`fault of ${machine.id} for ${durationMs} ms: ${trouble.name}`)
       const strike = {
         atMs: world.nowMs,
+        endsAtMs: world.nowMs + durationMs,
         trouble,
         victim: machine.id,
         isOfLeader: machine.isLeading,
