@@ -26,7 +26,7 @@ const JITTER_COUNTS_FROM_MS = 50
  * A leader counts as clearly slower than another only if its writes take at least this many
  * milliseconds longer. They must also take at least twice as long.
  */
-const GAIN_LEAST_MS = 20
+export const GAIN_LEAST_MS = 20
 /**
  * Members whose round trips take at most this long are in one site. That includes the zones of one
  * cloud region.

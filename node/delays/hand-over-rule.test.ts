@@ -141,6 +141,24 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
     { disk: FULL, reports: reportsOf(LEADER_IS_FAR), ...followersAt([30, 300], [30, 300]) },
     'fullDisk! 1,2',
   ],
+  'it is far away, and its line both delays and loses packets': [
+    {
+      reports: reportsOf({ 13: [30, 380], 23: [30, 380] }),
+      ...followersAt([240, 380], [240, 380]),
+    },
+    'stays',
+  ],
+  'it loses packets, and its link to the far voter has been luckier': [
+    {
+      reports: reportsOf({ 12: [40, 40], 13: [40, 300], 23: [1, 600] }),
+      ...followersAt([40, 300], [1, 600]),
+    },
+    'slow 2',
+  ],
+  'it loses far more packets to one near voter than to the other': [
+    { reports: reportsOf({ 13: [1, 900], 23: [1, 200] }), ...followersAt([1, 900], [1, 200]) },
+    'slow 2',
+  ],
   'it loses packets within one site': [
     { reports: reportsOf({ 13: [1, 300], 23: [1, 300] }), ...followersAt([1, 300], [1, 300]) },
     'slow 1,2',

@@ -7,6 +7,7 @@ import type { PeerId } from '../../lib/wire/ids.ts'
 import {
   type DelayReports,
   diskDelayMs,
+  GAIN_LEAST_MS,
   hasHeardRecently,
   type IsQuorum,
   isClearlySlower,
@@ -138,16 +139,24 @@ function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId)
 }
 
 function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {
-  const { isQuorum, me, reports } = situation
+  const { followers, isQuorum, me, reports } = situation
   const ownMs = writeMsUnderLeader(me, reports, isQuorum)
-  return ids.filter(id => {
+  const faster = ids.flatMap(id => {
     // The report of a voter that we don't hear is outdated. Its links may be just as bad by now.
     const link = hasHeardRecently(reports, me, id) ? linkBetween(reports, me, id) : undefined
     const writeMs = successorMs(id, reports, isQuorum)
-    if (link === undefined || !isClearlySlower(ownMs, writeMs)) return false
-    if (strandsFollower(situation, id) || crossesLossyLine(situation, id)) return false
-    return link.distanceMs + link.jitterMs + writeMs <= DETOUR_MOST * ownMs
+    if (link === undefined || !isClearlySlower(ownMs, writeMs)) return []
+    if (strandsFollower(situation, id) || crossesLossyLine(situation, id)) return []
+    return [{ id, linkMs: link.distanceMs + link.jitterMs, writeMs }]
   })
+  // If every link loses packets, chance decides which of them looks best at the moment. So the best
+  // link to a possible successor counts as no worse than those that the leader's writes use.
+  const bestLinkMs = Math.min(...faster.map(({ linkMs }) => linkMs))
+  const areAllLossy = followers.every(({ id }) => isLossy(situation, id))
+  const chanceMs = areAllLossy ? Math.max(0, bestLinkMs - ownMs) : 0
+  return faster
+    .filter(({ linkMs, writeMs }) => linkMs - chanceMs + writeMs <= DETOUR_MOST * ownMs)
+    .map(({ id }) => id)
 }
 
 /**
@@ -163,16 +172,20 @@ function strandsFollower({ followers, me, reports }: LeaderSituation, successor:
 
 /**
  * Whether `successor` is in another site, and the line to that site loses packets. The clients in
- * the leader's site would then lose the luckiest link too, and have no other member nearby. Loss
- * shows as an average far above the fastest round trip, whereas a mere delay raises both.
+ * the leader's site would then lose the luckiest link too, and have no other member nearby.
  */
-function crossesLossyLine({ followers, me, reports }: LeaderSituation, successor: PeerId): boolean {
+function crossesLossyLine(situation: LeaderSituation, successor: PeerId): boolean {
+  const { followers, me, reports } = situation
   const isInItsSite = (id: PeerId): boolean =>
     id === successor || (linkBetween(reports, id, successor)?.distanceMs ?? 0) <= NEAR_MS
-  const isLossy = ({ id, roundTrips }: SyncedFollower): boolean =>
-    roundTrips !== undefined &&
-    isClearlySlower(roundTrips.meanMs - waitedMs(reports, me, id), roundTrips.fastestMs)
-  return !isInItsSite(me) && followers.some(each => isInItsSite(each.id) && isLossy(each))
+  return !isInItsSite(me) && followers.some(({ id }) => isInItsSite(id) && isLossy(situation, id))
+}
+
+/** Loss lifts the average above the fastest round trip, whereas a mere delay raises both. */
+function isLossy({ followers, me, reports }: LeaderSituation, to: PeerId): boolean {
+  const { fastestMs = 0, meanMs = 0 } = followers.find(({ id }) => id === to)?.roundTrips ?? {}
+  const steadyMostMs = Math.max(DETOUR_MOST * fastestMs, fastestMs + GAIN_LEAST_MS)
+  return meanMs - waitedMs(reports, me, to) > steadyMostMs
 }
 
 /**

@@ -60,6 +60,11 @@ export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
     episodes: once(congestedLine({ lossPercent: 30 }), 0, 90_000),
     expect: nothingActs,
   },
+  "the line of the leader's site delays and loses packets": {
+    ...THREE_SITES,
+    episodes: once(congestedLine({ delayMs: 100, lossPercent: 15 }), 0, 90_000),
+    expect: nothingActs,
+  },
   "the line of the leader's site only delays packets": {
     ...THREE_SITES,
     episodes: once(congestedLine({ delayMs: 150 }), 0, 45_000),

@@ -14,7 +14,9 @@ export interface Trouble {
 }
 
 function describe({ delayMs, lossPercent }: Impairment): string {
-  return delayMs === undefined ? `loses ${lossPercent}%` : `adds ${2 * delayMs} ms`
+  const delay = delayMs === undefined ? [] : [`adds ${2 * delayMs} ms`]
+  const loss = lossPercent === undefined ? [] : [`loses ${lossPercent}%`]
+  return [...delay, ...loss].join(' and ')
 }
 
 /** The fault is at the machine, so it also affects the machine's clients. */
