@@ -159,6 +159,17 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
     { reports: reportsOf({ 13: [1, 900], 23: [1, 200] }), ...followersAt([1, 900], [1, 200]) },
     'slow 2',
   ],
+  'it is far away, and its line has ordinary jitter': [
+    { reports: reportsOf(LEADER_IS_FAR), ...followersAt([30, 42], [30, 42]) },
+    'slow 1,2',
+  ],
+  'it pauses, and loses packets to only one of two other sites': [
+    {
+      reports: reportsOf({ ...LEADER_IS_FAR, 12: [30, 30] }, PAUSING),
+      ...followersAt([30, 3000], [30, 900]),
+    },
+    'slow 2',
+  ],
   'it loses packets within one site': [
     { reports: reportsOf({ 13: [1, 300], 23: [1, 300] }), ...followersAt([1, 300], [1, 300]) },
     'slow 1,2',
