@@ -35,7 +35,7 @@ FROM scratch AS content
 COPY --from=build /src/build/images/ /
 
 FROM ${BASE:-without-npm} AS operator
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-operator" \
       org.opencontainers.image.description="Runs ZooKeeper ensembles on Kubernetes" \
@@ -51,7 +51,7 @@ ENTRYPOINT ["node", "/app/dist/operator/main.js"]
 CMD []
 
 FROM ${BASE:-without-npm} AS member
-ARG VERSION=0.6.0
+ARG VERSION=0.7.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster" \
       org.opencontainers.image.description="A ZooKeeper 3.9 member" \

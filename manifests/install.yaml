@@ -18,7 +18,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 spec:
   podSelector:
     matchLabels:
@@ -43,7 +43,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -5405,7 +5405,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -5496,7 +5496,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
@@ -5521,7 +5521,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5540,7 +5540,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5561,7 +5561,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5581,7 +5581,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5603,7 +5603,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5620,7 +5620,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5641,7 +5641,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -5662,7 +5662,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.6.0
-    helm.sh/chart: zk-operator-0.6.0
+    helm.sh/chart: zk-operator-0.7.0
 spec:
   replicas: 1
   selector:
@@ -5676,7 +5676,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/version: 0.6.0
-        helm.sh/chart: zk-operator-0.6.0
+        helm.sh/chart: zk-operator-0.7.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -5685,7 +5685,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.6.0"
+          image: "zkcluster-operator:0.7.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5699,7 +5699,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.6.0"
+              value: "zkcluster-node:0.7.0"
             - name: ZKCLUSTER_MAX_UPGRADES
               value: "0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN
