@@ -61,6 +61,11 @@ export interface ZabState {
   /** The folders in which the member has saved copies of its earlier data. */
   readonly setAside: readonly string[]
   readonly diskProblem: string | undefined
+  /**
+   * Set while the member's disk no longer holds what the member has acknowledged, so that a restart
+   * would lose its copy of the data. The text names the cause and the remedy.
+   */
+  readonly lostFiles: string | undefined
   readonly memoryProblem: string | undefined
   /** The connection that keeps the member from joining the ensemble. */
   readonly joinProblem: string | undefined
@@ -82,6 +87,7 @@ export function readZabState(
     split: asText(answer.split),
     setAside: asList(answer.set_aside, asText),
     diskProblem: asText(answer.disk_trouble),
+    lostFiles: asText(answer.lost_files),
     memoryProblem: asText(answer.memory_trouble),
     joinProblem: asText(answer.join_trouble),
     slow: asList(answer.slow, asFinding),

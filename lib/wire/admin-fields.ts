@@ -34,6 +34,7 @@ export type ProblemFields = {
   decision?: string
   set_aside?: readonly string[]
   disk_trouble?: string
+  lost_files?: string
   memory_trouble?: string
   join_trouble?: string
 }

@@ -158,6 +158,10 @@ export class MemberView implements AdminView {
     }
   }
 
+  get lostFiles(): string | undefined {
+    return this.#housekeeping.lostFiles
+  }
+
   isServing(): boolean {
     return this.#pipeline.isServing && this.#ensemble?.isWithoutLease !== true
   }

@@ -105,6 +105,7 @@ function problemFields(view: AdminView): ProblemFields {
   if (view.quorum()?.isChosen === true) fields.decision = PENDING_DECISION
   if (setAside.length > 0) fields.set_aside = setAside
   if (problem !== undefined) fields.disk_trouble = problem
+  if (view.lostFiles !== undefined) fields.lost_files = view.lostFiles
   if (memoryProblem !== undefined) fields.memory_trouble = memoryProblem
   if (joinProblem !== undefined) fields.join_trouble = joinProblem
   return fields

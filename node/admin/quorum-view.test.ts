@@ -137,6 +137,7 @@ test('a member that does not serve names its problems, and a duplicate id needs 
       {
         isServing: () => false,
         disk: () => ({ logWriteMs: 1500, setAside: ['/aside'], problem: 'full' }),
+        lostFiles: 'deleted',
         memory: () => ({ ...fakeView().memory(), problem: 'short' }),
       },
     )
@@ -147,6 +148,7 @@ test('a member that does not serve names its problems, and a duplicate id needs 
       isServing: false,
       refusal: 'why',
       diskProblem: 'full',
+      lostFiles: 'deleted',
       memoryProblem: 'short',
     })
     equal(typeof state.decision, 'string')

@@ -31,6 +31,11 @@ export interface AdminView {
   readonly prometheus: PrometheusView | undefined
   /** The port on which the AdminServer listens, if it runs. */
   readonly adminPort?: number | undefined
+  /**
+   * Set while this member's disk no longer holds what the member has acknowledged, so that a
+   * restart would lose its copy of the data. The text names the cause and the remedy.
+   */
+  readonly lostFiles: string | undefined
 
   /** False while the member looks for a leader, synchronises or starts. */
   isServing(): boolean

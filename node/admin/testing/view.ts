@@ -241,6 +241,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     configuration: () => FAKE_CONFIGURATION,
     directorySizes: () => ({ dataDirBytes: 335_545_122, logDirBytes: 478 }),
     volume: () => ({ sizeBytes: 50e9, freeBytes: 38e9 }),
+    lostFiles: undefined,
     disk: () => ({ logWriteMs: 0, setAside: [], problem: undefined }),
     memory: () => ({
       limitBytes: 1000,

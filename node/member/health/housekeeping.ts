@@ -73,6 +73,8 @@ export class Housekeeping {
   readonly stall: DiskStallWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
+  /** See `AdminView.lostFiles`. */
+  lostFiles: string | undefined = undefined
   #leadsOthers = false
   readonly #config: Config
   readonly #pipeline: Pipeline
