@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { isQuorum, quorumRule } from '../../zab/membership/quorum.ts'
+import { isQuorum, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
 
 type Leadership = Pick<PeerDescription, 'id' | 'role' | 'learners' | 'committedConfig'>

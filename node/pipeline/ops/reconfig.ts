@@ -18,11 +18,11 @@ import {
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
+import { isQuorumOfAll, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import { type SetDataRecord, setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import type { Config } from '../../config/config.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
-import { isQuorumOfAll, quorumRule } from '../../zab/membership/quorum.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 

@@ -12,12 +12,12 @@
  */
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Notification } from '../../../lib/wire/notification.ts'
+import { isQuorum, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import {
   hasSameVoters,
   type MembershipTracker,
   parseConfig,
 } from '../membership/membership-tracker.ts'
-import { isQuorum, quorumRule } from '../membership/quorum.ts'
 
 /** The maximum number of members to track. No ensemble has this many. */
 const CLAIMS_MAX = 1024

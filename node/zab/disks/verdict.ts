@@ -9,7 +9,7 @@
  */
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
-import { isQuorumOfAll, type QuorumRule } from '../membership/quorum.ts'
+import { isQuorumOfAll, type QuorumRule } from '../../../lib/wire/quorum-rule.ts'
 import { isForeignEnsemble, NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'
 import { haveCommonTerm, haveConflictingTerms, historyContains, termOfZxid } from './terms.ts'
 

@@ -9,9 +9,9 @@
 import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { parseConfig } from '../membership/membership-tracker.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 
 export class CandidateFilter {
   readonly #core: PeerCore

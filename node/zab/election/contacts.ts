@@ -1,7 +1,7 @@
 /** Tracks which members this member can currently reach, and which of them are Apache's. */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
-import { isQuorum, type QuorumRule } from '../membership/quorum.ts'
+import { isQuorum, type QuorumRule } from '../../../lib/wire/quorum-rule.ts'
 
 /**
  * We forget a member's `Contact` when it has left this many of our votes unanswered. Members that

@@ -11,12 +11,12 @@ import {
   type Notification,
   SenderState,
 } from '../../../lib/wire/notification.ts'
+import { isQuorum, isQuorumOfAll, loneVoterRule } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { DiskRules } from '../disks/disk-rules.ts'
 import { confirmedEnsembleId, isSameEnsemble, NO_ENSEMBLE_ID } from '../disks/ensemble-id.ts'
 import { AlarmName } from '../inputs.ts'
 import { Oracle } from '../membership/oracle.ts'
-import { isQuorum, isQuorumOfAll, loneVoterRule } from '../membership/quorum.ts'
 import { CandidateFilter } from './candidates.ts'
 import { adminQuestionOf, type ElectionStatus, statusFacts } from './no-leader.ts'
 import type { ElectionResult, Vote } from './vote.ts'

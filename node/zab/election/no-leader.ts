@@ -1,5 +1,6 @@
 /** Explains to the administrator why an election finds no leader. */
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import {
   adminQuestionText,
@@ -10,7 +11,6 @@ import {
 import type { AdminQuestion } from '../disks/survey.ts'
 import type { DiskVerdict } from '../disks/verdict.ts'
 import type { LogFacts } from '../effects.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 
 /**
  * A member's status in an election. These strings appear as keys in the log line `no leader yet`.

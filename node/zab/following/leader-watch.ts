@@ -16,11 +16,11 @@ import {
   type Notification,
   SenderState,
 } from '../../../lib/wire/notification.ts'
+import { isQuorumOfAll, loneVoterRule } from '../../../lib/wire/quorum-rule.ts'
 import { readPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import type { PeerCore } from '../core.ts'
 import { AlarmName } from '../inputs.ts'
-import { isQuorumOfAll, loneVoterRule } from '../membership/quorum.ts'
 
 /**
  * The learner checks periodically whether it has heard from its leader. This many checks fit into

@@ -14,6 +14,7 @@ import {
   type Notification,
   SenderState,
 } from '../../../lib/wire/notification.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
@@ -35,7 +36,6 @@ import { APPOINTED_ROUND, type ElectionResult } from '../election/vote.ts'
 import { AlarmName, type LinkId, type PeerInput, type RoleInput } from '../inputs.ts'
 import type { LearnerHandle } from '../leading/learner-handle.ts'
 import { parseConfig } from '../membership/membership-tracker.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import { Observer } from '../observing/observer.ts'
 import { ObserverMaster } from '../observing/observer-master.ts'
 import { SilenceCounter } from '../silence-counter.ts'

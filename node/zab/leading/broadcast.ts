@@ -2,6 +2,7 @@
 import { invariant } from '../../../lib/base/invariant.ts'
 import { findMember, type Membership, votersOf } from '../../../lib/wire/config-string.ts'
 import { counterOf, hex, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import {
   encodeDesignatedLeader,
   PacketType,
@@ -9,7 +10,6 @@ import {
 } from '../../../lib/wire/records/quorum.ts'
 import { epochZxid, type PeerCore, quorumPacket } from '../core.ts'
 import type { LinkId, TxnEntry } from '../inputs.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import { DeferredProposals } from './deferred-proposals.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 import type { SyncRequests } from './sync-requests.ts'

@@ -6,10 +6,10 @@
  * leader goes back to sending proposals to all followers immediately.
  */
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { PacketType } from '../../../lib/wire/records/quorum.ts'
 import { type PeerCore, quorumPacket } from '../core.ts'
 import { AlarmName, type LinkId, type TxnEntry } from '../inputs.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
 /**

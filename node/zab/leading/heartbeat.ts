@@ -5,11 +5,11 @@
  * would stay with a stuck leader until syncLimit has passed.
  */
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { withPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import type { PeerCore } from '../core.ts'
 import { AlarmName } from '../inputs.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
 /**

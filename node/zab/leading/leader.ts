@@ -11,6 +11,7 @@ import {
   NO_LEADER_CONTACT_REPORT,
   type Notification,
 } from '../../../lib/wire/notification.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import {
   encodeLeaderInfo,
@@ -30,7 +31,6 @@ import {
 } from '../disks/ensemble-id.ts'
 import type { DiskStep } from '../effects.ts'
 import { AlarmName, type HandOverRequest, type LinkId, type RoleInput } from '../inputs.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import {
   EPOCH_MAX,
   EpochProposal,

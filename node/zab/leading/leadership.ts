@@ -9,11 +9,11 @@ import {
   type Notification,
   SenderState,
 } from '../../../lib/wire/notification.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { APPOINTED_ROUND } from '../election/vote.ts'
 import { AlarmName } from '../inputs.ts'
 import { Oracle } from '../membership/oracle.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import type { LeaderPhase } from './leader-phase.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 

@@ -10,10 +10,10 @@
  * learner's clients permanently.
  */
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { type PeerCore, quorumPacket } from '../core.ts'
 import type { LinkId } from '../inputs.ts'
-import { isQuorumOfAll } from '../membership/quorum.ts'
 import type { LearnerHandle } from './learner-handle.ts'
 
 /** A pending sync from a learner that runs Apache ZooKeeper. */

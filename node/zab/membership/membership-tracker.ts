@@ -13,10 +13,15 @@ import {
 } from '../../../lib/wire/config-string.ts'
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import {
+  loneVoterRule,
+  type QuorumRule,
+  quorumRule,
+  voterWeight,
+} from '../../../lib/wire/quorum-rule.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 import { readTxn } from '../../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
-import { loneVoterRule, type QuorumRule, quorumRule, voterWeight } from './quorum.ts'
 
 /** Offset of `type` in TxnHeader: clientId 8, cxid 4, zxid 8, time 8. */
 export const TXN_TYPE_OFFSET = 28

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { makeZxid } from '../../../lib/wire/ids.ts'
-import { quorumRule } from '../membership/quorum.ts'
+import { quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import { answerEpoch, EpochProposal, epochForLoneLeader, isAhead } from './epochs.ts'
 
 const FIVE = quorumRule(

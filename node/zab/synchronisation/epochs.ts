@@ -3,7 +3,7 @@
  * transactions (quorum.md "Discovery").
  */
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
-import { isQuorumOfAll, type QuorumRule } from '../membership/quorum.ts'
+import { isQuorumOfAll, type QuorumRule } from '../../../lib/wire/quorum-rule.ts'
 
 /** The current epoch and the last zxid of a member, which show how up to date its history is. */
 export interface StateSummary {

@@ -76,7 +76,7 @@ export const CONSENSUS: readonly Mutant[] = [
   },
   {
     name: 'half of the voters are a quorum',
-    file: 'node/zab/membership/quorum.ts',
+    file: 'lib/wire/quorum-rule.ts',
     find: 'return count * 2 > rule.voters.length',
     replace: 'return count * 2 >= rule.voters.length',
   },

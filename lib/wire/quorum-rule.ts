@@ -1,6 +1,6 @@
 /** Quorum arithmetic (quorum.md "Quorums"): which members count, and when they are enough. */
-import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
-import type { PeerId } from '../../../lib/wire/ids.ts'
+import { type Membership, votersOf } from './config-string.ts'
+import type { PeerId } from './ids.ts'
 
 /** The quorum rule of one configuration. */
 export interface QuorumRule {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { parseMembership } from '../../../lib/wire/config-string.ts'
+import { parseMembership } from './config-string.ts'
 import {
   isQuorum,
   isQuorumOfAll,
@@ -9,7 +9,7 @@ import {
   type QuorumRule,
   quorumRule,
   voterWeight,
-} from './quorum.ts'
+} from './quorum-rule.ts'
 
 function ruleOf(text: string): QuorumRule {
   return quorumRule(parseMembership(text, false))
