@@ -62,6 +62,11 @@ import {
 } from './storage/change-storage-class.ts'
 import { annotateClaims, markMoves, renewClaimTemplates } from './storage/claim-settings.ts'
 import { reportLowDiskSpace } from './storage/disk-space.ts'
+import {
+  reportDeletedClaims,
+  reportHeldRestart,
+  sparingLastCopy,
+} from './storage/keep-last-copy.ts'
 import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
 import { configRefused, reportDowngrade } from './updates/held-values.ts'
 import { reportOldMembers } from './updates/old-members.ts'
@@ -76,7 +81,6 @@ import {
   awaitChangingMember,
   lostDisk,
   markServing,
-  reportDeletedClaims,
   restartUnreadyFirst,
   waitUntilSettled,
 } from './voters/repair.ts'
@@ -227,6 +231,7 @@ const CHANGE: Rules = {
  */
 const REPORT: Rules = {
   reportDeletedClaims: always(reportDeletedClaims),
+  reportHeldRestart: outsideMigration(reportHeldRestart),
   volumesGrown: always(volumesGrown),
   secretMissing: always(secretMissing),
   passwordUnknown: always(passwordUnknown),
@@ -276,7 +281,7 @@ export function planNextStep(
   for (const [name, { rule, runsInMigration, skippable }] of RULES) {
     if (without.has(name)) continue
     if (observed.migration !== undefined && !runsInMigration) continue
-    const step = rule(world)
+    const step = sparingLastCopy(observed, rule(world))
     if (step === undefined) continue
     const isSkippable = skippable?.(observed) === true
     return { step: withEdits(observed, step), rule: name, isSkippable, desired, gate: world.gate }

@@ -43,6 +43,8 @@ const PATIENCE_MS = 90_000
 export class Administrator {
   /** Every command that has been run to its end. */
   readonly done: string[] = []
+  /** Set this for ensembles that are stopped, broken, or too small to restart with a quorum. */
+  acceptsOutages: boolean = false
   readonly #world: TestWorld
   readonly #habit: Habit
   readonly #old: TestOldWorkload | undefined
@@ -59,7 +61,8 @@ export class Administrator {
 
   /**
    * Follows the status until `isDone`. Throws if that takes longer than `limitSeconds`, if the
-   * running voters are no quorum at any time, or if an acknowledged write is lost.
+   * running voters are no quorum at any time, or if the last copy of an acknowledged write is
+   * destroyed.
    */
   async workUntil(isDone: () => boolean, limitSeconds: number = 1800): Promise<void> {
     const world = this.#world
@@ -81,8 +84,13 @@ export class Administrator {
   }
 
   #checkEnsemble(): void {
-    const { violations, processes } = this.#world.ensemble
+    const { violations, processes, acknowledged } = this.#world.ensemble
     if (violations.length > 0) this.#fail(violations.join('; '))
+    // The disks of a migration's old members are outside of this model of Kubernetes.
+    if (this.#old === undefined && acknowledged > 0n && this.#world.copies().length === 0) {
+      this.#fail('the last copy of the data is destroyed')
+    }
+    if (this.acceptsOutages) return
     const running = [...processes.values()].filter(({ state }) => state !== 'waiting')
     const [newest] = running
       .flatMap(({ disk }) => disk.config ?? [])

@@ -315,6 +315,30 @@ export class TestWorld {
     }
   }
 
+  /** Simulates `kubectl delete pvc --wait=false` for a voter's data. */
+  deleteClaim(ordinal: number): void {
+    const claim = this.kube.find('PersistentVolumeClaim', `data-zk-${ordinal}`)
+    if (claim !== undefined) this.kube.terminate(claim)
+  }
+
+  /**
+   * The PVCs and pods whose disks have every acknowledged write. A disk doesn't count once nothing
+   * can stop its deletion.
+   */
+  copies(): readonly string[] {
+    const stays = (object: Mutable | undefined): boolean =>
+      object !== undefined && object.metadata.deletionTimestamp === undefined
+    const claims = this.kube
+      .all('PersistentVolumeClaim')
+      .filter(claim => stays(claim) || stays(this.kube.find('Pod', claim.metadata.name.slice(5))))
+    return [...claims, ...this.kube.all('Pod').filter(stays)]
+      .filter(({ metadata }) => {
+        const disk = this.#disks.get(metadata.uid)
+        return disk?.hasData === true && disk.zxid >= this.ensemble.acknowledged
+      })
+      .map(({ metadata }) => metadata.name)
+  }
+
   // --- kubelets ---
 
   #runPods(): void {

@@ -26,7 +26,8 @@ import { problemSuffix } from '../gate.ts'
 import { startArchiver } from '../recovery/backups.ts'
 import type { ConditionFinding } from '../status/finding.ts'
 import type { Step } from '../steps.ts'
-import { deletedClaims, isClaimUnmarked, lostDisksText } from '../voters/repair.ts'
+import { deletedClaims } from '../storage/keep-last-copy.ts'
+import { isClaimUnmarked, lostDisksText } from '../voters/repair.ts'
 
 export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
 

@@ -9,6 +9,7 @@
  * Each step waits until the members have loaded the result of the previous one. The two Secrets are
  * the only state, so a deleted CA is replaced in the same way as an expiring one.
  */
+
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { formatTime } from '../../api/time.ts'
 import { CERTIFICATE_LIFETIME_SECONDS } from '../../api/tls-fields.ts'
@@ -25,6 +26,7 @@ import {
   waitStep,
 } from '../context.ts'
 import type { CertificateChange, Step } from '../steps.ts'
+import { holdsLastCopy } from '../storage/last-copy.ts'
 
 /**
  * A certificate's validity begins this long before it is issued, so that a member whose clock is
@@ -204,5 +206,10 @@ function waitFor(observed: ObservedState, pods: readonly ObservedPod[]): Step | 
   const text = `waiting for ${joinWithAnd(pods.map(pod => pod.name))} to load the certificates in Secret ${secret.name}`
   return observed.nowMs - secret.changedMs < SECRET_DELIVERY_MS
     ? waitStep('CertificatesPending', text)
-    : refusedStep('CertificatesNotLoaded', `${text}. Check their logs, or delete one pod at a time`)
+    : refusedStep('CertificatesNotLoaded', `${text}. Check their logs${orRestart(observed)}`)
+}
+
+function orRestart(observed: ObservedState): string {
+  const isSafe = !observed.pods.some(pod => holdsLastCopy(observed, pod))
+  return isSafe ? ', or delete one pod at a time' : ''
 }

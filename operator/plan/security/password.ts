@@ -3,9 +3,11 @@
  * read the password from a Secret when they start. If that Secret is deleted and created again, the
  * leader doesn't know the new password until it restarts.
  */
+
 import type { ObservedState } from '../../ports/observed.ts'
 import { type PlanRule, refusedStep } from '../context.ts'
 import { servingLeader } from '../gate.ts'
+import { holdsLastCopy } from '../storage/last-copy.ts'
 import { isUnreadyTooLong, lostDisks } from '../voters/repair.ts'
 import { nextVoterToRemove } from '../voters/shrink.ts'
 
@@ -59,6 +61,9 @@ function unknownPasswordReason(observed: ObservedState): string | undefined {
   // operator's password, because the operator logs in to it with separate credentials.
   if (leader === undefined || leader.old !== undefined) return undefined
   if (leader.credentialsUid === observed.credentialsUid) return undefined
-  const until = 'refuses reconfigurations until it restarts (delete its pod)'
+  const advice = holdsLastCopy(observed, leader)
+    ? "export the data first, because it won't survive that"
+    : 'delete its pod'
+  const until = `refuses reconfigurations until it restarts (${advice})`
   return `${leader.name} does not know the new password of the operator, and ${until}`
 }

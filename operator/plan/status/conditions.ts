@@ -44,10 +44,11 @@ import { LOGINS_APPLIED, loginsFinding } from '../security/logins.ts'
 import { secretProblem } from '../security/tls-secrets.ts'
 import { reasonOfStep, SETTLED_STEP } from '../steps.ts'
 import { spaceShortage } from '../storage/disk-space.ts'
+import { deletedClaims, lastCopyWarning } from '../storage/keep-last-copy.ts'
 import { expansionProblem, isGrowing, undersizedClaims } from '../storage/volumes.ts'
 import { unsupportedFields } from '../updates/old-members.ts'
 import { unreplacedVoters } from '../voters/missing-voters.ts'
-import { deletedClaims, isUnreadyTooLong, lostDisks, lostDisksText } from '../voters/repair.ts'
+import { isUnreadyTooLong, lostDisks, lostDisksText } from '../voters/repair.ts'
 import {
   type ConditionFinding,
   conditionFalse,
@@ -243,6 +244,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       : conditionTrue('Healthy', 'all PVCs have the requested size and enough space for snapshots')
   },
   DataAtRisk: observed => {
+    const last = lastCopyWarning(observed)
+    if (last !== undefined) return conditionTrue('ClaimDeleting', last)
     const lost = lostDisks(observed)
     if (lost.length > 0 && isInitialized(observed))
       return conditionTrue('DiskLost', lostDisksText(lost))

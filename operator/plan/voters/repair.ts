@@ -2,9 +2,8 @@
  * Repairs members that have a broken pod template or a lost disk, and waits for members that are
  * starting or stopping.
  */
+
 import { votersOf } from '../../../lib/wire/config-string.ts'
-import { kubectlCommand } from '../../api/kubectl.ts'
-import { names } from '../../desired/names.ts'
 import type { ObservedClaim, ObservedPod, ObservedState } from '../../ports/observed.ts'
 import {
   claimsOfVoter,
@@ -23,6 +22,7 @@ import {
   waitStep,
 } from '../context.ts'
 import { checkChangeGate, problemSuffix, quorumSize, servingLeader } from '../gate.ts'
+import { holdsLastCopy } from '../storage/last-copy.ts'
 import { growingClaims } from '../storage/volumes.ts'
 
 /**
@@ -103,39 +103,6 @@ export function lostDisksText(pods: readonly { readonly name: string }[]): strin
 }
 
 /**
- * Returns a message about the PersistentVolumeClaims that hold data and were deleted while their
- * voters are running. Kubernetes removes each of them when its pod stops. Returns undefined if
- * there are none.
- */
-export function deletedClaims(observed: ObservedState): string | undefined {
-  const pods = new Set(voterPods(observed).map(pod => pod.ordinal))
-  const deleted = observed.claims.filter(
-    claim => claim.isDeleting && !isClaimUnmarked(claim) && pods.has(claim.ordinal),
-  )
-  if (deleted.length === 0) return undefined
-  return `deleted claims disappear when their voters stop: ${joinWithAnd(deleted.map(each => each.name))}`
-}
-
-/**
- * Reports PersistentVolumeClaims that were deleted but are still in use. This rule runs only if no
- * rolling restart is pending. A rolling restart solves the problem anyway, because an affected
- * voter gets a new disk when it restarts.
- */
-export const reportDeletedClaims: PlanRule = ({ observed }) => {
-  const deleted = deletedClaims(observed)
-  if (deleted === undefined) return undefined
-  const set = names.voters(observed.cluster.meta.name)
-  const command = kubectlCommand(
-    observed.cluster.meta.namespace,
-    'rollout',
-    'restart',
-    `statefulset/${set}`,
-  )
-  const message = `${deleted}; "${command}" gives one voter after the other a new disk with all data`
-  return refusedStep('ClaimDeleting', message)
-}
-
-/**
  * Restarts a broken pod that has an outdated template, without waiting for the rolling restart to
  * reach it. The pod isn't serving anyway, and the newer template may repair it.
  *
@@ -179,14 +146,12 @@ const FOLLOWS_MS = 60_000
  * that still answers the operator gets more time before it counts as broken. That member may just
  * be waiting for a quorum, and the others may need its vote to form one.
  *
- * With ephemeral storage, a restart loses the member's data. The pod then counts as broken only if
- * the other members are serving without it, or if it is the only voter.
+ * A pod with the last copy of the data is passed over, so that the other voters are repaired first.
  */
 function isBroken(observed: ObservedState, pod: ObservedPod): boolean {
   const { answer, changedMs } = pod
-  if (answer?.isServing === true) return false
+  if (answer?.isServing === true || holdsLastCopy(observed, pod)) return false
   const isSpare = servingLeader(observed) !== undefined || voterPods(observed).length === 1
-  if (!isSpare && !hasClaims(observed)) return false
   if (answer === undefined) return true
   return isSpare ? observed.nowMs - changedMs > FOLLOWS_MS : isUnreadyTooLong(observed, pod)
 }

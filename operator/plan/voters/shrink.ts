@@ -14,6 +14,7 @@ import {
 } from '../context.ts'
 import { checkChangeGate, problemSuffix } from '../gate.ts'
 import { canStartAgain } from '../security/tls-secrets.ts'
+import { needsAllVoters } from '../storage/keep-last-copy.ts'
 import { chooseNextLeader } from '../updates/rolling-restart.ts'
 
 /**
@@ -55,7 +56,8 @@ function isMember(observed: ObservedState, id: number): boolean {
 
 /**
  * Returns the voter to remove next, which is the one with the highest id in the committed
- * configuration. Returns undefined unless there are more voters than the spec asks for.
+ * configuration. Returns undefined unless there are more voters than the spec asks for, and
+ * the data is safe without one of them.
  */
 export function nextVoterToRemove(
   observed: ObservedState,
@@ -64,6 +66,7 @@ export function nextVoterToRemove(
   // During a migration, the voters may include members of the old ensemble. So the number of voters
   // can't be compared with the number in the spec.
   if (committed === undefined || observed.migration !== undefined) return undefined
+  if (needsAllVoters(observed)) return undefined
   const ids = votersOf(committed).map(member => member.id)
   const id = Math.max(...ids)
   if (ids.length <= cluster.spec.voters || id < voterId(cluster, cluster.spec.voters))
