@@ -41,22 +41,29 @@ function treeAfter(txns: readonly Txn[]): Database {
   return database
 }
 
-const TXNS: readonly Txn[] = BODIES.map((body, i) => ({
-  ...txnOf(makeZxid(1 + (i >> 2), 1 + (i & 3)), body),
-  timeMs: 10 * (i + 1),
-})).map((txn, i, all) => {
-  const treeDigest = BigInt.asIntN(64, treeAfter(all.slice(0, i + 1)).tree.digest)
-  return { ...txn, digest: { version: 2, treeDigest } }
-})
+/** `variants` says for each epoch in which charset its leader hashes paths. 0 is UTF-8. */
+function txnsOf(bodies: readonly TxnBody[], variants: readonly number[]): readonly Txn[] {
+  const bare = bodies.map((body, i) => ({
+    ...txnOf(makeZxid(1 + (i >> 2), 1 + (i & 3)), body),
+    timeMs: 10 * (i + 1),
+  }))
+  return bare.map((txn, i) => {
+    const { digests } = treeAfter(bare.slice(0, i + 1)).tree
+    const treeDigest = BigInt.asIntN(64, digests.variants[variants[i >> 2]!]!)
+    return { ...txn, digest: { version: 2, treeDigest } }
+  })
+}
+
+const TXNS = txnsOf(BODIES, [0, 0, 0])
 
 /** `logs` has a bit for each log file. `snapshots` are numbers of transactions. */
-async function directory(logs: number, snapshots: readonly number[]) {
+async function directory(logs: number, snapshots: readonly number[], txns = TXNS) {
   const disk = new MemoryDisk()
   const write = (name: string, bytes: Uint8Array) =>
     disk.writeFile(`/d/${name}`, bytes, { sync: true })
   for (let file = 0; file < FILES; file++) {
     const log = new SegmentLog(NO_ZXID)
-    for (const txn of TXNS.slice(2 * file, 2 * file + 2)) {
+    for (const txn of txns.slice(2 * file, 2 * file + 2)) {
       const writer = new Writer()
       writeTxn(writer, txn)
       log.add(txn.zxid, writer.written())
@@ -64,7 +71,7 @@ async function directory(logs: number, snapshots: readonly number[]) {
     if (logs & (1 << file)) await write(logName(TXNS[2 * file]!.zxid), log.bytes)
   }
   for (const count of snapshots) {
-    const database = treeAfter(TXNS.slice(0, count))
+    const database = treeAfter(txns.slice(0, count))
     const bytes = Uint8Array.from([...snapshotBytes(database)].flatMap(chunk => [...chunk]))
     await write(snapshotName(database.lastZxid, 'plain'), bytes)
   }
@@ -183,6 +190,30 @@ test('the lost end of an epoch is noticed, also by a reader of other znodes', as
     /missing between/,
   )
   await rejects(history.stateAt({ kind: 'time', timeMs: 45 }), /missing between/)
+})
+
+test('leaders that hash paths in different charsets cause no error, and hide no hole', async () => {
+  const bodies = BODIES.with(1, create('/größe')).with(4, create('/größe/日本'))
+  for (const variants of [
+    [1, 1, 1],
+    [1, 0, 2],
+    [0, 1, 0],
+  ]) {
+    const txns = txnsOf(bodies, variants)
+    for (const scope of [WHOLE_TREE, APP]) {
+      for (const snapshot of [0, 2, 6]) {
+        const { history, warnings } = await directory(ALL_LOGS, [snapshot], txns)
+        for (const count of [8, 10]) {
+          const target = { kind: 'before', zxid: txns[count]?.zxid ?? NO_ZXID } as const
+          const { database } = await history.stateAt(count < 10 ? target : NEWEST_TARGET, scope)
+          deepEqual(statsOf(database), statsOf(treeAfter(txns.slice(0, count))))
+        }
+        deepEqual(warnings, [])
+      }
+      const { history } = await directory(0b11101, [0], txns)
+      await rejects(history.stateAt(NEWEST_TARGET, scope), /missing between|has the digest/)
+    }
+  }
 })
 
 test('signs of a bad copy cause a warning', async () => {

@@ -48,6 +48,12 @@ interface Loaded {
   readonly digest: bigint | undefined
 }
 
+interface PlacedTxn {
+  readonly txn: Txn
+  /** The log file that holds it. */
+  readonly place: string
+}
+
 const ignore = (): void => {}
 const NO_LOG: Log = { trace: ignore, debug: ignore, info: ignore, warn: ignore, error: ignore }
 
@@ -241,10 +247,11 @@ export class DirectoryHistory implements PastStateSource {
     const replay = new TxnReplay(database, target, scope)
     const finder = new EpochBoundaryFinder(exactAt, digest)
     const known = [...snapshots, exactAt]
+    let foreign: PlacedTxn | undefined
     const take = (txn: Txn, place: string): boolean => {
       const { lastZxid } = database
       if (!scope.isWhole && txn.zxid === exactAt && differ(digestOfTxn(txn), digest)) {
-        throw this.#mixed(`${place}: belongs to another history than ${file.path}`)
+        foreign = { txn, place }
       }
       if (txn.zxid <= lastZxid) return true
       if (txn.zxid > exactAt) finder.take(txn)
@@ -254,7 +261,12 @@ export class DirectoryHistory implements PastStateSource {
       }
       return !replay.isDone || finder.needsWitness
     }
-    if (!replay.isDone) await this.#scan(scope.isWhole ? zxid(file.zxid + 1n) : file.zxid, take)
+    try {
+      if (!replay.isDone) await this.#scan(scope.isWhole ? zxid(file.zxid + 1n) : file.zxid, take)
+    } finally {
+      // Another history would also explain a hole, so its error replaces that of the scan.
+      if (foreign !== undefined) await this.#checkSameHistory(foreign, file, scope)
+    }
     if (database.lastZxid < exactAt) {
       throw damagedObjectError(
         this.#of.logs,
@@ -292,14 +304,46 @@ export class DirectoryHistory implements PastStateSource {
     const paths = seams.flatMap(seam => seam.paths)
     const scope = new TreeScope(paths, 'znode', outer.checkMemory)
     const { database } = await this.#load(file, scope)
+    const { digests } = database.tree
+    const suspects = new Map<EpochBoundary, Txn>()
     await this.#scan(zxid(file.zxid + 1n), txn => {
       if (txn.zxid <= database.lastZxid) return true
       const seam = seams.find(({ witness }) => witness === txn.zxid)
-      const expected = seam && BigInt.asUintN(64, database.tree.digest + seam.difference)
+      const expected = seam && digests.variants.map(each => each + seam.difference)
       scope.apply(database, txn)
-      if (seam && database.tree.digest !== expected) throw this.#hole(seam.after, seam.next)
+      if (seam && !expected?.some(each => digests.matches(BigInt.asUintN(64, each)))) {
+        suspects.set(seam, txn)
+      }
       return txn.zxid < last.witness
     })
+    for (const [{ after, next }, witness] of suspects) {
+      if (!(await this.#isProven(witness, file, outer))) throw this.#hole(after, next)
+    }
+  }
+
+  async #checkSameHistory(
+    { txn, place }: PlacedTxn,
+    file: SnapshotFile,
+    scope: TreeScope,
+  ): Promise<void> {
+    if (await this.#isProven(txn, file, scope)) return
+    throw this.#mixed(`${place}: belongs to another history than ${file.path}`)
+  }
+
+  /**
+   * Whether the whole tree, replayed from a snapshot, matches the digest in `txn`. Two servers that
+   * hash paths in different charsets have different digests for the same tree, and a part of the
+   * tree can't tell that from damage. Returns false if the whole tree doesn't fit into memory.
+   */
+  async #isProven(txn: Txn, file: SnapshotFile, { checkMemory }: TreeScope): Promise<boolean> {
+    const whole = new TreeScope(['/'], 'subtree', checkMemory)
+    try {
+      const state = await this.#replay(file, { kind: 'zxid', zxid: txn.zxid }, whole, [])
+      return state?.database.tree.digests.matches(digestOfTxn(txn) ?? null) === true
+    } catch (error) {
+      if (error instanceof ArchiveError && error.kind !== 'store') return false
+      throw error
+    }
   }
 
   async #load(file: SnapshotFile, scope: TreeScope): Promise<Loaded> {

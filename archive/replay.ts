@@ -114,7 +114,7 @@ export class TxnReplay {
     if (!this.#scope.isWhole || this.#expected?.version !== DIGEST_VERSION) return
     const { tree, lastZxid } = this.database
     const expected = BigInt.asUintN(64, this.#expected.treeDigest)
-    if (tree.digest === expected) return
+    if (tree.digests.matches(expected)) return
     const what = `the tree at ${hex(lastZxid)} has the digest ${hex(tree.digest)}`
     throw damagedObjectError(place, `${what}; expected ${hex(expected)}, as the leader had`)
   }

@@ -45,7 +45,7 @@ export async function readSnapshotObject(
   const known = [lastZxid, digest?.zxid, named].flatMap(each => each ?? [])
   database.lastZxid = known.reduce((most, each) => (each > most ? each : most), written)
   const stated = digest?.zxid === 0n ? null : (digest?.treeDigest ?? null)
-  if (stated !== null && stated !== database.tree.digest) {
+  if (stated !== null && !database.tree.digests.matches(stated)) {
     const what = `parts of transactions before ${hex(database.lastZxid)} may be missing`
     warn(`${place} was written while its tree changed: ${what}`)
   }

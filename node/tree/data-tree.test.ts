@@ -33,16 +33,23 @@ function nodesOf(tree: DataTree): Map<string, number> {
   return nodes
 }
 
+/** Java's `String.getBytes` in UTF-8, US-ASCII and ISO-8859-1. */
+const ENCODINGS: readonly ((path: string) => Uint8Array)[] = [
+  utf8Bytes,
+  path => Buffer.from(path.replaceAll(/[^ -~]/gu, '?'), 'latin1'),
+  path => Buffer.from(path.replaceAll(/[^ -ÿ]/gu, '?'), 'latin1'),
+]
+
 /** quorum.md "Tree digest", computed with the platform's CRC. */
-function digestOf(model: Model): bigint {
+function digestOf(model: Model, encode = utf8Bytes): bigint {
   let sum = 0n
   for (const [path, node] of model.nodes) {
-    if (!path.startsWith('/zookeeper/')) sum += BigInt(nodeCrc(path, node))
+    if (!path.startsWith('/zookeeper/')) sum += BigInt(nodeCrc(encode(path), node))
   }
   return sum
 }
 
-function nodeCrc(path: string, node: ModelNode): number {
+function nodeCrc(path: Uint8Array, node: ModelNode): number {
   const stat = new Writer()
     .long(node.czxid)
     .long(node.mzxid)
@@ -54,7 +61,7 @@ function nodeCrc(path: string, node: ModelNode): number {
     .int(node.aversion)
     .long(node.owner)
     .copy()
-  return crc32(stat, crc32(node.data ?? new Uint8Array(0), crc32(utf8Bytes(path))))
+  return crc32(stat, crc32(node.data ?? new Uint8Array(0), crc32(path)))
 }
 
 function assertSame(tree: DataTree, model: Model): void {
@@ -77,6 +84,8 @@ function assertSame(tree: DataTree, model: Model): void {
   assert.equal(tree.approximateBytes, bytes)
   assert.equal(tree.approximateDataSize, size)
   assert.equal(tree.digest, digestOf(model))
+  const variants = ENCODINGS.map(encode => digestOf(model, encode))
+  assert.deepEqual(tree.digests.variants, variants)
   assertOwners(tree, model)
 }
 

@@ -143,8 +143,8 @@ export class DataTree extends Znodes {
   ): number {
     const id = this.#insert(znode, parent, acl)
     if ((ownerHigh | ownerLow) !== 0) {
+      this.digests.changing(id)
       this.#stampLong(id, Field.owner, ownerHigh, ownerLow)
-      this.digests.changed(id)
       this.indexOwner(id)
     }
     return id
@@ -167,26 +167,24 @@ export class DataTree extends Znodes {
 
   /** Like `setData`, but takes the value as a range of bytes. A length of -1 means null. */
   setRange(id: number, view: DataView, start: number, length: number, version: number): void {
-    this.#witness?.before(id)
+    this.#beforeChange(id)
     this.storeRange(id, view, start, length)
     const { columns } = this
     columns.set(id, Field.version, version)
     this.#stampLong(id, Field.mzxid, this.#zxidHigh, this.#zxidLow)
     this.#stampLong(id, Field.mtime, this.#timeHigh, this.#timeLow)
-    this.digests.changed(id)
   }
 
   /** Replaces a value without changing the Stat, for quota statistics (client.md "Quotas"). */
   replaceData(id: number, data: Uint8Array | null): void {
-    this.#witness?.before(id)
+    this.#beforeChange(id)
     this.#storeData(id, data)
-    this.digests.changed(id)
   }
 
   setAcl(id: number, acl: readonly Acl[], aversion: number): void {
     this.replaceAcl(id, acl)
+    this.digests.changing(id)
     this.columns.set(id, Field.aversion, aversion)
-    this.digests.changed(id)
   }
 
   /**
@@ -205,10 +203,9 @@ export class DataTree extends Znodes {
   raiseCversion(id: number, cversion: number): void {
     const { columns } = this
     if (cversion <= columns.get(id, Field.cversion)) return
-    this.#witness?.before(id)
+    this.#beforeChange(id)
     columns.set(id, Field.cversion, cversion)
     this.#stampLong(id, Field.pzxid, this.#zxidHigh, this.#zxidLow)
-    this.digests.changed(id)
   }
 
   /** Raises a parent's pzxid after a child was deleted. It is never lowered. */
@@ -216,9 +213,8 @@ export class DataTree extends Znodes {
     const high = this.columns.get(id, Field.pzxid)
     const low = this.columns.get(id, Field.pzxid + 1) >>> 0
     if (high > this.#zxidHigh || (high === this.#zxidHigh && low >= this.#zxidLow >>> 0)) return
-    this.#witness?.before(id)
+    this.#beforeChange(id)
     this.#stampLong(id, Field.pzxid, this.#zxidHigh, this.#zxidLow)
-    this.digests.changed(id)
   }
 
   /** Updates the configuration znode when a configuration is loaded or takes effect. */
@@ -338,7 +334,9 @@ export class DataTree extends Znodes {
     let id = this.findHashed(hash, view, pathStart, pathLength)
     if (id === NOT_FOUND) {
       id = this.link(hash, view, pathStart, pathLength, parent)
+      this.digests.created(id)
     } else {
+      this.digests.changing(id)
       this.#unindexOwner(id)
       this.acls.release(this.columns.get(id, Field.aclId))
     }
@@ -347,7 +345,6 @@ export class DataTree extends Znodes {
     const page = this.columns.page(id)
     const base = this.columns.base(id) + Field.czxid
     for (let i = 0; i < words.length; i++) page[base + i] = words[i]!
-    this.digests.changed(id)
     this.indexOwner(id)
   }
 
@@ -372,8 +369,13 @@ export class DataTree extends Znodes {
       page[at + 1] = this.#timeLow
     }
     this.storeRange(id, view, znode.dataStart, znode.dataLength)
-    this.digests.changed(id)
+    this.digests.created(id)
     return id
+  }
+
+  #beforeChange(id: number): void {
+    this.#witness?.before(id)
+    this.digests.changing(id)
   }
 
   #storeData(id: number, data: Uint8Array | null): void {

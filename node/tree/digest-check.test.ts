@@ -1,9 +1,9 @@
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type SessionId, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION } from '../../lib/wire/records/txn.ts'
-import { createTxn } from '../storage/testing/fixtures.ts'
+import { createTxn, RecordingLog } from '../storage/testing/fixtures.ts'
 import { Database } from './database.ts'
 import { DigestCheck, type ExactPoint } from './digest-check.ts'
 import { TREE_OPTIONS } from './testing/model.ts'
@@ -80,6 +80,32 @@ test('the last digest of a log is compared at its end', () => {
   equal(check.hasCompared, false)
   check.end()
   deepEqual([check.hasCompared, check.mismatches], [true, 1])
+})
+
+test('the digest of an Apache without a locale matches the same tree, and no other', () => {
+  const treeWith = (...paths: string[]): Database => {
+    const database = new Database(TREE_OPTIONS)
+    for (const [i, path] of paths.entries()) database.apply(createTxn(i + 1, path))
+    return database
+  }
+  // Such a server hashes each of these characters as a question mark.
+  const digest = { version: DIGEST_VERSION, treeDigest: treeWith('/gr??e', '/a').tree.digest }
+  for (const [paths, isSame] of [
+    [['/größe', '/a'], true],
+    [['/größe', '/b'], false],
+    [['/größi', '/a'], false],
+    [['/a', '/größe'], false],
+    [['/größe'], false],
+  ] as const) {
+    const log = new RecordingLog()
+    const check = new DigestCheck(treeWith(...paths), null, log)
+    for (const id of [2, 3]) {
+      check.after({ ...createTxn(id, '/a'), digest })
+      equal(check.compare(), isSame, paths.join())
+    }
+    equal(log.events.length, 1)
+    match(log.events.join(), isSame ? /without a UTF-8 locale/ : /tree digest differs/)
+  }
 })
 
 test('a digest is compared only if digests are enabled and its version is known', () => {

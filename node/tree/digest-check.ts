@@ -8,6 +8,7 @@ import { hex, lowWord, type Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { DIGEST_VERSION, type Txn, type TxnDigest } from '../../lib/wire/records/txn.ts'
 import type { Database } from './database.ts'
+import { NARROW_CHARSETS } from './narrow-charsets.ts'
 
 /**
  * The point at which this member's tree must start to match the leader's. It consists of a zxid
@@ -49,6 +50,7 @@ export class DigestCheck {
    */
   #expected: TxnDigest | null = null
   #uncompared = 0
+  #hasLoggedCharset = false
 
   /**
    * `point` comes from the loaded snapshot, and holds the zxid from which the tree must match the
@@ -91,7 +93,7 @@ export class DigestCheck {
     const expected = BigInt.asUintN(64, this.#expected.treeDigest)
     this.#expected = null
     this.#uncompared = 0
-    if (this.#isFuzzy && this.#database.tree.digest !== expected) return true
+    if (this.#isFuzzy && !this.#database.tree.digests.matches(expected)) return true
     this.#isFuzzy = false
     return this.#compareWith(expected)
   }
@@ -118,9 +120,14 @@ export class DigestCheck {
   }
 
   #compareWith(expected: bigint): boolean {
-    const actual = this.#database.tree.digest
+    const { digest: actual, digests } = this.#database.tree
     this.hasCompared = true
     if (actual === expected) return true
+    const charset = NARROW_CHARSETS[digests.variants.indexOf(expected) - 1]
+    if (charset !== undefined) {
+      this.#logCharset(charset.name)
+      return true
+    }
     this.mismatches += 1
     // Log only the first mismatch, because once the trees differ, they differ after every
     // transaction.
@@ -129,6 +136,16 @@ export class DigestCheck {
       this.#log.error('tree digest differs', { zxid, expected: hex(expected), actual: hex(actual) })
     }
     return false
+  }
+
+  #logCharset(charset: string): void {
+    if (this.#hasLoggedCharset) return
+    this.#hasLoggedCharset = true
+    this.#log.info('the data matches that of an Apache server without a UTF-8 locale', {
+      charset,
+      consequence:
+        'under a zkcluster leader, that server reports digest mismatches although its data is right',
+    })
   }
 }
 

@@ -4,88 +4,9 @@ import { int64FromWords } from '../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { bytesInRange, dataViewOf, isSameRange } from '../../lib/wire/views.ts'
 import { Field, ZnodeMarks } from './columns.ts'
+import { CRC_START, crcUpdate, crcUpdateWord, crcUpdateWords, crcValue } from './crc.ts'
+import { isAscii, NARROW_CHARSETS, narrowDigest } from './narrow-charsets.ts'
 import type { Znodes } from './znodes.ts'
-
-const TABLES = crcTables()
-
-/** Builds eight CRC lookup tables, so that the CRC can process up to eight bytes per step. */
-function crcTables(): Int32Array {
-  const tables = new Int32Array(8 * 256)
-  for (let i = 0; i < 256; i++) {
-    let crc = i
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0xedb88320 : crc >>> 1
-    tables[i] = crc
-  }
-  for (let i = 0; i < 256; i++) {
-    for (let k = 1; k < 8; k++) {
-      const before = tables[(k - 1) * 256 + i]!
-      tables[k * 256 + i] = (before >>> 8) ^ tables[before & 0xff]!
-    }
-  }
-  return tables
-}
-
-/** The initial value of a CRC. Pass it to `crcUpdate`, and finish with `crcValue`. */
-export const CRC_START = -1
-
-export function crcUpdate(crc: number, view: DataView, start: number, end: number): number {
-  const tables = TABLES
-  let at = start
-  for (; at + 8 <= end; at += 8) {
-    const first = crc ^ view.getInt32(at, true)
-    const second = view.getInt32(at + 4, true)
-    // The table lookups that don't depend on the previous iteration come first, so that the CPU can
-    // overlap the iterations.
-    crc =
-      tables[768 + (second & 0xff)]! ^
-      tables[512 + ((second >>> 8) & 0xff)]! ^
-      tables[256 + ((second >>> 16) & 0xff)]! ^
-      tables[second >>> 24]! ^
-      tables[1792 + (first & 0xff)]! ^
-      tables[1536 + ((first >>> 8) & 0xff)]! ^
-      tables[1280 + ((first >>> 16) & 0xff)]! ^
-      tables[1024 + (first >>> 24)]!
-  }
-  if (at + 4 <= end) {
-    crc = crcUpdateWord(crc, view.getInt32(at))
-    at += 4
-  }
-  for (; at < end; at++) crc = (crc >>> 8) ^ tables[(crc ^ view.getUint8(at)) & 0xff]!
-  return crc
-}
-
-/** Like `crcUpdate`, for the four bytes of a word, high byte first. */
-export function crcUpdateWord(crc: number, word: number): number {
-  const tables = TABLES
-  // `crcUpdate` reads its words with the low byte first. This word has the high byte first, so its
-  // bytes are looked up in the opposite order.
-  return (
-    tables[768 + ((crc ^ (word >>> 24)) & 0xff)]! ^
-    tables[512 + (((crc >>> 8) ^ (word >>> 16)) & 0xff)]! ^
-    tables[256 + (((crc >>> 16) ^ (word >>> 8)) & 0xff)]! ^
-    tables[((crc >>> 24) ^ word) & 0xff]!
-  )
-}
-
-/** Like `crcUpdateWord`, for two words in one step of eight bytes. */
-export function crcUpdateWords(crc: number, first: number, second: number): number {
-  const tables = TABLES
-  return (
-    tables[768 + (second >>> 24)]! ^
-    tables[512 + ((second >>> 16) & 0xff)]! ^
-    tables[256 + ((second >>> 8) & 0xff)]! ^
-    tables[second & 0xff]! ^
-    tables[1792 + ((crc ^ (first >>> 24)) & 0xff)]! ^
-    tables[1536 + (((crc >>> 8) ^ (first >>> 16)) & 0xff)]! ^
-    tables[1280 + (((crc >>> 16) ^ (first >>> 8)) & 0xff)]! ^
-    tables[1024 + (((crc >>> 24) ^ first) & 0xff)]!
-  )
-}
-
-/** Finishes a CRC, and returns it as an unsigned 32-bit number. */
-export function crcValue(crc: number): number {
-  return ~crc >>> 0
-}
 
 /** A sum of unsigned 32-bit numbers, modulo 2^64. It avoids creating a bigint for each addition. */
 export class DigestSum {
@@ -129,6 +50,7 @@ export class DigestSum {
  */
 const FIRST = Field.czxid
 const WORDS = Field.owner + 2 - Field.czxid
+const STAT_BYTES = 4 * WORDS
 const SYSTEM = dataViewOf(utf8Bytes('/zookeeper/'))
 const SYSTEM_BYTES = SYSTEM.byteLength
 
@@ -267,6 +189,10 @@ export class TreeDigest {
    * znodes, but may also hold some that have been deleted since.
    */
   readonly #marks = new ZnodeMarks()
+  /** For each of `NARROW_CHARSETS`, what has to be added to `#sum` to get that charset's digest. */
+  readonly #offsets = NARROW_CHARSETS.map(() => new DigestSum())
+  /** As long as this is false, a change doesn't have to look at its znode's path. */
+  #hasHadNonAsciiPath = false
 
   constructor(znodes: Znodes, options: DigestOptions) {
     this.#znodes = znodes
@@ -279,19 +205,39 @@ export class TreeDigest {
     return this.#sum
   }
 
-  /** Records that a znode is new, or that its value, Stat or owner has changed. */
-  changed(id: number): void {
+  /**
+   * Every digest that a server with this tree may have computed: our own, and then one for each of
+   * `NARROW_CHARSETS`. They are all equal if the paths are ASCII.
+   */
+  get variants(): readonly bigint[] {
+    const own = this.sum.value
+    return [own, ...this.#offsets.map(({ value }) => BigInt.asUintN(64, own + value))]
+  }
+
+  /** Whether a server that has computed the unsigned digest `stated` had this tree. */
+  matches(stated: bigint | null): boolean {
+    if (stated === null) return false
+    return stated === this.sum.value || (this.#hasHadNonAsciiPath && this.variants.includes(stated))
+  }
+
+  /** Records a new znode, which must already have its path. */
+  created(id: number): void {
+    if (!this.#options.digestEnabled) return
+    this.#hasHadNonAsciiPath ||= this.#isHashedByCharset(id)
+    this.#mark(id)
+  }
+
+  /** Call this right before a znode's value, Stat or owner changes. */
+  changing(id: number): void {
     if (this.#marks.has(id) || !this.#options.digestEnabled) return
-    if (this.#count === WAITING_MAX) this.#settle()
-    this.#marks.add(id)
-    this.#waiting[this.#count++] = id
-    this.#sum.subtract(this.#znodes.columns.get(id, Field.digest) >>> 0)
+    this.#account(id, 'subtract')
+    this.#mark(id)
   }
 
   /** Removes a znode from the sum. Call this right before it is unlinked. */
   deleted(id: number): void {
     if (this.#marks.has(id)) this.#marks.remove(id)
-    else this.#sum.subtract(this.#znodes.columns.get(id, Field.digest) >>> 0)
+    else this.#account(id, 'subtract')
   }
 
   /**
@@ -300,6 +246,12 @@ export class TreeDigest {
   of(id: number): number {
     if (this.#marks.has(id)) this.#take(id)
     return this.#znodes.columns.get(id, Field.digest) >>> 0
+  }
+
+  #mark(id: number): void {
+    if (this.#count === WAITING_MAX) this.#settle()
+    this.#marks.add(id)
+    this.#waiting[this.#count++] = id
   }
 
   #settle(): void {
@@ -318,6 +270,34 @@ export class TreeDigest {
     this.#marks.remove(id)
     const digest = nodeDigest(this.#znodes, id, this.#options.crc32)
     this.#znodes.columns.set(id, Field.digest, digest | 0)
-    this.#sum.add(digest)
+    this.#account(id, 'add')
+  }
+
+  /** Adds a znode's stored digest to the sums, or subtracts it. That digest must be up to date. */
+  #account(id: number, how: 'add' | 'subtract'): void {
+    const { columns, slabs } = this.#znodes
+    const digest = columns.get(id, Field.digest) >>> 0
+    if (how === 'add') this.#sum.add(digest)
+    else this.#sum.subtract(digest)
+    if (!this.#hasHadNonAsciiPath || !this.#isHashedByCharset(id)) return
+    const ref = columns.get(id, Field.pathRef)
+    const start = slabs.offset(ref)
+    const path = { view: slabs.view(ref), start, end: start + columns.get(id, Field.pathLength) }
+    const restBytes = Math.max(0, columns.get(id, Field.dataLength)) + STAT_BYTES
+    for (const [i, offset] of this.#offsets.entries()) {
+      const narrow = narrowDigest(NARROW_CHARSETS[i]!, path, restBytes, digest)
+      offset.add(how === 'add' ? narrow : digest)
+      offset.subtract(how === 'add' ? digest : narrow)
+    }
+  }
+
+  #isHashedByCharset(id: number): boolean {
+    const { columns, slabs } = this.#znodes
+    const length = columns.get(id, Field.pathLength)
+    if (length === 0) return false
+    const ref = columns.get(id, Field.pathRef)
+    const view = slabs.view(ref)
+    const start = slabs.offset(ref)
+    return !isAscii(view, start, start + length) && !isSystemPath(view, start, length)
   }
 }

@@ -26,8 +26,8 @@ export async function readRestoredSnapshot(
   const { digest, lastZxid } = await readSnapshot(source, database)
   if (lastZxid === null) throw new Error('the snapshot does not contain its last zxid')
   database.lastZxid = lastZxid
-  const { options, digest: found } = database.tree
-  if (options.digestEnabled && digest !== null && digest.treeDigest !== found) {
+  const { options, digests } = database.tree
+  if (options.digestEnabled && digest !== null && !digests.matches(digest.treeDigest)) {
     log.warn('the restored snapshot was written while its tree changed', {
       zxid: hex(lastZxid),
       consequence: 'parts of transactions from that time may be missing',

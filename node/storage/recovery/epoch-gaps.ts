@@ -91,8 +91,9 @@ export class EpochGaps {
     if (offset !== LOG_HEADER_BYTES || epochOf(zxid) === epochOf(after)) return
     if (this.#seam !== null) return
     const isEndSkipped = after < this.#exactAt && this.#exactAt < zxid
-    if (isEndSkipped || this.#isUnproven || this.#database.tree.digest === this.#digest) {
-      this.#isUnproven &&= this.#database.tree.digest !== this.#digest
+    const isRight = this.#database.tree.digests.matches(this.#digest)
+    if (isEndSkipped || this.#isUnproven || isRight) {
+      this.#isUnproven &&= !isRight
       this.#seam = { after, next: zxid, file }
     }
   }
@@ -104,7 +105,7 @@ export class EpochGaps {
     const isComparable = digest?.version === DIGEST_VERSION
     this.#digest = isComparable ? BigInt.asUintN(64, digest.treeDigest) : null
     if (this.#seam === null || this.#digest === null) return
-    this.#isWrong = this.#database.tree.digest !== this.#digest
+    this.#isWrong = !this.#database.tree.digests.matches(this.#digest)
     if (this.#isWrong) return
     this.#seam = null
     this.#isUnproven = false
