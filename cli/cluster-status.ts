@@ -1,9 +1,12 @@
 /** `zk status --cluster`: a ZkCluster as its members and the operator describe it. */
 
 import { escapeName } from '../lib/base/escape-text.ts'
-import { type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
+import { type AdminAnswer, type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
+import { reasonLines, refusalSummary } from '../lib/wire/ok-to-stop/text.ts'
+import type { StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
-import { transactionsBehind } from './status.ts'
+import { judgeWithSelfChecks } from './ok-to-stop.ts'
+import { hiddenFaults, seenRole, transactionsBehind } from './status.ts'
 import { formatTable } from './table.ts'
 
 /** The part of a ZkCluster's status that is printed (docs/reference/custom-resources.md). */
@@ -61,6 +64,8 @@ export interface ClusterStatus {
   readonly members: readonly ClusterMember[]
   readonly conditions: readonly ClusterCondition[]
   readonly hasQuorum: boolean
+  /** Which members may stop, by their latest self-checks. Absent if no member has answered. */
+  readonly stops?: StopVerdicts
   /** Why some members could not be queried, or null if there was no such problem. */
   readonly gap: string | null
 }
@@ -73,6 +78,7 @@ export function clusterStatus(
   { summary = '', conditions = [], members = [] }: ClusterReport,
   answers: ReadonlyMap<string, AdminAnswers>,
   gap: string | null,
+  stopAnswers: readonly AdminAnswer[] = [],
 ): ClusterStatus {
   const leader = [...answers.values()].find(each =>
     ['leader', 'standalone'].includes(reportedRole(each)),
@@ -82,8 +88,13 @@ export function clusterStatus(
     const text = readZabState(zabState).split
     return text === undefined ? [] : [`${pod} says: ${text}`]
   })
+  const seen = members.map(({ id, pod, voter }) => {
+    const own = answers.get(pod)
+    return { id, isVoter: voter, seen: own && seenRole(reportedRole(own)) }
+  })
   return {
     ...(split === undefined ? {} : { split }),
+    ...(answers.size > 0 && { stops: judgeWithSelfChecks(seen, stopAnswers) }),
     summary,
     conditions,
     members: members.map(({ id, pod, role, voter, ready, zxid, lag }) => {
@@ -144,6 +155,7 @@ export function formatClusterStatus({
   conditions,
   gap,
   split,
+  stops,
 }: ClusterStatus): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
     const cells = [id, pod, role, isVoter ? 'yes' : 'no', isReady ? 'yes' : 'no']
@@ -154,12 +166,15 @@ export function formatClusterStatus({
     if (joinProblem !== undefined) return [`${pod} cannot join: ${joinProblem}.`]
     return refusal === null ? [] : [`${pod} stays out because of its disk: ${refusal}`]
   })
+  const faults = stops === undefined ? [] : hiddenFaults(stops, [])
+  const stopLines =
+    stops && faults.length > 0 ? [reasonLines(faults), refusalSummary(stops) ?? []].flat() : []
   const notes = conditionTexts(conditions)
   const good = conditions.length - notes.length
   return [
     ...formatTable([head, ...rows]),
     '',
-    ...[split ?? [], refusals, notes].flat().map(escapeName),
+    ...[split ?? [], refusals, stopLines, notes].flat().map(escapeName),
     `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${escapeName(summary)}`}`,
     ...(gap === null
       ? []

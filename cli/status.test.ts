@@ -32,7 +32,11 @@ test('status shows the lag of each member, and how many voters may fail', () => 
   assert.deepEqual([status.voters, status.hasQuorum, status.margin], [3, true, 1])
   const lines = statusText(status).split('\n')
   assert.equal(lines[2], '2       zk2:2181  follower  4       0x50000000c  2        Apache 3.9.6')
-  assert.equal(lines.at(-1), 'Quorum: 3 of 3 voters serve; 1 of them may fail.')
+  assert.match(lines.at(-2) ?? '', /^Not checked: the files and connections of members 1, 2/)
+  assert.equal(
+    lines.at(-1),
+    'Quorum: 3 of 3 voters serve; 1 of them may fail, as far as could be checked.',
+  )
 })
 
 test('a member with the wrong disk is listed with the reason', () => {

@@ -1,6 +1,10 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
 import { escapeName } from '../lib/base/escape-text.ts'
+import type { MemberEvidence } from '../lib/wire/ok-to-stop/facts.ts'
+import type { StopReason } from '../lib/wire/ok-to-stop/reasons.ts'
+import { reasonLines, refusalSummary } from '../lib/wire/ok-to-stop/text.ts'
+import { judgeStops, type StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
 import {
   type DelayFinding,
   describeDelayFinding,
@@ -129,6 +133,11 @@ export interface EnsembleStatus {
   readonly hasQuorum: boolean
   /** How many more voters can fail without losing the quorum. Undefined if that is unknown. */
   readonly margin: number | undefined
+  /**
+   * Which members may stop. Absent if the voters or their quorum rule are unknown. The answers rest
+   * on the members' roles alone until `withSelfChecks` has added their self-checks.
+   */
+  readonly stops?: StopVerdicts
   /** Explains why `members` may be incomplete, if that is the case. */
   readonly gap: string | undefined
   /** Set if the members have split into two ensembles. The text describes the evidence. */
@@ -145,7 +154,8 @@ export const UNKNOWN_PORT_TEXT = 'unknown: its client port was not found'
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
 
-const WORKING: ReadonlySet<string> = new Set(['leader', 'follower', 'observer', 'standalone'])
+const WORKING_ROLES = ['leader', 'follower', 'observer', 'standalone'] as const
+const WORKING: ReadonlySet<string> = new Set(WORKING_ROLES)
 const COUNTER_BITS = 32n
 
 export function roleFromReplies({
@@ -248,12 +258,16 @@ export function judgeEnsembleStatus(
   })
   const voters = members.filter(({ isVoter }) => isVoter)
   const serving = voters.filter(({ isServing }) => isServing).length
-  const majority = Math.floor(voters.length / 2) + 1
+  const byRoles = judgeStops({
+    membership: undefined,
+    members: members.map(({ id, role }, i) => ({ id: id ?? i, seen: seenRole(role) })),
+    voters: members.flatMap(({ id, isVoter }, i) => (isVoter ? [id ?? i] : [])),
+  })
   const isCounted = !hasGroups && gap === undefined
   const slow = mergedFindings(answers.flatMap(answer => answer.slow ?? []))
   // A failure to open a session doesn't prove that the quorum is lost. It also happens if members
   // are slow, or if the ensemble is overloaded.
-  const isOnlySlow = slow.length > 0 || (leader !== undefined && serving >= Math.max(majority, 2))
+  const isOnlySlow = slow.length > 0 || (leader !== undefined && byRoles.hasQuorum && serving > 1)
   return {
     ...(split === undefined ? {} : { split }),
     ...(slow.length === 0 ? {} : { slow }),
@@ -264,17 +278,32 @@ export function judgeEnsembleStatus(
     // members may be missing from the answers. In that case, one serving member is enough evidence,
     // because a member serves only while there is a quorum.
     hasQuorum: isCounted
-      ? serving >= majority
+      ? byRoles.hasQuorum
       : (!isRefusing || isOnlySlow) && members.some(each => each.isServing),
-    margin: isCounted ? serving - majority : undefined,
+    margin: isCounted ? byRoles.margin : undefined,
+    ...(isCounted && { stops: byRoles }),
     gap,
   }
 }
 
-/**
- * Checks whether all voters are known to be serving in one ensemble. A rolling restart may stop its
- * next member only then.
- */
+/** Converts the role in a member's row into what `judgeStops` takes. */
+export function seenRole(role: string): MemberEvidence['seen'] {
+  const working = WORKING_ROLES.find(each => each === role)
+  if (working !== undefined || role === UNKNOWN_PORT_TEXT) return working
+  if (role.startsWith('serving')) return 'serving'
+  return role === 'not serving' || role === 'read-only' ? 'none' : 'silent'
+}
+
+/** The exit code of `zk status`, which fails unless there is one ensemble that can commit. */
+export function statusExitCode({
+  hasQuorum,
+  split,
+  stops,
+}: Pick<EnsembleStatus, 'hasQuorum' | 'split' | 'stops'>): number {
+  return hasQuorum && split === undefined && stops?.canCommit !== false ? 0 : 1
+}
+
+/** Checks whether all voters are known to be serving in one ensemble. */
 export function allVotersServe(status: EnsembleStatus): boolean {
   const { hasQuorum, gap, split, servingVoters, voters } = status
   return hasQuorum && gap === undefined && split === undefined && servingVoters === voters
@@ -343,8 +372,38 @@ export function statusText(status: EnsembleStatus): string {
     ...new Set([...refusals, ...obstacles, ...diskLines, ...shortages, ...uncheckedText(members)]),
     ...(status.slow ?? []).map(describeDelayFinding),
     ...uncheckedObservers(members).map(text => `Not checked: ${escapeName(text)}`),
+    ...stopLines(status).map(line => escapeName(line)),
     quorumText(status),
   ].join('\n')
+}
+
+/** Names the faults that the lines above don't show, and the members that they keep running. */
+function stopLines({ stops, members, hasQuorum, split }: EnsembleStatus): readonly string[] {
+  if (stops === undefined || split !== undefined) return []
+  const isOnlyDown = stops.faults.every(({ kind }) => kind === 'down')
+  const summary = hasQuorum && !isOnlyDown ? refusalSummary(stops) : undefined
+  return [
+    ...reasonLines(hiddenFaults(stops, members)),
+    ...(summary === undefined ? [] : [summary]),
+    ...(hasQuorum ? stopGaps(stops).map(gap => `Not checked: ${gap}`) : []),
+  ]
+}
+
+/** The faults that only the self-checks reveal, and not the members' roles or disk reports. */
+export function hiddenFaults(
+  { faults }: StopVerdicts,
+  members: readonly Pick<MemberStatus, 'id' | 'disk'>[],
+): readonly StopReason[] {
+  const reportsItsDisk = (id: number): boolean =>
+    members.some(member => (member.id ?? 0) === id && member.disk?.trouble !== undefined)
+  return faults.filter(
+    ({ kind, member }) => kind !== 'down' && !(kind === 'disk' && reportsItsDisk(member)),
+  )
+}
+
+/** What keeps `zk` from knowing whether the members that serve may stop. */
+export function stopGaps({ members }: StopVerdicts): readonly string[] {
+  return [...new Set(members.flatMap(({ unchecked }) => unchecked))].map(gap => `${gap}.`)
 }
 
 function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
@@ -398,11 +457,15 @@ function quorumText({
   gap,
   split,
   members,
+  stops,
 }: EnsembleStatus): string {
   if (split !== undefined) return escapeName(split)
   if (members.length > 0 && members.every(({ role }) => role.startsWith('not reachable'))) {
     const others = gap === undefined ? '' : `; ${escapeName(gap)}`
     return `No quorum was found, because none of these servers answers${others}.`
+  }
+  if (hasQuorum && stops?.canCommit === false) {
+    return 'There is a quorum, but writes fail, because too few of its voters can write to their disks.'
   }
   if (gap !== undefined) {
     return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${escapeName(gap)}.`
@@ -418,5 +481,7 @@ function quorumText({
   }
   if (margin === undefined) return `Quorum: ${count}.`
   if (voters === 1) return `Quorum: ${count}; there is no other voter to replace it.`
-  return `Quorum: ${count}; ${margin === 0 ? 'none' : margin} of them may fail.`
+  if (margin === 0) return `Quorum: ${count}; none of them may fail.`
+  const isCertain = stops?.members.every(({ answer }) => answer !== 'unknown') === true
+  return `Quorum: ${count}; ${margin} of them may fail${isCertain ? '' : ', as far as could be checked'}.`
 }

@@ -44,6 +44,7 @@ import {
 } from './member/recovery/restore.ts'
 import { closeRestoredSessions } from './member/recovery/restored-sessions.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/recovery/standalone-branch.ts'
+import { SelfChecks } from './member/self-check/self-checks.ts'
 import type {
   Connection,
   Listener,
@@ -127,6 +128,7 @@ export class Server {
   readonly metrics: Metrics
   readonly snapshots: SnapshotKeeper
   readonly ensemble: Ensemble | undefined
+  readonly selfChecks: SelfChecks
   readonly #ports: ServerPorts
   readonly #dirs: DataDirs
   #whitelist!: ReadonlySet<string>
@@ -218,6 +220,7 @@ export class Server {
       excusedWriteMs: () => this.ensemble?.delayWatch.excusedWriteMs ?? 0,
     })
     this.#roleTasks = new PeriodicRoleTasks(this.pipeline, ports.timers)
+    this.selfChecks = this.#makeSelfChecks()
     if (member !== undefined) this.#connectEnsemble(recovery, member)
     this.view = new MemberView(
       this.pipeline,
@@ -228,6 +231,7 @@ export class Server {
       this.ensemble,
       body => this.#restore(body),
       request => this.#shed(request),
+      this.selfChecks,
     )
     connectGauges(metrics, this.view)
   }
@@ -301,6 +305,7 @@ export class Server {
     await this.#handOver()
     this.#roleTasks.end()
     this.#housekeeping.stop()
+    this.selfChecks.stop()
     const { clock } = this.#ports
     const drain = new ConnectionDrain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
@@ -388,6 +393,24 @@ export class Server {
         // haven't been written to it yet.
         if (this.ensemble === undefined) await this.#log?.written()
         else await this.ensemble.logged(this.pipeline.database.lastZxid)
+      },
+    })
+  }
+
+  #makeSelfChecks(): SelfChecks {
+    return new SelfChecks({
+      ...this.#ports,
+      tell: (to, content) => this.ensemble?.tell(to, content),
+      member: {
+        id: this.config.quorum?.serverId ?? 0,
+        role: () => {
+          const mode = this.view.mode()
+          return this.view.isServing() && mode !== 'read-only' ? mode : 'none'
+        },
+        appliedZxid: () => this.pipeline.database.lastZxid,
+        describe: () => this.ensemble?.describe(),
+        lostFiles: () => this.view.lostFiles,
+        logProblem: () => this.#housekeeping.logProblem,
       },
     })
   }
@@ -512,7 +535,7 @@ export class Server {
       },
       { database: recovered.database, lastLogged: recovered.lastZxid, epochs, records },
     )
-    ensemble.connect(this.pipeline, tasks)
+    ensemble.connect(this.pipeline, tasks, this.selfChecks.exchange)
   }
 
   #openLog(lastZxid: Zxid, onDurable: (upTo: Zxid) => void): LogWriter {

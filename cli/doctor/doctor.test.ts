@@ -150,7 +150,7 @@ test('a lost voter, in a text that escapes what others wrote', () => {
   const gone = { id: 3, server: 'zk3:2181', isVoter: true, srvr: '', failure: '\x1b[2J' }
   const text = formatDoctorReport(checkEnsemble(judgeEnsembleStatus([SERVING, follower, gone])))
   assert.match(text, /^Problem: Member 3 does not serve \(not reachable: \\x1b\[2J\)\. If one more/)
-  assert.match(text, /\n\nFound 1 problem and no warnings\.$/)
+  assert.match(text, /\n\nNot checked: the files .*\nFound 1 problem and no warnings\.$/)
 })
 
 test('a shortage that the member reports is one problem, which names the holder', () => {

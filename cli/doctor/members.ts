@@ -23,6 +23,7 @@ import {
   type DoctorReport,
   levelForTimeLeft,
 } from './report.ts'
+import { checkRestarts } from './restarts.ts'
 import type { ServerSettings } from './znodes.ts'
 
 /** The validity period of a certificate, in milliseconds since 1970. */
@@ -115,6 +116,7 @@ export function checkEnsemble({
   gap,
   slow = [],
   split,
+  stops,
 }: EnsembleStatus): DoctorReport {
   const findings: DoctorFinding[] = []
   const remedy =
@@ -158,7 +160,8 @@ export function checkEnsemble({
     }
     findings.push(...diskFindings(status))
   }
-  findings.push(...shortageFindings(members))
+  const restarts = checkRestarts(split === undefined && hasQuorum ? stops : undefined, members)
+  findings.push(...restarts.findings, ...shortageFindings(members))
   for (const finding of slow) {
     const level = finding.kind === 'quorumPort' ? 'warning' : 'problem'
     const text = describeDelayFinding(finding)
@@ -170,7 +173,7 @@ export function checkEnsemble({
     findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
   }
   const gaps = gap === undefined ? [] : [`the list of members; ${gap}.`]
-  return { findings, unchecked: [...gaps, ...uncheckedObservers(members)] }
+  return { findings, unchecked: [...gaps, ...uncheckedObservers(members), ...restarts.unchecked] }
 }
 
 function diskFindings(status: MemberStatus): DoctorFinding[] {

@@ -4,6 +4,7 @@ import { escapeName } from '../../lib/base/escape-text.ts'
 
 export type DoctorCheckName =
   | 'quorum'
+  | 'restart'
   | 'session'
   | 'child-list'
   | 'value'

@@ -2,17 +2,14 @@
  * Commands that do not always need a session: they query members, files or Kubernetes. Each loads
  * its code only when it runs.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseIntegerArgument } from '../argument-values.ts'
 import { formatClusterStatus } from '../cluster-status.ts'
 import type { CommandArgs, CommandResult } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOption, flagOption, valueOption } from '../options.ts'
-import { allVotersServe, statusText } from '../status.ts'
+import { statusExitCode } from '../status.ts'
 import { BACKUP_TOOLS } from './backups/backup-tools.ts'
 import type { Tool } from './tool.ts'
-
-const STATUS_POLL_MS = 500
 
 /** Reads the AdminServer ports, either one for all members or one for each. */
 function givenAdminPorts({ values }: CommandArgs): readonly number[] | undefined {
@@ -43,14 +40,15 @@ function namespaceOf({ values }: CommandArgs): string | undefined {
   return values.get('n') ?? values.get('namespace')
 }
 
-function exitCodeOf(status: { readonly hasQuorum: boolean; readonly split?: string }): number {
-  return status.hasQuorum && status.split === undefined ? 0 : 1
+function waitMsOf({ values }: CommandArgs): number | undefined {
+  const seconds = values.get('wait')
+  return seconds === undefined ? undefined : 1000 * parseIntegerArgument('--wait', seconds, 0)
 }
 
 async function statusOfCluster(name: string, given: CommandArgs): Promise<CommandResult> {
   const { ZkClusterClient } = await import('./members/cluster.ts')
   const status = await (await ZkClusterClient.open(name, namespaceOf(given), process.env)).status()
-  return { text: formatClusterStatus(status), json: status, exitCode: exitCodeOf(status) }
+  return { text: formatClusterStatus(status), json: status, exitCode: statusExitCode(status) }
 }
 
 export const TOOLS: Readonly<Record<string, Tool>> = {
@@ -61,41 +59,35 @@ export const TOOLS: Readonly<Record<string, Tool>> = {
     options: {
       wait: valueOption(
         'seconds',
-        'waits up to this long for all voters to serve, and fails otherwise',
+        'waits up to this long until all voters serve and a restart is safe, and fails otherwise',
       ),
       ...PLACES,
     },
     words: [0, 1],
-    run: async (given, { settings, signal }) => {
+    run: async (given, world) => {
       const cluster = given.values.get('cluster')
       const wait = given.values.get('wait')
       if (cluster !== undefined && wait !== undefined) {
         throw new CommandError('--wait does not work with --cluster', 'use `kubectl wait`')
       }
       if (cluster !== undefined) return await statusOfCluster(cluster, given)
-      const { adminPortsOf, ensembleStatus } = await import('./members/members.ts')
-      const { withUnlistedObservers } = await import('./members/unlisted-observers.ts')
-      const zooCfg = given.words[0]
-      const ports = givenAdminPorts(given)
-      const endMs = performance.now() + 1000 * parseIntegerArgument('--wait', wait ?? '0', 0)
-      let listed = await ensembleStatus(settings, zooCfg, ports)
-      while (!allVotersServe(listed) && performance.now() < endMs && !signal.aborted) {
-        await sleep(STATUS_POLL_MS)
-        listed = await ensembleStatus(settings, zooCfg, ports)
-      }
-      const status = await withUnlistedObservers(
-        listed,
-        adminPortsOf(listed.members, ports, zooCfg),
-      )
-      const text = statusText(status)
-      if (wait === undefined || allVotersServe(listed)) {
-        return { text, json: status, exitCode: exitCodeOf(status) }
-      }
-      return {
-        text: `${text}\nGave up waiting for all voters to serve.`,
-        json: status,
-        exitCode: 1,
-      }
+      const { runStatus } = await import('./members/status-command.ts')
+      return await runStatus(world, given.words[0], givenAdminPorts(given), waitMsOf(given))
+    },
+  },
+  'ok-to-stop': {
+    usage:
+      '[--wait seconds] [--admin-port port,port] [id] [zoo.cfg] | --cluster name [-n namespace] [id]',
+    does: 'says whether a member can stop without harm; the exit code is 0 for yes, 1 for no and 2 for unknown',
+    options: {
+      wait: valueOption('seconds', 'asks again for up to this long while the answer is no'),
+      ...PLACES,
+    },
+    words: [0, 2],
+    run: async (given, world) => {
+      const { runOkToStop } = await import('./members/ok-to-stop-command.ts')
+      const places = { adminPorts: givenAdminPorts(given), namespace: namespaceOf(given) }
+      return await runOkToStop(given, world, places, waitMsOf(given) ?? 0)
     },
   },
   top: {

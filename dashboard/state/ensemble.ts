@@ -3,6 +3,7 @@
 import { escapeText } from '../../lib/base/escape-text.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
+import { refusalSummary } from '../../lib/wire/ok-to-stop/text.ts'
 import {
   DELAY_REMEDIES,
   type DelayFinding,
@@ -12,20 +13,8 @@ import {
 } from '../../lib/wire/slow-members.ts'
 import type { ChartSample, LiveEnsembleState } from './live.ts'
 import { formatFigure, formatShare } from './load.ts'
+import { countQuorum, stopVerdicts, wouldBeQuorum } from './quorum.ts'
 import { sizeWarning } from './sizes.ts'
-
-export interface QuorumCounts {
-  readonly voters: number
-  /** The number of active voters: the leader and the voters that follow it. */
-  readonly active: number
-  readonly needed: number
-}
-
-export function countQuorum(members: readonly Member[]): QuorumCounts {
-  const voters = members.filter(({ isVoter }) => isVoter)
-  const active = voters.filter(({ role }) => role === 'leading' || role === 'following').length
-  return { voters: voters.length, active, needed: Math.floor(voters.length / 2) + 1 }
-}
 
 export function findLeader(members: readonly Member[]): Member | undefined {
   return members.find(({ role }) => role === 'leading')
@@ -92,11 +81,12 @@ export function mostUrgentAdvice(live: LiveEnsembleState): EnsembleAdvice {
     lostQuorumAdvice(live) ??
     electing(members) ??
     problemAdvice(members) ??
-    delayAdvice(members) ??
-    missing(members) ??
+    restartAdvice(live) ??
+    delayAdvice(live) ??
+    missing(live) ??
     slow(live) ??
     sizeAdvice(members) ??
-    withImbalance(healthy(members), members)
+    withImbalance(healthy(live), members)
   )
 }
 
@@ -123,13 +113,10 @@ const ELECTION_SAMPLES = 5
  * Returns the advice for a lost quorum. Returns undefined if the ensemble can write, if it is only
  * in a short election, or if its state is unknown.
  */
-export function lostQuorumAdvice({
-  link,
-  members,
-  samples,
-}: LiveEnsembleState): EnsembleAdvice | undefined {
+export function lostQuorumAdvice(live: LiveEnsembleState): EnsembleAdvice | undefined {
+  const { link, members, samples } = live
   if (link !== 'live' || members.length === 0) return undefined
-  const { voters, needed } = countQuorum(members)
+  const { voters, needed } = countQuorum(live)
   const hasLeader = findLeader(members) !== undefined
   // While there is a leader, a voter that appears to be down doesn't count as absent, because it
   // may just be behind a firewall. If too many voters had really failed, the leader would have
@@ -140,7 +127,7 @@ export function lostQuorumAdvice({
   })
   const up = voters - absent.length
   const waiting = waitingMembers(members).filter(({ isVoter }) => isVoter)
-  if (up < needed) {
+  if (!wouldBeQuorum(live, absent)) {
     const counts = `${up} of ${voters} voters ${up === 1 ? 'is' : 'are'} responding, but ${needed} are needed`
     const isStopped = absent.every(({ role, isHung }) => role === 'down' && isHung !== true)
     const remedy = isStopped
@@ -149,7 +136,7 @@ export function lostQuorumAdvice({
     return advice('bad', `No quorum: ${counts}.`, `Clients cannot write. ${remedy}`)
   }
   if (hasLeader) return undefined
-  if (up - waiting.length < needed) {
+  if (!wouldBeQuorum(live, [...absent, ...waiting])) {
     const text = `No quorum: ${named(waiting, 'and')} ${waiting.length === 1 ? 'refuses' : 'refuse'} to join.`
     return advice(
       'bad',
@@ -207,14 +194,26 @@ function problemAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
   return first && advice('warn', `${first.title}.`, 'See the message above for details.')
 }
 
-function missing(members: readonly Member[]): EnsembleAdvice | undefined {
+/** Returns the advice for a fault that would only show at the next restart or crash. */
+function restartAdvice(live: LiveEnsembleState): EnsembleAdvice | undefined {
+  const stops = stopVerdicts(live)
+  // The roles and the lag of the members are newer than the self-checks, and have their own advice.
+  const fault = stops.members
+    .flatMap(({ reasons }) => reasons)
+    .find(({ kind }) => !['down', 'behind', 'size'].includes(kind))
+  const summary = refusalSummary(stops)
+  if (fault === undefined || summary === undefined) return undefined
+  return advice('warn', summary, escapeText(`${fault.text} ${fault.remedy}`))
+}
+
+function missing(live: LiveEnsembleState): EnsembleAdvice | undefined {
+  const { members } = live
   const down = members.filter(({ role }) => role === 'down')
   if (down.length > 0) {
     const text = downText(down)
-    const { active, needed } = countQuorum(members)
     const start = `Check the logs, and start ${down.length === 1 ? 'it' : 'them'} again.`
     if (!down.some(({ isVoter }) => isVoter)) return advice('warn', text, start)
-    const isLast = active <= needed
+    const isLast = countQuorum(live).spare <= 0
     const margin = isLast
       ? 'If one more voter fails, the ensemble stops.'
       : 'The ensemble still has a quorum.'
@@ -260,12 +259,12 @@ export function delayFindingsOf(members: readonly Member[]): readonly DelayFindi
   return mergedFindings(members.flatMap(member => member.slow ?? []))
 }
 
-function delayAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
-  const all = delayFindingsOf(members)
+function delayAdvice(live: LiveEnsembleState): EnsembleAdvice | undefined {
+  const all = delayFindingsOf(live.members)
   const finding = all.find(({ kind }) => kind !== 'quorumPort') ?? all[0]
   // An unreachable quorum port does no harm until its member becomes the leader. So skip this
   // advice if there is a more urgent problem, such as a member that is down.
-  if (finding === undefined || (finding.kind === 'quorumPort' && missing(members))) return undefined
+  if (finding === undefined || (finding.kind === 'quorumPort' && missing(live))) return undefined
   return advice('warn', describeDelayFinding(finding), DELAY_REMEDIES[finding.kind])
 }
 
@@ -343,13 +342,13 @@ function sizeAdvice(members: readonly Member[]): EnsembleAdvice | undefined {
   return warning && advice('warn', warning.text, warning.action)
 }
 
-function healthy(members: readonly Member[]): EnsembleAdvice {
-  const { active, needed, voters } = countQuorum(members)
+function healthy(live: LiveEnsembleState): EnsembleAdvice {
+  const { members } = live
+  const { spare: margin, voters, isCertain } = countQuorum(live)
   if (voters === 1) {
     const action = 'To tolerate a failure, you need three voters.'
     return advice('good', 'The only voter is running.', action)
   }
-  const margin = active - needed
   const can =
     margin === 0
       ? 'cannot tolerate the failure of a voter'
@@ -357,7 +356,7 @@ function healthy(members: readonly Member[]): EnsembleAdvice {
   return advice(
     'good',
     `All ${members.length} members are running and in sync.`,
-    `The ensemble ${can}.`,
+    `The ensemble ${can}${isCertain || margin === 0 ? '' : ', as far as could be checked'}.`,
   )
 }
 

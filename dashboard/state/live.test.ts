@@ -1,10 +1,11 @@
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatDuration } from '../../lib/base/amounts.ts'
 import type { Member } from '../../lib/wire/live.ts'
+import { type SelfCheck, selfCheckFields } from '../../lib/wire/ok-to-stop/self-check.ts'
+import { healthyChecks } from '../../lib/wire/ok-to-stop/testing/checks.ts'
 import { member } from '../testing/members.ts'
 import {
-  countQuorum,
   fallbackMembers,
   lostQuorumAdvice,
   mostUrgentAdvice,
@@ -18,6 +19,7 @@ import {
   markLinkLost,
 } from './live.ts'
 import { chartColumns, formatFigure, METRICS, reportedMetrics } from './load.ts'
+import { countQuorum } from './quorum.ts'
 
 function liveOf(members: readonly Member[]): LiveEnsembleState {
   return applyLiveMessage(INITIAL_LIVE_STATE, {
@@ -78,7 +80,13 @@ test('samples become columns of the chart, with a gap while the connection is lo
 
 test('quorum and lag', () => {
   const observer = member(4, 'observing')
-  deepEqual(countQuorum([...THREE, observer]), { voters: 3, active: 3, needed: 2 })
+  deepEqual(countQuorum(liveOf([...THREE, observer])), {
+    voters: 3,
+    active: 3,
+    needed: 2,
+    spare: 1,
+    isCertain: false,
+  })
   const behind = member(2, 'following', { zxid: '0x300000002' })
   const idle = { writesPerSecond: 0 }
   const leader = member(1, 'leading', idle)
@@ -91,6 +99,26 @@ test('quorum and lag', () => {
   equal(transactionsBehindLeader(member(2, 'following', { zxid: '0x200000002' }), THREE), undefined)
 })
 
+test("the members' self-checks decide whether a voter may fail", () => {
+  const adviceWith = (checks: readonly SelfCheck[]): string => {
+    const message = {
+      type: 'selfChecks',
+      membership: null,
+      checks: checks.map(selfCheckFields),
+    } as const
+    const { tone, text, action } = mostUrgentAdvice(applyLiveMessage(liveOf(THREE), message))
+    return `${tone}: ${text} ${action}`
+  }
+  const checks = healthyChecks([1, 2, 3], THREE.find(({ role }) => role === 'leading')!.id)
+  match(adviceWith(checks), /^good: .* can tolerate the failure of 1 voter\.$/)
+  match(
+    adviceWith(
+      checks.map(check => (check.id === 2 ? { ...check, startProblem: 'a \u001b typo' } : check)),
+    ),
+    /^warn: It is not safe to stop member 2\. Member 2 would not come back: a \\\S+ typo\. Correct/,
+  )
+})
+
 test('the advice names the problem and the remedy', () => {
   const said = (...members: readonly Member[]): string => {
     const { tone, text, action } = mostUrgentAdvice(liveOf(members))
@@ -99,7 +127,7 @@ test('the advice names the problem and the remedy', () => {
   const [one, two, three] = THREE as [Member, Member, Member]
   equal(
     said(one, two, three),
-    'good: All 3 members are running and in sync. The ensemble can tolerate the failure of 1 voter.',
+    'good: All 3 members are running and in sync. The ensemble can tolerate the failure of 1 voter, as far as could be checked.',
   )
   equal(
     said(one, two, member(3, 'down')),

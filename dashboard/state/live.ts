@@ -1,5 +1,11 @@
 /** The state of the ensemble in the page, computed from the received messages. */
-import { addLiveEvent, type LiveEvent, type LiveMessage, type Member } from '../../lib/wire/live.ts'
+import {
+  addLiveEvent,
+  type LiveEvent,
+  type LiveMessage,
+  type LiveSelfChecks,
+  type Member,
+} from '../../lib/wire/live.ts'
 
 export interface LiveEnsembleState {
   /**
@@ -15,6 +21,8 @@ export interface LiveEnsembleState {
   /** The events, newest first. */
   readonly events: readonly LiveEvent[]
   readonly samples: readonly ChartSample[]
+  /** Absent until the member has sent them. */
+  readonly selfChecks?: LiveSelfChecks | undefined
 }
 
 /** The state of all members at one time, for the chart. */
@@ -39,9 +47,17 @@ export const INITIAL_LIVE_STATE: LiveEnsembleState = {
 export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage): LiveEnsembleState {
   switch (message.type) {
     case 'state': {
-      const { self, isWritable, members, events } = message
+      const { self, isWritable, members, events, selfChecks } = message
       const sorted = events.toReversed().sort((a, b) => b.atMs - a.atMs)
-      return { ...live, link: 'live', self, isWritable, members: byId(members), events: sorted }
+      return {
+        ...live,
+        link: 'live',
+        self,
+        isWritable,
+        members: byId(members),
+        events: sorted,
+        selfChecks,
+      }
     }
     case 'members': {
       const changed = new Set(message.members.map(({ id }) => id))
@@ -50,6 +66,8 @@ export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage):
     }
     case 'event':
       return { ...live, events: addLiveEvent(live.events, message.event) }
+    case 'selfChecks':
+      return { ...live, selfChecks: message }
     default:
       return live
   }

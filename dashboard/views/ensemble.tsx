@@ -7,7 +7,6 @@ import { isCutLink } from '../../lib/wire/slow-members.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import {
   capitalize,
-  countQuorum,
   delayFindingsOf,
   findLeader,
   MEMORY_WARNING_SHARE,
@@ -17,6 +16,7 @@ import {
 } from '../state/ensemble.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { clockTime, formatFigure, formatShare, requestsPerSecondOf } from '../state/load.ts'
+import { countQuorum } from '../state/quorum.ts'
 import { LargestZnodes } from './largest-znodes.tsx'
 
 const ROLES: Readonly<Record<Role, string>> = {
@@ -39,7 +39,7 @@ export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JS
       {live.members.length > 0 && (
         <div class="ensemble">
           <section aria-label="Members">
-            <QuorumMeter members={live.members} />
+            <QuorumMeter live={live} />
             <Picture live={live} />
             <LargestZnodes members={live.members} />
           </section>
@@ -50,9 +50,8 @@ export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JS
   )
 }
 
-function QuorumMeter({ members }: { readonly members: readonly Member[] }): JSX.Element {
-  const { voters, active, needed } = countQuorum(members)
-  const spare = active - needed
+function QuorumMeter({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
+  const { voters, active, needed, spare } = countQuorum(live)
   const margin = spare < 0 ? `${-spare} missing` : `${spare} to spare`
   return (
     <p class={`quorum ${spare < 0 ? 'bad' : spare === 0 && voters > 1 ? 'warn' : 'good'}`}>

@@ -223,6 +223,11 @@ export interface QueryError {
   readonly error: string
 }
 
+export type LiveSelfChecks = {
+  readonly membership: string | null
+  readonly checks: readonly unknown[]
+}
+
 export type LiveMessage =
   /**
    * The complete state. This is the first message, and it is sent again whenever members have been
@@ -234,10 +239,13 @@ export type LiveMessage =
       readonly isWritable: boolean
       readonly members: readonly Member[]
       readonly events: readonly LiveEvent[]
+      readonly selfChecks?: LiveSelfChecks
     }
   /** Members whose state has changed. */
   | { readonly type: 'members'; readonly members: readonly Member[] }
   | { readonly type: 'event'; readonly event: LiveEvent }
+  /** The latest self-checks of the members, in the form of the command `ok_to_stop`. */
+  | ({ readonly type: 'selfChecks' } & LiveSelfChecks)
   | LiveAnswer<SessionRow | WatchRow | ExpiryRow>
   | TopAnswer
   | QueryError

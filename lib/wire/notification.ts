@@ -84,7 +84,7 @@ export const NO_LEADER_CONTACT_REPORT: LeaderContactReport = {
  * shorter, so earlier zkcluster versions don't mistake it for one of those fields.
  */
 const STANCE_BYTES = 3
-const StanceBit = { isServed: 1, doubts: 2, asks: 4 } as const
+const StanceBit = { isServed: 1, doubts: 2, asks: 4, understandsSelfChecks: 8 } as const
 
 const OLDEST_BYTES = 28
 const UNVERSIONED_BYTES = 40
@@ -129,6 +129,15 @@ export function readNotification(
   return { ...identified, disk, stance: stanceOf(bytes.subarray(end - STANCE_BYTES, end)) }
 }
 
+/**
+ * Whether the sender of a notification runs 0.7.0 or later. `content` is the frame from which the
+ * notification was read.
+ */
+export function understandsSelfChecks({ stance }: Notification, content: Uint8Array): boolean {
+  const bits = stance === undefined ? 0 : (content.at(-STANCE_BYTES) ?? 0)
+  return (bits & StanceBit.understandsSelfChecks) !== 0
+}
+
 function stanceOf([bits = 0, high = 0, low = 0]: Uint8Array): LeaderContactReport {
   return {
     isServed: (bits & StanceBit.isServed) !== 0,
@@ -142,8 +151,8 @@ function writeStance(
   writer: Writer,
   { asks, doubts, isServed, passesOver }: LeaderContactReport,
 ): void {
-  const served = isServed ? StanceBit.isServed : 0
-  writer.byte(served | (doubts ? StanceBit.doubts : 0) | (asks ? StanceBit.asks : 0))
+  const bits = StanceBit.understandsSelfChecks | (isServed ? StanceBit.isServed : 0)
+  writer.byte(bits | (doubts ? StanceBit.doubts : 0) | (asks ? StanceBit.asks : 0))
   writer.byte((passesOver >> 8) & 0xff).byte(passesOver & 0xff)
 }
 

@@ -96,6 +96,17 @@ tests:
           - labels: "{}"
             value: 1
   - interval: 1m
+    name: ZkRestartUnsafe fires
+    input_series:
+      - series: zkcluster_stop_obstacle{kind="connection",zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkRestartUnsafe",alertstate="firing"}) > bool 0
+        eval_time: 10m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
     name: ZkQuorumPortClosed fires
     input_series:
       - series: zkcluster_slow_member{member="2",kind="quorumPort",zk_cluster="zk",namespace="apps",pod="zk-0"}

@@ -10,6 +10,7 @@ import type { AdminCommand, QueryParameters } from './command.ts'
 import { PROCESS_COMMANDS } from './diagnostics.ts'
 import { JsonEntries, type JsonValue, printJson } from './json.ts'
 import { LOAD_COMMANDS } from './load-commands.ts'
+import { OK_TO_STOP_COMMAND } from './ok-to-stop.ts'
 import { OWN_COMMANDS } from './own-commands.ts'
 import { QUORUM_COMMANDS } from './quorum-commands.ts'
 import { SERVER_COMMANDS } from './server-commands.ts'
@@ -45,6 +46,7 @@ export const COMMAND_NAMES: readonly string[] = [
   'snapshot',
   'restore',
   SHED_COMMAND,
+  OK_TO_STOP_COMMAND,
   ...OWN_COMMANDS.keys(),
   ...PROCESS_COMMANDS,
 ].sort()

@@ -102,6 +102,7 @@ export class MemberView implements AdminView {
   readonly snapshots: SnapshotOperations
   readonly shedConnections: AdminView['shedConnections']
   readonly loadMeter: LoadMeter
+  readonly selfChecks: AdminView['selfChecks']
   readonly #pipeline: Pipeline
   readonly #config: Config
   readonly #ports: ViewPorts
@@ -124,7 +125,9 @@ export class MemberView implements AdminView {
     ensemble: Ensemble | undefined,
     restore: SnapshotOperations['restore'],
     shedConnections: AdminView['shedConnections'],
+    selfChecks: AdminView['selfChecks'],
   ) {
+    this.selfChecks = selfChecks
     this.shedConnections = shedConnections
     this.version = ports.system.version
     this.metrics = pipeline.metrics

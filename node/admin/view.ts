@@ -12,6 +12,7 @@ import { type LostAcls } from '../../lib/wire/lost-acl.ts'
 import type { MemberLoadRanking } from '../../lib/wire/top.ts'
 import type { EnsembleDelays } from '../member/health/delay-watch.ts'
 import type { ObserverLink } from '../member/ports.ts'
+import type { SelfChecks } from '../member/self-check/self-checks.ts'
 import type { SessionExpiry } from '../pipeline/observe/expiries.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import type { DiskReports } from '../zab/disks/verdict.ts'
@@ -98,10 +99,10 @@ export interface AdminView {
   lastSnapshot(): SnapshotView | undefined
   /**
    * Returns whichever of the member's TLS certificates expires first. With the argument
-   * `'members'`, it returns the certificate that this member presents to other members. The result
-   * is undefined if there is no such certificate.
+   * `'members'` or `'clients'`, it returns the certificate that this member presents to those. The
+   * result is undefined if there is no such certificate.
    */
-  readonly certificate: (use?: 'members') => CertificateView | undefined
+  readonly certificate: (use?: 'members' | 'clients') => CertificateView | undefined
   /** The keys of `envi`, in Apache's order. */
   environment(): readonly (readonly [key: string, value: string])[]
   /** All `zookeeper.*` and other properties, secrets left out. */
@@ -118,6 +119,8 @@ export interface AdminView {
    * standalone server.
    */
   delays(): EnsembleDelays | undefined
+  /** What this member and the voters have found out about themselves. */
+  readonly selfChecks: Pick<SelfChecks, 'evidence' | 'refresh'>
   /** The sessions that this member has expired, newest first. */
   expiries(): readonly SessionExpiry[]
   /**

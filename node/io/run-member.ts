@@ -204,6 +204,10 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     log.error('the election port cannot be bound', { error: String(error), advice })
     process.exit(EXIT_ELECTION_PORT)
   }
+  const { probesOf } = await import('./self-check/probes.ts')
+  server.selfChecks.start(
+    probesOf({ settings, server, security, kerberos, passwords: logins.ofMembers }),
+  )
   // Start the HTTP servers after the client ports are open. Loading the HTTP code takes longer than
   // loading everything that clients need, so it would keep clients waiting.
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))

@@ -14,6 +14,7 @@ import { findMember, type HostPort, type Membership } from '../../lib/wire/confi
 import { FrameCutter } from '../../lib/wire/frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { NOTIFICATION_MAX_BYTES } from '../../lib/wire/notification.ts'
+import { PORT_TEST_ID } from '../../lib/wire/ok-to-stop/messages.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   ANONYMOUS_OBSERVER_ID,
@@ -38,6 +39,8 @@ export interface ElectionSettings {
   readonly handshakeTimeoutMs: number
   /** If set, this value is used instead of both `SILENT_MS` and `UNREACHED_MS`. */
   readonly silentMs?: number
+  /** Returns the answer to another member's test connection. */
+  readonly portAnswer?: () => Uint8Array
   readonly log: Log
 }
 
@@ -407,12 +410,17 @@ export class ElectionLinks {
   }
 
   #introduced(socket: ElectionConnection, { serverId, address }: InitialMessage): void {
-    const { me } = this.#options
+    const { me, portAnswer } = this.#options
     if (serverId === ANONYMOUS_OBSERVER_ID) {
       this.#establish(--this.#lastNameless, socket)
       return
     }
     const id = Number(serverId)
+    if (id === PORT_TEST_ID && portAnswer !== undefined) {
+      socket.write(portAnswer())
+      this.#end(socket)
+      return
+    }
     if (id === me || !Number.isSafeInteger(id) || isNameless(id)) {
       socket.destroy()
       return

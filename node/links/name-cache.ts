@@ -18,6 +18,8 @@ type Done = Parameters<HostLookup>[1]
 
 interface PendingLookup {
   readonly waiting: Done[]
+  /** Callers that wait for DNS itself, however long it takes. */
+  readonly patient: (() => void)[]
   /**
    * The cached addresses that callers get instead of waiting for the lookup. This field is set when
    * the lookup has taken too long.
@@ -52,13 +54,21 @@ export class NameCache {
     else done(pending.substitute)
   }
 
+  /** Calls `done` when DNS has answered or failed. It shares a lookup that is already running. */
+  afterLookup(name: string, done: () => void): void {
+    if (!this.#pending.has(name)) this.#ask(name, () => {})
+    const pending = this.#pending.get(name)
+    if (pending === undefined) done()
+    else pending.patient.push(done)
+  }
+
   /** The names that led to this address when they were last resolved. */
   namesAt(ip: string): readonly string[] {
     return [...this.#known].filter(([, ips]) => ips.includes(ip)).map(([name]) => name)
   }
 
   #ask(name: string, first: Done): void {
-    const pending: PendingLookup = { waiting: [first], substitute: undefined }
+    const pending: PendingLookup = { waiting: [first], patient: [], substitute: undefined }
     const before = this.#known.get(name)
     const answer = (found: readonly string[] | ConnectFailure): void => {
       for (const done of pending.waiting.splice(0)) done(found)
@@ -75,6 +85,7 @@ export class NameCache {
       this.#pending.delete(name)
       if (!('message' in found)) this.#known.set(name, ipv4First(found))
       answer(this.#known.get(name) ?? found)
+      for (const done of pending.patient) done()
     })
   }
 }

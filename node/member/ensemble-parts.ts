@@ -13,6 +13,7 @@ import { SharedResources } from './clients/shared-resources.ts'
 import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { QuorumMetrics } from './consensus/quorum-metrics.ts'
 import type { JoinWatch } from './health/join-watch.ts'
+import type { CheckExchange } from './self-check/exchange.ts'
 
 export interface EnsembleParts {
   /** The consensus state, for queries only. Every change goes through `input`. */
@@ -23,6 +24,7 @@ export interface EnsembleParts {
   readonly leases: Leases
   readonly join: JoinWatch
   readonly measurements: DelayMeasurements
+  readonly checks: CheckExchange
   readonly shared: SharedResources
   readonly metrics: QuorumMetrics
   /**

@@ -15,6 +15,7 @@ import { emptyState } from '../zab/testing/state.ts'
 import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
 import type { Network, NetworkEvents } from './ports.ts'
+import { CheckExchange } from './self-check/exchange.ts'
 
 /** What leaves this member, in order. */
 type Left = 'to members' | 'to members, soon' | 'to a client'
@@ -84,7 +85,7 @@ function leader(
     flush: shell.flush.bind(shell),
   })
   member.pipeline.onFlushed = () => left.push('to a client')
-  shell.connect(member.pipeline, disk as unknown as DiskTasks)
+  shell.connect(member.pipeline, disk as unknown as DiskTasks, new CheckExchange({} as never))
   void shell.start()
   const settle = (): void => {
     for (let next = done.shift(); next !== undefined; next = done.shift()) next()

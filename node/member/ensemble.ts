@@ -40,6 +40,7 @@ import { JoinWatch } from './health/join-watch.ts'
 import { HandOvers } from './leadership/hand-overs.ts'
 import type { ObserverLink } from './ports.ts'
 import { AdminOperations } from './recovery/admin-operations.ts'
+import type { CheckExchange } from './self-check/exchange.ts'
 
 export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly state: DurableState
@@ -134,7 +135,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
    * Attaches the pipeline and the disk tasks. They aren't constructor arguments, because they can
    * only be created after this object. Nothing runs until `start` is called.
    */
-  connect(pipeline: Pipeline, disk: DiskTasks): void {
+  connect(pipeline: Pipeline, disk: DiskTasks, checks: CheckExchange): void {
     this.#pipeline = pipeline
     this.#disk = disk
     this.#clients = new ClientService(pipeline, this.#peer, this.#leases, this.#options)
@@ -146,6 +147,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       leases: this.#leases,
       join: this.join,
       measurements: this.delayWatch.measurements,
+      checks,
       shared: this.shared,
       metrics: this.#metrics,
       input: input => this.#input(input),
@@ -218,6 +220,11 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
    */
   logged(upTo: Zxid): Promise<void> {
     return this.#disk.logged(upTo)
+  }
+
+  /** Sends a frame that isn't a vote on the election connection, if there is one. */
+  tell(to: PeerId, content: Uint8Array): void {
+    this.#options.network.tell(to, content)
   }
 
   resetTraffic(link: LinkId): void {

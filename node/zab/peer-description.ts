@@ -67,5 +67,6 @@ export interface LearnerDescription {
   readonly isSynced: boolean
   /** Whether the learner's disk has free space. Undefined until it has answered a ping. */
   readonly hasSpace: boolean | undefined
+  /** The newest transaction that the learner has acknowledged, or got in its synchronisation. */
   readonly acked: Zxid
 }

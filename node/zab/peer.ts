@@ -223,7 +223,7 @@ export class Peer {
               isObserver: handle.isObserver,
               isSynced: handle.isAtLeast('synced'),
               hasSpace: handle.hasSpace,
-              acked: handle.acked,
+              acked: handle.logged,
             }))
           : [],
     }

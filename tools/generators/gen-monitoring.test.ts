@@ -4,6 +4,7 @@ import { test } from 'node:test'
 import { parse } from 'yaml'
 import { METRIC_KINDS, type MetricKind } from '../../lib/base/metric-names.ts'
 import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
+import { STOP_GAUGES } from '../../node/admin/ok-to-stop.ts'
 import { DELAY_GAUGES, STATE_GAUGES } from '../../node/admin/own-metrics.ts'
 import { OPERATOR_METRICS } from '../../operator/io/metrics.ts'
 import { MEMBER_ALERTS, THRESHOLDS } from '../monitoring/alerts.ts'
@@ -45,7 +46,10 @@ const FOREIGN: ReadonlySet<string> = new Set([
 ])
 
 function known(): ReadonlySet<string> {
-  const names = new Set([...FOREIGN, ...Object.keys({ ...STATE_GAUGES, ...DELAY_GAUGES })])
+  const names = new Set([
+    ...FOREIGN,
+    ...Object.keys({ ...STATE_GAUGES, ...DELAY_GAUGES, ...STOP_GAUGES }),
+  ])
   for (const [name, kind] of Object.entries(METRIC_KINDS)) {
     for (const suffix of SUFFIXES[kind]) names.add(name + suffix)
   }

@@ -281,6 +281,17 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     fires: { [`zkcluster_slow_member${M.replace('{', '{member="2",kind="network",')}`]: '1x20' },
   },
   {
+    name: 'ZkRestartUnsafe',
+    severity: 'warning',
+    // A voter that is down has its own alerts, and the size of a small ensemble is no fault.
+    expr: `max by (${CLUSTER}, kind) (zkcluster_stop_obstacle{%own%,kind!="down",kind!="size"}) > 0`,
+    for: '5m',
+    summary:
+      'The ensemble would not survive a restart or a crash of some member ({{ $labels.kind }})',
+    description: 'Restart no member yet. Run zk ok-to-stop, which names the fault and its remedy.',
+    fires: { [`zkcluster_stop_obstacle${M.replace('{', '{kind="connection",')}`]: '1x20' },
+  },
+  {
     name: 'ZkQuorumPortClosed',
     severity: 'warning',
     expr: `max by (${CLUSTER}, member, kind) (zkcluster_slow_member{%own%,kind="quorumPort"}) > 0`,

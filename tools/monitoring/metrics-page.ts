@@ -3,6 +3,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { METRIC_KINDS } from '../../lib/base/metric-names.ts'
 import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
+import { STOP_GAUGES } from '../../node/admin/ok-to-stop.ts'
 import { DELAY_GAUGES, MNTR_GAUGES, STATE_GAUGES } from '../../node/admin/own-metrics.ts'
 import { OPERATOR_METRICS } from '../../operator/io/metrics.ts'
 
@@ -43,7 +44,7 @@ Members serve \`/metrics\` on port 7000. In a ZkCluster, \`spec.metrics: false\`
 They export Apache ZooKeeper's metrics, some of which [are always zero](#metrics-that-are-always-zero), and the
 following ones.
 
-${table(Object.entries({ ...STATE_GAUGES, ...DELAY_GAUGES }))}
+${table(Object.entries({ ...STATE_GAUGES, ...DELAY_GAUGES, ...STOP_GAUGES }))}
 
 After a restore or a recovery, zxids are too large for Prometheus to store exactly.
 \`zkcluster_last_zxid\` and \`zkcluster_config_version\` are then rounded to a multiple of 16 or more.

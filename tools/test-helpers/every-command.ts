@@ -101,6 +101,7 @@ async function runOnMembers(zk: Zk, ensemble: Ensemble): Promise<void> {
   await zk.expect(`log ${first.dataDir}/version-2`, /transactions/)
   await zk.expect(`health ${first.server.configFile}`, /serves/)
   await zk.expect(`status ${admin}`, /leader/)
+  await zk.expect(`ok-to-stop --wait 60 ${admin} 1`, /Member 1 may stop/)
   await zk.expect(`expiries ${admin}`, /expired session|SESSION/)
   await zk.expect('report --profile 1', /Wrote zk-report-/)
   await zk.expect(`top --once ${admin}`, /ROLE/)

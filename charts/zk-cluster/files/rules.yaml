@@ -77,6 +77,16 @@ rules:
       summary: Member {{ $labels.member }} is slow, because of its {{ $labels.kind }}
       description: Run zk status, which names the member or link and its delay.
       runbook_url: "%runbookUrl%#zkmemberslow"
+  - alert: ZkRestartUnsafe
+    expr: max by (namespace, zk_cluster, kind)
+      (zkcluster_stop_obstacle{%own%,kind!="down",kind!="size"}) > 0
+    for: 5m
+    labels:
+      severity: warning
+    annotations:
+      summary: The ensemble would not survive a restart or a crash of some member ({{ $labels.kind }})
+      description: Restart no member yet. Run zk ok-to-stop, which names the fault and its remedy.
+      runbook_url: "%runbookUrl%#zkrestartunsafe"
   - alert: ZkQuorumPortClosed
     expr: max by (namespace, zk_cluster, member, kind) (zkcluster_slow_member{%own%,kind="quorumPort"})
       > 0

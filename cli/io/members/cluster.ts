@@ -124,14 +124,25 @@ export class ZkClusterClient {
   async status(words: Map<string, AdminAnswers> = new Map()): Promise<ClusterStatus> {
     const report = await this.report()
     let gap: string | null = null
+    const stopAnswers: AdminAnswer[] = []
     await Promise.all(
       (report.members ?? []).map(async ({ pod }) => {
         const answer = await this.ask(pod)
         if (typeof answer === 'string') gap = `${pod}: ${answer}`
-        else words.set(pod, answer)
+        else {
+          words.set(pod, answer)
+          stopAnswers.push(await this.#selfChecks(pod))
+        }
       }),
     )
-    return clusterStatus(report, words, gap)
+    return clusterStatus(report, words, gap, stopAnswers)
+  }
+
+  /** A fresh self-check that waits for a blocked port can take longer than our call may. */
+  #selfChecks(pod: string): Promise<AdminAnswer> {
+    return this.command(pod, 'ok_to_stop')
+      .catch(() => this.command(pod, 'ok_to_stop?cached=true'))
+      .catch(() => ({}))
   }
 }
 

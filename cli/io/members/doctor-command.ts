@@ -40,7 +40,7 @@ import { type EnsembleStatus, type MemberStatus, UNKNOWN_PORT_TEXT } from '../..
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminPortsOf, ensembleStatus, portForMember, tlsOptionsOf } from './members.ts'
-import { withUnlistedObservers } from './unlisted-observers.ts'
+import { examinedStatus } from './status-command.ts'
 
 /**
  * How long to wait for an answer. It is generous because a failing member may be slow, and Apache's
@@ -55,7 +55,7 @@ export async function runDoctor(
 ): Promise<CommandResult> {
   const listed = await ensembleStatus(world.settings, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await withUnlistedObservers(listed, ports)
+  const status = await examinedStatus(listed, ports, 'patient')
   const report = await examineEnsemble(world, { listed, status, ports, zooCfg }, flags.has('quick'))
   const hasProblem = report.findings.some(({ level }) => level === 'problem')
   return { text: formatDoctorReport(report), json: report, exitCode: hasProblem ? 1 : 0 }

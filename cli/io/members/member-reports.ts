@@ -56,11 +56,11 @@ export async function collectProblemReports(
 }
 
 export function reportedProblems(
-  { setAside, diskProblem, memoryProblem, joinProblem }: ZabState,
+  { setAside, diskProblem, lostFiles, memoryProblem, joinProblem }: ZabState,
   admin: string,
   id: number | undefined,
 ): Pick<Reports, 'disk' | 'memory' | 'join'> {
-  const trouble = shortened(diskProblem)
+  const trouble = shortened(diskProblem ?? lostFiles)
   const shortage = shortened(memoryProblem)
   const obstacle = shortened(joinProblem)
   return {

@@ -232,7 +232,7 @@ async function collectOperator(
 
 /** Runs the checks of `zk doctor` that need no session. */
 function examineCluster(
-  { members, hasQuorum, split }: ClusterStatus,
+  { members, hasQuorum, split, stops }: ClusterStatus,
   answers: ReadonlyMap<string, AdminAnswers>,
   diagnostics: ReadonlyMap<string, AdminAnswer | undefined>,
 ): DoctorReport {
@@ -267,14 +267,14 @@ function examineCluster(
   const statuses = examined.map(({ status }) => status)
   const voters = statuses.filter(({ isVoter }) => isVoter)
   const servingVoters = voters.filter(({ isServing }) => isServing).length
-  const margin = servingVoters - Math.floor(voters.length / 2) - 1
   const ensemble = {
     members: statuses,
     voters: voters.length,
     servingVoters,
     // Believe the members rather than the operator, which may be down.
-    hasQuorum: answers.size === members.length && members.length > 0 ? margin >= 0 : hasQuorum,
-    margin,
+    hasQuorum: stops !== undefined && answers.size === members.length ? stops.hasQuorum : hasQuorum,
+    margin: stops?.margin,
+    ...(stops && { stops }),
     gap: undefined,
     slow: mergedFindings([...states.values()].flatMap(({ slow }) => slow)),
     ...(split !== undefined && { split }),

@@ -20,7 +20,7 @@ import {
   portForMember,
   tlsOptionsOf,
 } from '../members/members.ts'
-import { withUnlistedObservers } from '../members/unlisted-observers.ts'
+import { examinedStatus } from '../members/status-command.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import type { ToolContext } from '../tool.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'
@@ -57,7 +57,7 @@ export async function collectServers(
   const zooCfg = request.zooCfg ?? (await zooCfgOfSilent({ ...world.settings, server }))
   const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await withUnlistedObservers(listed, ports)
+  const status = await examinedStatus(listed, ports, 'quick')
   collection.status = statusText(status)
   collection.addText('status.txt', collection.status)
   collection.addJson('status.json', status)

@@ -242,6 +242,10 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     directorySizes: () => ({ dataDirBytes: 335_545_122, logDirBytes: 478 }),
     volume: () => ({ sizeBytes: 50e9, freeBytes: 38e9 }),
     lostFiles: undefined,
+    selfChecks: {
+      evidence: () => ({ membership: undefined, members: [{ id: 0, seen: 'standalone' }] }),
+      refresh: () => Promise.resolve(),
+    },
     disk: () => ({ logWriteMs: 0, setAside: [], problem: undefined }),
     memory: () => ({
       limitBytes: 1000,

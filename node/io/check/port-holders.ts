@@ -26,7 +26,7 @@ interface Holder {
 export async function portHolders(
   config: Config,
 ): Promise<(socket: ListeningSocket) => Holder | undefined> {
-  // Ignore errors here. `checkDataAccess` reports a data directory that isn't accessible.
+  // Ignore errors here. `dataAccessProblems` reports a data directory that isn't accessible.
   const member = await lockHolderOf(config.dataDir).catch(() => undefined)
   const apaches = runningApaches(config)
   return socket => {

@@ -16,7 +16,7 @@ import { linkHost, listenAddresses } from '../links/link-listener.ts'
 import { listeningSockets } from '../process/socket-table.ts'
 import { portHolders } from './port-holders.ts'
 
-interface Port extends HostPort {
+export interface Port extends HostPort {
   readonly purpose: string
   /**
    * True if the member can't start without this port. If any other port can't be opened, the member
@@ -81,7 +81,7 @@ export async function describePorts(
   return lines
 }
 
-function overlap(a: HostPort, b: HostPort): boolean {
+export function overlap(a: HostPort, b: HostPort): boolean {
   const shareAddress =
     javaAddress(a.host) === javaAddress(b.host) || isAnyHost(a.host) || isAnyHost(b.host)
   return a.port === b.port && a.port !== 0 && shareAddress
@@ -91,7 +91,7 @@ function overlap(a: HostPort, b: HostPort): boolean {
  * Whether the address belongs to another machine. The test binds a UDP socket, which disturbs no
  * running server.
  */
-function isForeign(address: string): Promise<boolean> {
+export function isForeign(address: string): Promise<boolean> {
   const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4')
   return new Promise<boolean>(resolve => {
     socket.once('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRNOTAVAIL'))
@@ -99,7 +99,7 @@ function isForeign(address: string): Promise<boolean> {
   }).finally(() => socket.close())
 }
 
-function portsOf({ client, admin, metrics, quorum }: Config): readonly Port[] {
+export function portsOf({ client, admin, metrics, quorum }: Config): readonly Port[] {
   const dashboard = admin.dashboard?.port
   const isNeeded = true
   return [

@@ -14,6 +14,7 @@ import {
 } from '../../../lib/wire/live.ts'
 import { rankLoad } from '../../../lib/wire/top.ts'
 import { runCommand } from '../../admin/commands.ts'
+import { evidenceFields } from '../../admin/ok-to-stop.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
 import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
 import { answerLiveQuery, type ParsedLiveQuery, parseLiveQuery } from './live-questions.ts'
@@ -69,6 +70,8 @@ export class LiveState {
   /** The last state of the ensemble that this member saw while it had a leader. */
   #ensemble: QuorumView | undefined = undefined
   #isCheckScheduled = false
+  /** The last message with the members' self-checks. */
+  #selfChecks = ''
 
   constructor(options: LiveOptions) {
     this.#options = options
@@ -132,6 +135,14 @@ export class LiveState {
       if (this.#viewers.size > 0) this.#update(state)
     })
     this.#dropRemoved()
+    this.#updateSelfChecks()
+  }
+
+  #updateSelfChecks(): void {
+    const fields = evidenceFields(this.#options.view.selfChecks.evidence())
+    const message = JSON.stringify({ type: 'selfChecks', ...fields } satisfies LiveMessage)
+    if (message !== this.#selfChecks) this.#sendAll(message)
+    this.#selfChecks = message
   }
 
   #compareEnsemble(): void {
@@ -174,10 +185,18 @@ export class LiveState {
     const { isWritable, view } = this.#options
     const members = [...this.#members.values()].sort((a, b) => a.id - b.id)
     const self = view.quorum()?.peerId ?? 0
-    return { type: 'state', self, isWritable, members, events: this.#events.toReversed() }
+    const selfChecks = evidenceFields(view.selfChecks.evidence())
+    return {
+      type: 'state',
+      self,
+      isWritable,
+      members,
+      events: this.#events.toReversed(),
+      selfChecks,
+    }
   }
 
-  #sendAll(message: LiveMessage): void {
+  #sendAll(message: LiveMessage | string): void {
     for (const socket of this.#viewers.keys()) this.#send(socket, message)
   }
 

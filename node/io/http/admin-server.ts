@@ -17,6 +17,7 @@ import {
   SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
 import { PROCESS_COMMANDS } from '../../admin/diagnostics.ts'
+import { OK_TO_STOP_COMMAND, okToStopFields } from '../../admin/ok-to-stop.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
 import { IntervalLimiter } from '../../admin/rate-limiter.ts'
 import {
@@ -123,6 +124,10 @@ class AdminHttp {
     const sources = PROCESS_COMMANDS.includes(name) ? this.#options.process : undefined
     if (sources !== undefined) return this.#lookInside(name, sources, request, response, query)
     if (SHED_COMMAND_NAMES.includes(name)) return this.#shed(name, request, response)
+    if (name === OK_TO_STOP_COMMAND) {
+      const fields = await okToStopFields(this.#options.view, query)
+      return this.#send(response, commandAnswer(name, Object.entries(fields), null))
+    }
     const operation = SNAPSHOT_COMMANDS.get(name)
     if (operation !== undefined)
       return this.#runSnapshotCommand(name, operation, request, response, query)

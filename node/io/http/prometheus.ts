@@ -18,6 +18,7 @@ import {
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
 import type { TextPieces, TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
+import { readStopGauges, STOP_GAUGES } from '../../admin/ok-to-stop.ts'
 import {
   DELAY_GAUGES,
   readDelayGauges,
@@ -191,7 +192,10 @@ function stateFamilies(view: AdminView): Family[] {
   const delays = [...Map.groupBy(readDelayGauges(view), ({ name }) => name)].map(([name, values]) =>
     toFamily({ name, help: DELAY_GAUGES[name], type: 'gauge', values }),
   )
-  return [...states, ...delays]
+  const stops = [...Map.groupBy(readStopGauges(view), ({ name }) => name)].map(([name, values]) =>
+    toFamily({ name, help: STOP_GAUGES[name], type: 'gauge', values }),
+  )
+  return [...states, ...delays, ...stops]
 }
 
 /**

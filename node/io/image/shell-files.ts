@@ -17,11 +17,12 @@ const FLAGS: readonly string[] = ['JVMFLAGS', 'SERVER_JVMFLAGS', 'CLIENT_JVMFLAG
 const SCRIPT = `for file; do bash -n "$file" || exit; . "$file" >&2; done
 printf '%s\\0' ${FLAGS.map(name => `"\${${name}-}"`).join(' ')}`
 
-/** Returns the files that exist, in the order in which Apache's zkEnv.sh runs them. */
+/** In the order in which Apache's zkEnv.sh runs them. */
+export const SHELL_FILE_NAMES: readonly string[] = ['zookeeper-env.sh', 'java.env']
+
+/** Returns the files that exist. */
 export function shellFilesIn(folder: string): readonly string[] {
-  return ['zookeeper-env.sh', 'java.env']
-    .map(name => join(folder, name))
-    .filter(path => existsSync(path))
+  return SHELL_FILE_NAMES.map(name => join(folder, name)).filter(path => existsSync(path))
 }
 
 /**

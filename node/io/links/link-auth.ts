@@ -20,7 +20,7 @@ import {
   ConnectingExchange,
 } from '../../auth/quorum-auth.ts'
 import { REFUSING_MECHANISM } from '../../auth/sasl.ts'
-import type { QuorumSaslConfig } from '../../config/config.ts'
+import type { Config, QuorumConfig, QuorumSaslConfig } from '../../config/config.ts'
 import { systemClock, systemRandom } from '../clock.ts'
 import { systemHash } from '../hash.ts'
 import type { LinkKerberos } from '../kerberos/member-tickets.ts'
@@ -58,6 +58,19 @@ export function withLinkAuth(security: LinkSecurity, auth: LinkAuth): LinkSecuri
 }
 
 export type CurrentPasswords = () => Pick<QuorumSaslConfig, 'users' | 'login'> | undefined
+
+/** The authentication between members that a configuration asks for. */
+export function linkAuthOf(
+  { auth }: Config,
+  { sasl, election }: QuorumConfig,
+  log: Log,
+  kerberos?: LinkKerberos,
+  passwords?: CurrentPasswords,
+): LinkAuth {
+  if (!sasl.enabled) return NO_AUTH
+  const timeoutMs = election.handshakeTimeoutMs
+  return new SaslAuth({ sasl, passwords, kerberos, isFipsMode: auth.fipsMode, timeoutMs, log })
+}
 
 interface SaslOptions {
   readonly sasl: Pick<QuorumSaslConfig, 'learnerRequired' | 'serverRequired' | 'users' | 'login'>

@@ -2,6 +2,7 @@
 import { createServer, type Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { ANY_HOST, type HostPort, isLoopback } from '../../../lib/wire/config-string.ts'
+import { isQuorumPortQuestion } from '../../../lib/wire/ok-to-stop/messages.ts'
 import { bindHost, bindPort } from '../net/bind-host.ts'
 import { DESCRIPTORS_KEPT_FREE, FILE_DESCRIPTOR_BUDGET } from '../net/descriptors.ts'
 import type { AddressListener } from '../net/moving-port.ts'
@@ -25,6 +26,35 @@ export async function listenForLinks(
     port: await bindPort(server, { port, host: at }),
     stopAccepting: () => void server.close(),
     drained: () => Promise.resolve(),
+  }
+}
+
+/**
+ * Answers the test connections that arrive on a quorum port, so that consensus never sees them. Any
+ * other connection goes to `onOther` with its first bytes, or after `waitMs` of silence.
+ */
+export function answeringPortTests(
+  answer: () => Uint8Array,
+  waitMs: number,
+  onOther: (socket: Socket) => void,
+): (socket: Socket) => void {
+  return socket => {
+    const destroy = (): void => void socket.destroy()
+    const passOn = (first?: Buffer): void => {
+      clearTimeout(limit)
+      socket.off('data', onFirstBytes).off('error', destroy).pause()
+      if (first !== undefined) socket.unshift(first)
+      onOther(socket)
+      socket.resume()
+    }
+    const onFirstBytes = (chunk: Buffer): void => {
+      if (!isQuorumPortQuestion(chunk)) return passOn(chunk)
+      clearTimeout(limit)
+      socket.off('data', onFirstBytes).end(answer(), destroy)
+    }
+    const limit = setTimeout(() => passOn(), waitMs).unref()
+    socket.on('error', destroy).on('data', onFirstBytes)
+    socket.once('close', () => clearTimeout(limit))
   }
 }
 

@@ -4,11 +4,12 @@
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import { encodePortAnswer } from '../../../lib/wire/ok-to-stop/messages.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { Network, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
 import type { LinkKerberos } from '../kerberos/member-tickets.ts'
 import { ElectionPort } from './election-port.ts'
-import { type CurrentPasswords, NO_AUTH, SaslAuth, withLinkAuth } from './link-auth.ts'
+import { type CurrentPasswords, linkAuthOf, withLinkAuth } from './link-auth.ts'
 import type { LinkSecurity } from './link-security.ts'
 import { QuorumLinks } from './quorum-links.ts'
 
@@ -27,18 +28,16 @@ export class MemberNetwork extends QuorumLinks implements Network {
     passwords?: CurrentPasswords,
   ) {
     const { serverId: me, listenOnAllIps, election, membership, multiAddress } = quorum
-    const auth = quorum.sasl.enabled
-      ? new SaslAuth({
-          sasl: quorum.sasl,
-          passwords,
-          kerberos,
-          isFipsMode: config.auth.fipsMode,
-          timeoutMs: election.handshakeTimeoutMs,
-          log,
-        })
-      : NO_AUTH
+    const auth = linkAuthOf(config, quorum, log, kerberos, passwords)
+    const portAnswer = (): Uint8Array =>
+      encodePortAnswer({
+        id: me,
+        isQuorumPortOpen: this.isQuorumPortOpen,
+        callsWithTls: quorum.tls.enabled,
+        callsWithSasl: quorum.sasl.enabled && quorum.sasl.learnerRequired,
+      })
     const { connectTimeoutMs, handshakeTimeoutMs, portBindRetries } = election
-    const both = { me, listenOnAllIps, connectTimeoutMs, multiAddress, log }
+    const both = { me, listenOnAllIps, connectTimeoutMs, multiAddress, portAnswer, log }
     super(
       {
         ...both,

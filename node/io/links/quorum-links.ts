@@ -21,7 +21,7 @@ import type { LinkId, TxnEntry } from '../../zab/inputs.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import type { AddressListener } from '../net/moving-port.ts'
 import { countSocketRead } from '../net/socket-garbage.ts'
-import { listenAddresses, listenForLinks } from './link-listener.ts'
+import { answeringPortTests, listenAddresses, listenForLinks } from './link-listener.ts'
 import { PLAINTEXT } from './link-security.ts'
 import { MovingPorts } from './moving-ports.ts'
 import { QuorumOutput } from './quorum-output.ts'
@@ -40,6 +40,8 @@ interface QuorumLinksOptions extends AddressOptions, NetworkMemory {
   readonly silentMs: number
   /** If true, histories are compressed even on fast links. */
   readonly isAlwaysPacked: boolean
+  /** Returns the answer to another member's test connection. */
+  readonly portAnswer?: () => Uint8Array
   readonly log: Log
 }
 
@@ -160,6 +162,11 @@ export class QuorumLinks {
     // to find the leader, and would log a warning for each failed handshake.
     this.#checkedPorts = isOn ? this.#portsFor('quorum', socket => socket.destroy()) : undefined
     this.#follow()
+  }
+
+  /** Whether this member should be listening on its quorum port. */
+  get isQuorumPortOpen(): boolean {
+    return this.#listening === 'quorum' || this.#checkedPorts !== undefined
   }
 
   takeMovedBytes(): number {
@@ -331,7 +338,12 @@ export class QuorumLinks {
 
   /** `onReady` is called after the TLS and SASL handshakes, if the members use those. */
   #portsFor(name: LinkPort, onReady: (socket: Socket) => void): MovingPorts {
-    const receive = this.#options.security.receiver(onReady)
+    const { connectTimeoutMs, portAnswer, security } = this.#options
+    const receive = security.receiver(
+      name === 'quorum' && portAnswer !== undefined
+        ? answeringPortTests(portAnswer, connectTimeoutMs, onReady)
+        : onReady,
+    )
     const open = (at: HostPort): Promise<AddressListener> => listenForLinks(at, receive)
     return new MovingPorts({ name, open, retryMs: BIND_RETRY_MS, log: this.#options.log })
   }

@@ -41,6 +41,15 @@ export function resolveMember(name: string): Promise<readonly string[]> {
   })
 }
 
+/**
+ * Looks up a name as a new process would, without the remembered addresses. Resolves to the error
+ * code, or to undefined if the lookup succeeds.
+ */
+export function freshLookupFailure(host: string): Promise<string | undefined> {
+  if (isIP(host) !== 0) return Promise.resolve(undefined)
+  return new Promise(resolve => NAMES.afterLookup(host, () => resolve(failures.get(host))))
+}
+
 /** The names of members that led to this address when they were last resolved. */
 export function memberNamesAt(ip: string): readonly string[] {
   return NAMES.namesAt(ip)

@@ -41,7 +41,16 @@ export interface MemberSettings {
   readonly logLevel?: LogLevel | undefined
   /** Set if the member was started with `--pod`. */
   readonly pod?: PreparedPod | undefined
+  /**
+   * Reads the configuration again from other contents of its files, with the same arguments and
+   * variables. Throws like `readMemberConfig`.
+   */
+  readonly reread: (source: FileSource) => Config
 }
+
+/** The bytes of a file, the error of reading it, or its size if it is too large to read. */
+export type FileContent = Uint8Array | NodeJS.ErrnoException | number
+type FileSource = (path: string) => FileContent
 
 const OWNER_ADVICE = `the directories must belong to user ${process.getuid?.()}`
 const DIRECTORIES_ADVICE =
@@ -75,6 +84,7 @@ export function loadMemberConfig(
       config: adaptConfigToOlderNode(config),
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),
+      reread: source => adaptConfigToOlderNode(readConfig(args, withFlags, source)),
     }
   } catch (error) {
     if (error instanceof ConfigError) {
@@ -121,15 +131,19 @@ function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   return level === 'error' ? 'warn' : level
 }
 
-function readConfig(args: readonly string[], environment: Environment): Config {
-  if (args.length === 0) return fromEnvironment(environment).config
+function readConfig(
+  args: readonly string[],
+  environment: Environment,
+  source?: FileSource,
+): Config {
+  if (args.length === 0) return fromEnvironment(environment, source).config
   const findings = new ConfigFindings()
   const systemProperties = new Map([
     ...javaProperties(),
     ...withStandInDefaults(environment, systemPropertiesOf(environment, findings)),
   ])
   findings.throwIfAny()
-  const readFile = reader(findings)
+  const readFile = reader(findings, source)
   const config = configOf(args, { systemProperties, readFile })
   return { ...config, warnings: [...findings.listed, ...config.warnings] }
 }
@@ -177,9 +191,9 @@ function laptopText(dataDir: string): string {
   ].join('\n')
 }
 
-function fromEnvironment(environment: ReadonlyMap<string, string>): EnvironmentSetup {
+function fromEnvironment(environment: Environment, source?: FileSource): EnvironmentSetup {
   const findings = new ConfigFindings()
-  const readFile = reader(findings)
+  const readFile = reader(findings, source)
   const input = { environment, javaProperties: javaProperties(), readFile }
   const { config, ...setup } = configFromEnvironment(input)
   return { ...setup, config: { ...config, warnings: [...findings.listed, ...config.warnings] } }
@@ -220,15 +234,15 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
 }
 
 /** The size limit of a configuration file, allowing four bytes for each character. */
-const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
+export const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
 
 /** Returns undefined if the file does not exist. Throws if it is unreadable or too large. */
 export const readConfigFile: ReadFile = path => reader(new ConfigFindings())(path)
 
 /** Reads files, and adds warnings about their encoding to `findings`. */
-function reader(findings: ConfigFindings): ReadFile {
+function reader(findings: ConfigFindings, source: FileSource = readFromDisk): ReadFile {
   return path => {
-    const bytes = readBytes(path)
+    const bytes = bytesOf(path, source(path))
     if (bytes === undefined) return undefined
     const { text, isGuess } = decodeText(bytes)
     if (isGuess && !text.includes('\0')) {
@@ -238,23 +252,27 @@ function reader(findings: ConfigFindings): ReadFile {
   }
 }
 
-/** The content of a file, or undefined if it does not exist. */
-function readBytes(path: string): Uint8Array | undefined {
+function readFromDisk(path: string): FileContent {
   try {
     const { size } = statSync(path)
-    if (size > FILE_BYTES_MAX) {
-      throw new ConfigError([`${path}: has ${size} bytes; expected at most ${FILE_BYTES_MAX}`])
-    }
-    return readFileSync(path)
+    return size > FILE_BYTES_MAX ? size : readFileSync(path)
   } catch (error) {
-    const failure = error as NodeJS.ErrnoException
-    const { code } = failure
-    if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
-    // If a file to be mounted does not exist, Docker creates a directory with its name.
-    if (code === 'EISDIR') throw new ConfigError([`${path}: is a directory; expected a file`])
-    if (code === 'EACCES') {
-      failure.message = `The user ${userName()} may not read ${path} (EACCES). Check the owner and the permissions of this file and of its folders`
-    }
-    throw error
+    return error as NodeJS.ErrnoException
   }
+}
+
+/** The content of a file, or undefined if it does not exist. */
+function bytesOf(path: string, content: FileContent): Uint8Array | undefined {
+  if (ArrayBuffer.isView(content)) return content
+  if (typeof content === 'number') {
+    throw new ConfigError([`${path}: has ${content} bytes; expected at most ${FILE_BYTES_MAX}`])
+  }
+  const { code } = content
+  if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
+  // If a file to be mounted does not exist, Docker creates a directory with its name.
+  if (code === 'EISDIR') throw new ConfigError([`${path}: is a directory; expected a file`])
+  if (code === 'EACCES') {
+    content.message = `The user ${userName()} may not read ${path} (EACCES). Check the owner and the permissions of this file and of its folders`
+  }
+  throw content
 }

@@ -2,7 +2,7 @@
  * Sets up TLS and Kerberos for a member's ports. This file is loaded at every start, so it imports
  * the code for either one only if it is configured.
  */
-import type { Log } from '../../../lib/base/ports.ts'
+import type { Log, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
 import type { MemberKerberos } from '../kerberos/load.ts'
@@ -19,8 +19,14 @@ const NO_TLS: MemberSecurity = {
   certificate: () => undefined,
 }
 
-/** Rejects if a configured key or certificate cannot be used. */
-export async function memberSecurity(config: Config, log: Log): Promise<MemberSecurity> {
+/**
+ * Rejects if a configured key or certificate cannot be used. `timers` look for renewed certificates.
+ */
+export async function memberSecurity(
+  config: Config,
+  log: Log,
+  timers: Timers = systemTimers,
+): Promise<MemberSecurity> {
   const { client, quorum, admin } = config
   const usesTls = [
     client.secure !== undefined || client.portUnification,
@@ -32,7 +38,7 @@ export async function memberSecurity(config: Config, log: Log): Promise<MemberSe
   if (IS_OLDER_NODE) throw new Error(`TLS needs Node.js 24.9 or newer, this is ${process.version}`)
   // Imported only if needed, because it takes long to load.
   const { loadMemberTls } = await import('../tls/member-tls.ts')
-  return loadMemberTls(config, systemTimers, log)
+  return loadMemberTls(config, timers, log)
 }
 
 /**

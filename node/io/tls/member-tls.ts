@@ -66,7 +66,9 @@ export async function loadMemberTls(
     adminSubject: socket => (own?.vouchFor(socket) === true ? peerSubject(socket) : undefined),
     certificate: use =>
       firstToEnd(
-        (use === 'members' ? [peer] : [own, peer, metrics]).filter(each => each !== undefined),
+        { members: [peer], clients: [own], any: [own, peer, metrics] }[use ?? 'any'].filter(
+          each => each !== undefined,
+        ),
       ),
   }
 }

@@ -44,6 +44,7 @@ import { emptyState } from '../../zab/testing/state.ts'
 import { Ensemble } from '../ensemble.ts'
 import type { ConfigFiles, Network } from '../ports.ts'
 import { BACKLOG_FULL } from '../ports.ts'
+import { CheckExchange } from '../self-check/exchange.ts'
 import { DiskTasks } from './disk-tasks.ts'
 
 const EPOCH = makeZxid(1, 0)
@@ -120,7 +121,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
   })
   const member = new TestMember({ serverId: 1, ports: { ensemble: shell } })
   Object.assign(member.log, { propose: shell.propose.bind(shell), flush: shell.flush.bind(shell) })
-  shell.connect(member.pipeline, disk as unknown as DiskTasks)
+  shell.connect(member.pipeline, disk as unknown as DiskTasks, new CheckExchange({} as never))
   await shell.start()
   const [links] = network.start.mock.calls[0]!.arguments
   const write = () => {

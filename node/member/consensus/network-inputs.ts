@@ -7,7 +7,8 @@ import type { Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { readDelayFrame } from '../../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
-import { readNotification } from '../../../lib/wire/notification.ts'
+import { readNotification, understandsSelfChecks } from '../../../lib/wire/notification.ts'
+import { readSelfCheckFrame } from '../../../lib/wire/ok-to-stop/messages.ts'
 import { readClientNotes } from '../../../lib/wire/records/client-notes.ts'
 import { type PingNotes, readPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
@@ -42,12 +43,15 @@ export class NetworkInputs implements NetworkEvents {
 
   onNotification(from: PeerId, content: Uint8Array): void {
     const notification = readNotification(content)
-    const { measurements, pipeline } = this.#parts
+    const { checks, measurements, pipeline } = this.#parts
     if (notification === undefined) {
       const frame = readDelayFrame(content)
       if (frame !== undefined) measurements.onFrame(from, frame, pipeline.ports.clock.monotonicMs())
+      const checkFrame = readSelfCheckFrame(content)
+      if (checkFrame !== undefined) checks.onFrame(from, checkFrame)
       return
     }
+    checks.onVote(from, understandsSelfChecks(notification, content))
     measurements.onVote(from, notification.stance !== undefined)
     this.#parts.leases.onVote(from)
     this.#parts.input({ on: 'vote', from, notification })
@@ -56,6 +60,7 @@ export class NetworkInputs implements NetworkEvents {
   onPeerUp(peer: PeerId): void {
     this.#parts.join.onPeerUp(peer)
     this.#parts.measurements.onPeerUp(peer)
+    this.#parts.checks.forget(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerUp', peer })
   }
@@ -63,6 +68,7 @@ export class NetworkInputs implements NetworkEvents {
   onPeerDown(peer: PeerId): void {
     this.#parts.join.onPeerDown(peer)
     this.#parts.measurements.onPeerDown(peer)
+    this.#parts.checks.forget(peer)
     this.#parts.onChange()
     this.#parts.input({ on: 'peerDown', peer })
   }

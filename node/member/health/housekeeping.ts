@@ -132,6 +132,14 @@ export class Housekeeping {
    * writes, if any.
    */
   get diskProblem(): string | undefined {
+    const { logProblem } = this
+    if (logProblem !== undefined || this.#fullVoters.length === 0) return logProblem
+    const members = this.#fullVoters.map(id => `member ${id}`).join(', ')
+    return `writes are refused until voters have free disk space: ${members}`
+  }
+
+  /** Explains why this member's own disk can't take more transactions, if that is so. */
+  get logProblem(): string | undefined {
     const { logs, snapshots } = this.#dirs
     if (this.space.isWaiting) {
       const dirs = logs === snapshots ? logs : `${logs} or ${snapshots}`
@@ -145,9 +153,7 @@ export class Housekeeping {
       const effect = this.#shortSinceMs === undefined ? '' : ', so writes are refused'
       return `the disk of ${logs} is nearly full${effect}: enlarge it, and don't delete snapshots or transaction logs by hand`
     }
-    if (this.#fullVoters.length === 0) return undefined
-    const members = this.#fullVoters.map(id => `member ${id}`).join(', ')
-    return `writes are refused until voters have free disk space: ${members}`
+    return undefined
   }
 
   /**

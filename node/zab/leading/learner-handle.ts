@@ -169,6 +169,11 @@ export class LearnerHandle {
     return this.#acked
   }
 
+  /** Like `acked`, but includes the history that the learner got in its synchronisation. */
+  get logged(): Zxid {
+    return this.isAtLeast('synced') && this.#syncedTo > this.#acked ? this.#syncedTo : this.#acked
+  }
+
   /**
    * Whether the learner's disk has space for more writes, which it would need as leader. This is
    * undefined until the learner has answered a ping.

@@ -11,6 +11,8 @@ fail() {
 
 # Runs a file of shell variables, if it exists, and exports them. The exit codes are the server's.
 load_settings() {
+  # The member can't run these files again, so it only notices when one of them has changed.
+  export ZK_SETTINGS_FILES="${ZK_SETTINGS_FILES:+$ZK_SETTINGS_FILES:}$1"
   [ -e "$1" ] || return 0
   if [ ! -r "$1" ]; then
     [ -n "$ZK_IS_CLIENT" ] || fail "$1 is not readable for the user $(id -un)." 3

@@ -1,0 +1,56 @@
+/** Runs `zk ok-to-stop`. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseIntegerArgument } from '../../argument-values.ts'
+import type { CommandArgs, CommandResult } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
+import { okToStopResult } from '../../ok-to-stop.ts'
+import type { ToolContext } from '../tool.ts'
+import { adminPortsOf, ensembleStatus } from './members.ts'
+import { examinedStatus, STATUS_POLL_MS } from './status-command.ts'
+
+interface Places {
+  readonly adminPorts: readonly number[] | undefined
+  readonly namespace: string | undefined
+}
+
+export async function runOkToStop(
+  { words, values }: CommandArgs,
+  { settings, signal }: ToolContext,
+  { adminPorts, namespace }: Places,
+  waitMs: number,
+): Promise<CommandResult> {
+  const [first = '', second] = words
+  const hasId = second !== undefined || /^\d+$/.test(first)
+  const id = hasId ? parseIntegerArgument('id', first, 0) : undefined
+  const zooCfg = hasId ? second : words[0]
+  const cluster = values.get('cluster')
+  if (cluster !== undefined && zooCfg !== undefined) {
+    throw new CommandError('With --cluster, name a member by its id', '`zk status` shows the ids')
+  }
+  const ask = async (): Promise<ReturnType<typeof okToStopResult>> => {
+    if (cluster !== undefined) {
+      const { ZkClusterClient } = await import('./cluster.ts')
+      const { stops, gap } = await (
+        await ZkClusterClient.open(cluster, namespace, process.env)
+      ).status()
+      return okToStopResult(stops, id, `the members; ${gap ?? 'the ZkCluster lists none'}`)
+    }
+    const listed = await ensembleStatus(settings, zooCfg, adminPorts)
+    const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
+    const { stops, gap, split } = await examinedStatus(listed, ports, 'patient')
+    if (split !== undefined)
+      return okToStopResult(undefined, id, 'the members, which are split into two ensembles')
+    const why =
+      gap === undefined
+        ? 'the groups and weights, which only zkcluster 0.7.0 or later reports'
+        : `the list of members; ${gap}`
+    return okToStopResult(stops, id, why)
+  }
+  const endMs = performance.now() + waitMs
+  let result = await ask()
+  while (result.exitCode === 1 && performance.now() < endMs && !signal.aborted) {
+    await sleep(STATUS_POLL_MS)
+    result = await ask()
+  }
+  return result
+}

@@ -1,0 +1,82 @@
+/** Runs `zk status` on servers. With `--wait`, it succeeds only when a restart may follow. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { CONNECTIONS_CHANGING, isRefusedByFault } from '../../../lib/wire/ok-to-stop/verdict.ts'
+import { parseZxid } from '../../admin-answers.ts'
+import type { CommandResult } from '../../command.ts'
+import {
+  allVotersServe,
+  type EnsembleStatus,
+  statusExitCode,
+  statusText,
+  transactionsBehind,
+} from '../../status.ts'
+import type { ToolContext } from '../tool.ts'
+import { adminPortsOf, ensembleStatus } from './members.ts'
+import { withStopVerdicts } from './self-checks.ts'
+import { withUnlistedObservers } from './unlisted-observers.ts'
+
+export const STATUS_POLL_MS = 500
+/** How often to ask again while members are still opening their connections to each other. */
+const CHANGING_POLLS = 4
+
+/** Adds the unlisted observers, and has all members examine themselves. */
+export async function examinedStatus(
+  listed: EnsembleStatus,
+  ports: readonly number[],
+  pace: 'quick' | 'patient',
+): Promise<EnsembleStatus> {
+  const all = await withUnlistedObservers(listed, ports)
+  for (let polls = 1; ; polls++) {
+    const status = await withStopVerdicts(all, ports, pace)
+    const gaps = status.stops?.members.flatMap(({ unchecked }) => unchecked) ?? []
+    if (pace === 'quick' || polls === CHANGING_POLLS || !gaps.includes(CONNECTIONS_CHANGING))
+      return status
+    await sleep(STATUS_POLL_MS)
+  }
+}
+
+export async function runStatus(
+  { settings, signal }: ToolContext,
+  zooCfg: string | undefined,
+  adminPorts: readonly number[] | undefined,
+  waitMs: number | undefined,
+): Promise<CommandResult> {
+  const endMs = performance.now() + (waitMs ?? 0)
+  const list = (): Promise<EnsembleStatus> => ensembleStatus(settings, zooCfg, adminPorts)
+  for (;;) {
+    const listed = await list()
+    const isLast = (): boolean => performance.now() >= endMs || signal.aborted
+    if (allVotersServe(listed) || isLast()) {
+      const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
+      const status = await examinedStatus(listed, ports, waitMs === undefined ? 'quick' : 'patient')
+      const awaited = waitMs === undefined ? undefined : await stillAwaited(status, list)
+      const text = statusText(status)
+      if (awaited === undefined) return { text, json: status, exitCode: statusExitCode(status) }
+      if (isLast())
+        return { text: `${text}\nGave up waiting for ${awaited}.`, json: status, exitCode: 1 }
+    }
+    await sleep(STATUS_POLL_MS)
+  }
+}
+
+async function stillAwaited(
+  status: EnsembleStatus,
+  list: () => Promise<EnsembleStatus>,
+): Promise<string | undefined> {
+  if (!allVotersServe(status)) return 'all voters to serve'
+  const { canCommit = true, members = [] } = status.stops ?? {}
+  if (!canCommit || members.some(isRefusedByFault)) return 'a restart to be safe'
+  // Members without a self-check can't say whether they keep up, so compare their zxids.
+  const isCertain = members.length > 0 && members.every(({ answer }) => answer !== 'unknown')
+  if (isCertain || haveReached(status, status)) return undefined
+  await sleep(2 * STATUS_POLL_MS)
+  return haveReached(await list(), status) ? undefined : 'all voters to catch up'
+}
+
+/** Whether all voters have the transactions that the leader had at an earlier time. */
+function haveReached({ members }: EnsembleStatus, earlier: EnsembleStatus): boolean {
+  const target = parseZxid(earlier.members.find(({ role }) => role === 'leader')?.zxid)
+  return members.every(
+    ({ isVoter, zxid }) => !isVoter || !transactionsBehind(parseZxid(zxid), target),
+  )
+}

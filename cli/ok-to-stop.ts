@@ -1,0 +1,83 @@
+/** The result of `zk ok-to-stop`, and the verdicts that the other commands show. */
+import { escapeName } from '../lib/base/escape-text.ts'
+import { type AdminAnswer, asText } from '../lib/wire/admin-answers.ts'
+import { type Membership, parseMembership } from '../lib/wire/config-string.ts'
+import type { MemberEvidence } from '../lib/wire/ok-to-stop/facts.ts'
+import { readSelfChecks, type SelfCheck } from '../lib/wire/ok-to-stop/self-check.ts'
+import { reasonLines, stopHeadline } from '../lib/wire/ok-to-stop/text.ts'
+import { judgeStops, type StopVerdict, type StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
+import type { CommandResult } from './command.ts'
+import { CommandError } from './errors.ts'
+
+export interface SeenMember extends Pick<MemberEvidence, 'id' | 'seen'> {
+  readonly isVoter: boolean
+}
+
+/** Judges the members by what `zk` has seen of them, and by their answers to `ok_to_stop`. */
+export function judgeWithSelfChecks(
+  seen: readonly SeenMember[],
+  answers: readonly AdminAnswer[],
+): StopVerdicts {
+  const checks = new Map<number, SelfCheck>()
+  for (const answer of answers) {
+    // What a member says of itself is at least as new as what another one has heard from it.
+    for (const check of readSelfChecks(answer)) {
+      if (check.id === answer['myid'] || !checks.has(check.id)) checks.set(check.id, check)
+    }
+  }
+  const ids = new Set([...seen.map(({ id }) => id), ...checks.keys()])
+  return judgeStops({
+    membership: membershipIn(answers),
+    voters: seen.flatMap(({ id, isVoter }) => (isVoter ? [id] : [])),
+    members: [...ids].map(id => {
+      return { id, seen: seen.find(member => member.id === id)?.seen, check: checks.get(id) }
+    }),
+  })
+}
+
+/** The newest configuration that one of the members has in force. */
+export function membershipIn(answers: readonly AdminAnswer[]): Membership | undefined {
+  const all = answers.flatMap(answer => asText(answer['membership']) ?? [])
+  return all
+    .map(text => parseMembership(text, true))
+    .sort((a, b) => Number(b.version - a.version))[0]
+}
+
+const EXIT_CODES = { yes: 0, no: 1, unknown: 2 } as const
+
+/**
+ * Presents the verdict for the member `id`, or for all members. `gap` says why there are no
+ * verdicts, if that is so.
+ */
+export function okToStopResult(
+  stops: StopVerdicts | undefined,
+  id: number | undefined,
+  gap: string,
+): CommandResult & { readonly exitCode: number } {
+  if (stops === undefined) {
+    const text = `It is unknown whether a member may stop.\nNot checked: ${escapeName(gap)}.`
+    const json = { answer: 'unknown', members: [], unchecked: [gap] }
+    return { text, json, exitCode: EXIT_CODES.unknown }
+  }
+  const members = stops.members.filter(member => id === undefined || member.id === id)
+  if (members.length === 0) {
+    const ids = stops.members.map(member => member.id).join(', ')
+    throw new CommandError(`There is no member ${id}`, `the members are ${ids}`)
+  }
+  const answer =
+    (['no', 'unknown'] as const).find(each => members.some(member => member.answer === each)) ??
+    'yes'
+  const unchecked = [...new Set(members.flatMap(member => member.unchecked))]
+  const lines = [
+    ...members.map(member => stopHeadline(member, stops.members.length === 1)),
+    ...reasonLines(reasonsOf(members)),
+    ...unchecked.map(text => `Not checked: ${text}.`),
+  ]
+  const text = lines.map(line => escapeName(line)).join('\n')
+  return { text, json: { answer, members, unchecked }, exitCode: EXIT_CODES[answer] }
+}
+
+function reasonsOf(members: readonly StopVerdict[]): StopVerdict['reasons'] {
+  const all = members.flatMap(({ reasons }) => reasons)
+  return [...new Map(all.map(reason => [reason.text, reason])).values()]
+}

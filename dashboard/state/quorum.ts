@@ -1,0 +1,75 @@
+/** Asks `judgeStops` about the members that the page shows. */
+import { parseMembership } from '../../lib/wire/config-string.ts'
+import type { Member, Role } from '../../lib/wire/live.ts'
+import type { MemberEvidence } from '../../lib/wire/ok-to-stop/facts.ts'
+import { readSelfChecks } from '../../lib/wire/ok-to-stop/self-check.ts'
+import { judgeStops, type StopVerdicts } from '../../lib/wire/ok-to-stop/verdict.ts'
+import type { LiveEnsembleState } from './live.ts'
+
+const SEEN: Readonly<Record<Role, MemberEvidence['seen']>> = {
+  leading: 'leader',
+  following: 'follower',
+  observing: 'observer',
+  looking: 'none',
+  down: 'silent',
+  unknown: 'silent',
+}
+
+function judge(
+  live: LiveEnsembleState,
+  evidenceOf: (member: Member) => MemberEvidence,
+): StopVerdicts {
+  const text = live.selfChecks?.membership ?? null
+  return judgeStops({
+    membership: text === null ? undefined : parseMembership(text, true),
+    voters: live.members.flatMap(({ id, isVoter }) => (isVoter ? [id] : [])),
+    members: live.members.map(evidenceOf),
+  })
+}
+
+export function stopVerdicts(live: LiveEnsembleState): StopVerdicts {
+  const checks = readSelfChecks(live.selfChecks)
+  return judge(live, ({ id, role }) => {
+    const check = checks.find(each => each.id === id)
+    // A member that hides its role from the dashboard has still told the other members.
+    return { id, check, seen: role === 'unknown' && check ? undefined : SEEN[role] }
+  })
+}
+
+/** Whether the voters apart from `absent` are enough to form a quorum. */
+export function wouldBeQuorum(live: LiveEnsembleState, absent: readonly Member[]): boolean {
+  return judge(live, member => ({
+    id: member.id,
+    seen: absent.includes(member) ? 'none' : 'serving',
+  })).hasQuorum
+}
+
+export interface QuorumCounts {
+  readonly voters: number
+  /** The number of active voters: the leader and the voters that follow it. */
+  readonly active: number
+  readonly needed: number
+  /** How many voters can fail, in view of hidden faults too. It is negative without a quorum. */
+  readonly spare: number
+  /** False if some voter hasn't examined itself. */
+  readonly isCertain: boolean
+}
+
+export function countQuorum(live: LiveEnsembleState): QuorumCounts {
+  const voters = live.members.filter(({ isVoter }) => isVoter)
+  const active = voters.filter(({ role }) => role === 'leading' || role === 'following')
+  const byRoles = judge(live, member => ({
+    id: member.id,
+    seen: active.includes(member) ? 'serving' : 'none',
+  }))
+  const { margin, members } = stopVerdicts(live)
+  return {
+    voters: voters.length,
+    active: active.length,
+    needed: active.length - byRoles.margin,
+    spare: margin,
+    isCertain: members.every(
+      ({ id, answer }) => answer !== 'unknown' || !active.some(each => each.id === id),
+    ),
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * What a member has found out about itself (docs/reference/ok-to-stop.md). Members send these
+ * self-checks to each other, and their AdminServers serve them in the same JSON form.
+ */
+import { omitUndefined } from '../../base/omit-undefined.ts'
+import { type AdminAnswer, asList, asNumber, asText } from '../admin-answers.ts'
+import type { PeerId } from '../ids.ts'
+
+const ROLES = ['leader', 'follower', 'observer', 'standalone', 'none'] as const
+/** A member has the role `none` while it isn't part of a working ensemble. */
+export type ServingRole = (typeof ROLES)[number]
+
+/** The outcome of a test connection: true, the reason why it failed, or null if it wasn't tried. */
+export type Reach = true | string | null
+
+/** Whether new connections to a voter's two ports work. */
+export interface PortsReach {
+  readonly election: Reach
+  readonly quorum: Reach
+}
+
+export interface PeerCheck {
+  readonly id: PeerId
+  /** Whether the existing election connection carries messages, or null if that is unknown. */
+  readonly isLinked: boolean | null
+  /** With the certificates, passwords and addresses that the running process has. */
+  readonly now: PortsReach
+  /** With those that the member would have after a restart. */
+  readonly afterRestart: PortsReach
+}
+
+/** A voter that is synchronised with the leader, as the leader sees it. */
+export interface FollowerCheck {
+  readonly id: PeerId
+  /** The number of transactions that it still lacks, or 0 if it keeps up with the leader. */
+  readonly behind: number
+  readonly hasSpace: boolean
+}
+
+/** Each problem is a clause without a full stop, which also says what to do about it. */
+export interface SelfCheck {
+  readonly id: PeerId
+  readonly role: ServingRole
+  /** The last applied transaction. */
+  readonly zxid: bigint
+  /** The number of committed transactions that it has yet to apply, or 0 if it keeps up. */
+  readonly unapplied: number
+  /** Set while the member's disk no longer holds the data that is in its memory. */
+  readonly lostFiles?: string
+  /** Why it can't append to its transaction log. */
+  readonly logProblem?: string
+  /** Why it can't create files, which it needs for each new leader. */
+  readonly createProblem?: string
+  /** Why it wouldn't start again. */
+  readonly startProblem?: string
+  /** Why it couldn't find out whether it would start again. */
+  readonly startUnchecked?: string
+  /** The oracle's present answer, if `oraclePath` is set. */
+  readonly oracle?: boolean
+  /** Empty unless the member is the leader. */
+  readonly followers: readonly FollowerCheck[]
+  /** One entry for each other voter. */
+  readonly peers: readonly PeerCheck[]
+}
+
+/** Limits what another member can make us keep and print. */
+const TEXT_MAX = 2000
+
+type Json = string | number | boolean | null | readonly Json[] | JsonFields
+type JsonFields = { readonly [name: string]: Json }
+
+export function selfCheckFields(check: SelfCheck): JsonFields {
+  const ports = ({ election, quorum }: PortsReach): JsonFields => ({ election, quorum })
+  return {
+    id: check.id,
+    role: check.role,
+    zxid: `0x${check.zxid.toString(16)}`,
+    unapplied: check.unapplied,
+    lost_files: check.lostFiles ?? null,
+    log_problem: check.logProblem ?? null,
+    create_problem: check.createProblem ?? null,
+    start_problem: check.startProblem ?? null,
+    start_unchecked: check.startUnchecked ?? null,
+    oracle: check.oracle ?? null,
+    followers: check.followers.map(({ id, behind, hasSpace }) => {
+      return { id, behind, has_space: hasSpace }
+    }),
+    peers: check.peers.map(({ id, isLinked, now, afterRestart }) => {
+      return { id, is_linked: isLinked, now: ports(now), after_restart: ports(afterRestart) }
+    }),
+  }
+}
+
+/** Reads what `selfCheckFields` has written. Returns undefined for anything else. */
+export function readSelfCheck(value: unknown): SelfCheck | undefined {
+  const fields = fieldsOf(value)
+  const id = asNumber(fields['id'])
+  const role = ROLES.find(each => each === fields['role'])
+  const zxid = asText(fields['zxid']) ?? ''
+  if (id === undefined || role === undefined || !/^0x[0-9a-f]{1,16}$/.test(zxid)) return undefined
+  return {
+    id,
+    role,
+    zxid: BigInt(zxid),
+    unapplied: asNumber(fields['unapplied']) ?? 0,
+    ...omitUndefined({
+      lostFiles: shortText(fields['lost_files']),
+      logProblem: shortText(fields['log_problem']),
+      createProblem: shortText(fields['create_problem']),
+      startProblem: shortText(fields['start_problem']),
+      startUnchecked: shortText(fields['start_unchecked']),
+      oracle: asBoolean(fields['oracle']),
+    }),
+    followers: asList(fields['followers'], readFollower),
+    peers: asList(fields['peers'], readPeer),
+  }
+}
+
+/** Reads the self-checks in an answer to the AdminServer's command `ok_to_stop`. */
+export function readSelfChecks(answer: AdminAnswer | undefined): readonly SelfCheck[] {
+  return asList(answer?.['checks'], readSelfCheck)
+}
+
+function readFollower(value: unknown): FollowerCheck | undefined {
+  const fields = fieldsOf(value)
+  const id = asNumber(fields['id'])
+  if (id === undefined) return undefined
+  return { id, behind: asNumber(fields['behind']) ?? 0, hasSpace: fields['has_space'] !== false }
+}
+
+function readPeer(value: unknown): PeerCheck | undefined {
+  const fields = fieldsOf(value)
+  const id = asNumber(fields['id'])
+  if (id === undefined) return undefined
+  return {
+    id,
+    isLinked: asBoolean(fields['is_linked']) ?? null,
+    now: readPorts(fields['now']),
+    afterRestart: readPorts(fields['after_restart']),
+  }
+}
+
+function readPorts(value: unknown): PortsReach {
+  const { election, quorum } = fieldsOf(value)
+  const reach = (given: unknown): Reach => (given === true ? true : (shortText(given) ?? null))
+  return { election: reach(election), quorum: reach(quorum) }
+}
+
+function fieldsOf(value: unknown): AdminAnswer {
+  return Object(value) as AdminAnswer
+}
+
+function shortText(value: unknown): string | undefined {
+  return asText(value)?.slice(0, TEXT_MAX)
+}
+
+function asBoolean(value: unknown): boolean | undefined {
+  return typeof value === 'boolean' ? value : undefined
+}

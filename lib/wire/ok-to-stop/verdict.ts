@@ -1,0 +1,328 @@
+/**
+ * Decides whether a member may stop (docs/reference/ok-to-stop.md). `zk`, the dashboard, the
+ * metrics and the operator all use `judgeStops`, so that they give the same answer.
+ *
+ * Each question is asked twice. The answer is "yes" if it holds even when everything unknown turns
+ * out badly, and "no" if it fails even when everything unknown turns out well.
+ */
+import type { PeerId } from '../ids.ts'
+import { isQuorum, loneVoterRule, voterWeight } from '../quorum-rule.ts'
+import {
+  all,
+  type EnsembleEvidence,
+  EnsembleFacts,
+  type Known,
+  known,
+  type NeededConnection,
+} from './facts.ts'
+import {
+  connectionReasons,
+  lastCopyReason,
+  type StopReason,
+  sizeReason,
+  startReason,
+  unfitReason,
+} from './reasons.ts'
+
+export interface StopVerdict {
+  readonly id: PeerId
+  readonly answer: 'yes' | 'no' | 'unknown'
+  /** What the stop would cost, most serious first. It is empty unless the answer is "no". */
+  readonly costs: readonly ('data' | 'writes' | 'member')[]
+  /** It is empty unless the answer is "no". */
+  readonly reasons: readonly StopReason[]
+  /** What couldn't be checked, as phrases. It is empty unless the answer is "unknown". */
+  readonly unchecked: readonly string[]
+}
+
+export interface StopVerdicts {
+  /** Sorted by id. */
+  readonly members: readonly StopVerdict[]
+  /** The faults behind all refusals, followed by those that don't cause a refusal yet. */
+  readonly faults: readonly StopReason[]
+  /** Whether the voters that serve, or may be serving, are a quorum. */
+  readonly hasQuorum: boolean
+  /** False if the ensemble is known to be unable to commit a write. */
+  readonly canCommit: boolean
+  /**
+   * How many voters may fail together, whichever they are, without stopping writes. It counts only
+   * the faults that are known, and is never more than 4. Without a quorum it is negative, and says
+   * how many more voters must serve.
+   */
+  readonly margin: number
+}
+
+/** The only gap that closes by itself, within seconds. */
+export const CONNECTIONS_CHANGING = 'some connections between the members, which are just changing'
+
+/** The search for the margin tries every set of voters, so it has to end somewhere. */
+const MARGIN_MAX = 4
+
+export function judgeStops(evidence: EnsembleEvidence): StopVerdicts {
+  const facts = new EnsembleFacts(evidence)
+  const hasQuorum = isQuorumNow(facts, id => facts.serves(id) !== false)
+  const canCommit = isQuorumNow(facts, id => all(facts.serves(id), facts.canLog(id)) !== false)
+  const members = facts.ids.map(id => judgeStop(facts, id, canCommit))
+  const reasons = [
+    ...members.flatMap(member => member.reasons),
+    ...facts.rule.voters.flatMap(id => unfitReason(facts, id) ?? []),
+    ...failedConnections(facts, facts.rule.voters),
+  ]
+  return {
+    members,
+    faults: distinct(reasons.filter(({ kind }) => kind !== 'size')),
+    hasQuorum,
+    canCommit,
+    margin: hasQuorum ? marginOf(facts) : -votersMissing(facts),
+  }
+}
+
+/** Whether the answer is "no" for another reason than that the ensemble is small. */
+export function isRefusedByFault({ reasons }: StopVerdict): boolean {
+  return reasons.some(({ kind }) => kind !== 'size')
+}
+
+function judgeStop(facts: EnsembleFacts, id: PeerId, canCommit: boolean): StopVerdict {
+  const verdict = { id, costs: [], reasons: [], unchecked: [] }
+  const keepsData = keepsACopy(facts, id)
+  if (keepsData === false) {
+    return { ...verdict, answer: 'no', costs: ['data'], reasons: [lastCopyReason(facts, id)] }
+  }
+  if (facts.hasRivals) {
+    return {
+      ...verdict,
+      answer: 'unknown',
+      unchecked: ['which of several leaders is the real one'],
+    }
+  }
+  const writes = keepsWrites(facts, id, canCommit)
+  const back = comesBack(facts, id)
+  const answer = all(keepsData, writes, back.answer)
+  if (answer === true) return { ...verdict, answer: 'yes' }
+  if (answer === undefined) return { ...verdict, answer: 'unknown', unchecked: gapsOf(facts, id) }
+  const reasons = [...back.reasons, ...(writes === false ? writeReasons(facts, id) : [])]
+  return {
+    ...verdict,
+    answer: 'no',
+    costs: [
+      ...(writes === false ? (['writes'] as const) : []),
+      ...(back.answer === false ? (['member'] as const) : []),
+    ],
+    reasons: distinct(reasons),
+  }
+}
+
+function distinct(reasons: readonly StopReason[]): readonly StopReason[] {
+  return [...new Map(reasons.map(reason => [reason.text, reason])).values()]
+}
+
+// ---------------------------------------------------------------------------------- the data
+
+/** Whether the data survives the end of the member's process. */
+function keepsACopy(facts: EnsembleFacts, id: PeerId): Known {
+  const own = facts.check(id)
+  if (own?.lostFiles === undefined) return true
+  const copies = othersOf(facts, id).map((other): Known => {
+    const check = facts.check(other)
+    if (check === undefined) return facts.serves(other) === true ? undefined : false
+    return check.lostFiles === undefined && (facts.serves(other) === true || check.zxid >= own.zxid)
+  })
+  return copies.includes(true) || (copies.includes(undefined) ? undefined : false)
+}
+
+// -------------------------------------------------------------------------------- the writes
+
+/** Whether the stop leaves the ensemble as able to commit as it is now. */
+function keepsWrites(facts: EnsembleFacts, id: PeerId, canCommit: boolean): Known {
+  if (!facts.rule.voters.includes(id)) return true
+  // Once writes have stopped, a restart may be the cure for a sick member. A healthy member is
+  // needed for the recovery, which may be no more than an election.
+  if (!canCommit) return isSick(facts, id)
+  const gone = new Set([id])
+  if (commitsWithout(facts, gone, false)) return true
+  if (commitsWithout(facts, gone, true)) return undefined
+  // An oracle that refuses now may agree once it has noticed that the other voter is gone.
+  const [partner] = oraclePartners(facts, gone)
+  return partner !== undefined && unfitReason(facts, partner) === undefined ? undefined : false
+}
+
+function isSick(facts: EnsembleFacts, id: PeerId): Known {
+  const check = facts.check(id)
+  if (check === undefined) return undefined
+  const running = check.peers.filter(peer => facts.check(peer.id) !== undefined)
+  const isCutOff = running.some(({ now }) => typeof now.election === 'string')
+  return facts.canLog(id) === false || check.createProblem !== undefined || isCutOff
+}
+
+function isQuorumNow(facts: EnsembleFacts, has: (id: PeerId) => boolean): boolean {
+  const { leader, rule } = facts
+  const hasOracle = leader !== undefined && facts.check(leader)?.oracle === true
+  return isQuorum(hasOracle ? loneVoterRule(rule, leader) : rule, has)
+}
+
+/** Whether writes go on without `gone`. Everything unknown counts as `assumed`. */
+function commitsWithout(
+  facts: EnsembleFacts,
+  gone: ReadonlySet<PeerId>,
+  assumed: boolean,
+): boolean {
+  const { leader, rule } = facts
+  const helps = (id: PeerId): boolean =>
+    !gone.has(id) && facts.behind(id) === 0 && (all(facts.serves(id), facts.canLog(id)) ?? assumed)
+  if (oraclePartners(facts, gone).some(id => helps(id) && facts.check(id)?.oracle)) return true
+  // As long as the leader stays, the connections and files that are open now are enough.
+  if (leader !== undefined && helps(leader)) return isQuorum(rule, helps)
+  return successors(facts, helps, assumed).length > 0
+}
+
+/** The voters that could gather a quorum of new followers. */
+function successors(
+  facts: EnsembleFacts,
+  helps: (id: PeerId) => boolean,
+  assumed: boolean,
+): readonly PeerId[] {
+  const { rule } = facts
+  const able = rule.voters.filter(id => helps(id) && (facts.canCreateFiles(id) ?? assumed))
+  return able.filter(next => {
+    const joins = (id: PeerId): boolean =>
+      id === next || (able.includes(id) && (facts.canFollow(id, next) ?? assumed))
+    return voterWeight(rule, next) > 0 && isQuorum(rule, joins)
+  })
+}
+
+/** The remaining one of two voters, if it has an oracle. */
+function oraclePartners(facts: EnsembleFacts, gone: ReadonlySet<PeerId>): readonly PeerId[] {
+  const { voters, isHierarchical } = facts.rule
+  if (voters.length !== 2 || isHierarchical) return []
+  return voters.filter(id => !gone.has(id) && facts.check(id)?.oracle !== undefined)
+}
+
+function writeReasons(facts: EnsembleFacts, id: PeerId): readonly StopReason[] {
+  const others = othersOf(facts, id)
+  const unfit = others.flatMap(other => unfitReason(facts, other) ?? [])
+  const hasOracle = oraclePartners(facts, new Set([id])).length > 0
+  if (!hasOracle && !isQuorum(facts.rule, voter => voter !== id)) {
+    return [...unfit, sizeReason(facts, id)]
+  }
+  const { leader } = facts
+  const leaderStays = leader !== undefined && leader !== id && facts.canLog(leader) !== false
+  return leaderStays ? unfit : [...failedConnections(facts, others), ...unfit]
+}
+
+/** The new connections that fail between those of the voters that serve. */
+function failedConnections(facts: EnsembleFacts, voters: readonly PeerId[]): readonly StopReason[] {
+  const serving = voters.filter(id => facts.serves(id) !== false)
+  const tested = serving.flatMap(from =>
+    serving.flatMap(to =>
+      (['election', 'quorum'] as const).map((port): NeededConnection => {
+        return { from, to, port, reach: facts.peer(from, to)?.now[port] ?? null }
+      }),
+    ),
+  )
+  return connectionReasons(tested, () => false)
+}
+
+function marginOf(facts: EnsembleFacts): number {
+  const stopsWrites = (gone: readonly PeerId[]): boolean =>
+    !commitsWithout(facts, new Set(gone), true)
+  const { voters } = facts.rule
+  let margin = 0
+  const most = Math.min(MARGIN_MAX, voters.length - 1)
+  while (margin < most && !hasSubset(voters, margin + 1, stopsWrites)) margin++
+  return margin
+}
+
+function votersMissing(facts: EnsembleFacts): number {
+  const { rule } = facts
+  const absent = rule.voters.filter(id => facts.serves(id) === false)
+  const suffice = (back: readonly PeerId[]): boolean =>
+    isQuorum(rule, id => back.includes(id) || !absent.includes(id))
+  // In a majority, any voter is as good as another.
+  const areEnough = (count: number): boolean =>
+    rule.isHierarchical ? hasSubset(absent, count, suffice) : suffice(absent.slice(0, count))
+  let count = 1
+  while (count < absent.length && !areEnough(count)) count++
+  return count
+}
+
+/** Whether `test` is true for some `count` of the ids. */
+function hasSubset(
+  ids: readonly PeerId[],
+  count: number,
+  test: (subset: readonly PeerId[]) => boolean,
+  chosen: readonly PeerId[] = [],
+): boolean {
+  if (chosen.length === count || ids.length === 0) return chosen.length === count && test(chosen)
+  return ids.some((id, i) => hasSubset(ids.slice(i + 1), count, test, [...chosen, id]))
+}
+
+// -------------------------------------------------------------------------------- the return
+
+/** Whether the member would start and join the ensemble again. */
+function comesBack(
+  facts: EnsembleFacts,
+  id: PeerId,
+): { readonly answer: Known; readonly reasons: readonly StopReason[] } {
+  const check = facts.check(id)
+  // A member that doesn't serve has nothing to lose.
+  const isOut = check === undefined ? facts.serves(id) === false : check.role === 'none'
+  if (facts.startsAnew(id) || isOut) return { answer: true, reasons: [] }
+  if (check === undefined) return { answer: undefined, reasons: [] }
+  if (check.startProblem !== undefined) {
+    return { answer: false, reasons: [startReason(facts, id, check.startProblem)] }
+  }
+  const needed = nextLeaders(facts, id).flatMap(next => facts.connectionsToRejoin(id, next))
+  const starts = check.startUnchecked === undefined ? true : undefined
+  return {
+    answer: all(starts, ...needed.map(({ reach }) => known(reach))),
+    reasons: connectionReasons(needed, from => from === id && differsAfterRestart(facts, id)),
+  }
+}
+
+/** The voters that may lead when the member returns. */
+function nextLeaders(facts: EnsembleFacts, id: PeerId): readonly PeerId[] {
+  const { leader } = facts
+  if (leader !== undefined && leader !== id) return [leader]
+  const serves = (other: PeerId): boolean => other !== id && facts.serves(other) !== false
+  const able = successors(facts, serves, true)
+  // If the others can't elect a leader on their own, the member must reach them for a new quorum.
+  return able.length > 0 ? able : facts.rule.voters.filter(serves)
+}
+
+function differsAfterRestart(facts: EnsembleFacts, id: PeerId): boolean {
+  return (facts.check(id)?.peers ?? []).some(({ now, afterRestart }) => {
+    return now.election !== afterRestart.election || now.quorum !== afterRestart.quorum
+  })
+}
+
+// ----------------------------------------------------------------------------------- the gaps
+
+function gapsOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
+  const silent = [...new Set([...facts.rule.voters, id])].filter(each => {
+    return facts.check(each) === undefined && (each === id || facts.serves(each) !== false)
+  })
+  const { startUnchecked } = facts.check(id) ?? {}
+  const hasOracle = oraclePartners(facts, new Set([id])).some(each => !facts.check(each)?.oracle)
+  const gaps = [
+    ...(silent.length === 0 ? [] : [noSelfCheckText(silent, facts.ids.length === 1)]),
+    ...(startUnchecked === undefined
+      ? []
+      : [`the start of member ${id}, because ${startUnchecked}`]),
+    ...(hasOracle ? ['whether the oracle would let the other voter continue'] : []),
+  ]
+  return gaps.length > 0 ? gaps : [CONNECTIONS_CHANGING]
+}
+
+function noSelfCheckText(ids: readonly PeerId[], isAlone: boolean): string {
+  const sorted = [...ids].sort((a, b) => a - b)
+  const list =
+    sorted.length === 1
+      ? `member ${sorted[0]}`
+      : `members ${sorted.slice(0, -1).join(', ')} and ${sorted.at(-1)}`
+  const what = isAlone ? 'files of the server' : `files and connections of ${list}`
+  return `the ${what}, which needs zkcluster 0.7.0 or later and an AdminServer that answers`
+}
+
+function othersOf(facts: EnsembleFacts, id: PeerId): readonly PeerId[] {
+  return facts.rule.voters.filter(other => other !== id)
+}

@@ -1,0 +1,74 @@
+/** Says whether members may stop, through the AdminServer and as metrics. */
+import { printMembership } from '../../lib/wire/config-string.ts'
+import type { EnsembleEvidence } from '../../lib/wire/ok-to-stop/facts.ts'
+import { STOP_REASON_KINDS } from '../../lib/wire/ok-to-stop/reasons.ts'
+import { selfCheckFields } from '../../lib/wire/ok-to-stop/self-check.ts'
+import { stopHeadline } from '../../lib/wire/ok-to-stop/text.ts'
+import { judgeStops, type StopVerdict } from '../../lib/wire/ok-to-stop/verdict.ts'
+import type { QueryParameters } from './command.ts'
+import type { JsonObject } from './json.ts'
+import type { AdminView } from './view.ts'
+
+export const OK_TO_STOP_COMMAND = 'ok_to_stop'
+
+/** The members examine themselves first, unless the query has `cached=true`. */
+export async function okToStopFields(view: AdminView, query: QueryParameters): Promise<JsonObject> {
+  if (query.get('cached') !== 'true') await view.selfChecks.refresh()
+  const evidence = view.selfChecks.evidence()
+  const { members, canCommit, margin } = judgeStops(evidence)
+  const myid = view.configuration().serverId
+  const verdicts = members.map(verdict => verdictFields(verdict, members.length === 1))
+  return {
+    myid,
+    answer: members.find(({ id }) => id === myid)?.answer ?? 'unknown',
+    can_commit: canCommit,
+    margin,
+    members: verdicts,
+    ...evidenceFields(evidence),
+  }
+}
+
+/** The facts behind the verdicts, so that a tool can combine those of several members. */
+export function evidenceFields({ membership, members }: EnsembleEvidence): {
+  readonly membership: string | null
+  readonly checks: readonly JsonObject[]
+} {
+  return {
+    membership: membership === undefined ? null : printMembership(membership),
+    checks: members.flatMap(({ check }) => (check ? [selfCheckFields(check)] : [])),
+  }
+}
+
+function verdictFields(verdict: StopVerdict, isAlone: boolean): JsonObject {
+  const { id, answer, reasons, unchecked } = verdict
+  const summary = stopHeadline(verdict, isAlone)
+  return { id, answer, summary, reasons: reasons.map(reason => ({ ...reason })), unchecked }
+}
+
+export const STOP_GAUGES = {
+  zkcluster_ok_to_stop:
+    'Whether this member may stop, as `zk ok-to-stop` says: 1 for yes, 0 for no, and -1 if that is unknown.',
+  zkcluster_stop_obstacle:
+    '1 for each reason why this member may not stop, and 0 for the others. The label `kind` is `lastCopy`, `start`, `connection`, `disk`, `down`, `behind` or `size`.',
+} as const
+
+interface StopSample {
+  readonly name: keyof typeof STOP_GAUGES
+  readonly labels: Readonly<Record<string, string>>
+  readonly value: number
+}
+
+const ANSWER_VALUES = { yes: 1, no: 0, unknown: -1 } as const
+
+/** Uses the latest periodic self-checks, so a scrape opens no file and no connection. */
+export function readStopGauges(view: AdminView): readonly StopSample[] {
+  const myid = view.configuration().serverId
+  const own = judgeStops(view.selfChecks.evidence()).members.find(({ id }) => id === myid)
+  return [
+    { name: 'zkcluster_ok_to_stop', labels: {}, value: ANSWER_VALUES[own?.answer ?? 'unknown'] },
+    ...STOP_REASON_KINDS.map((kind): StopSample => {
+      const value = Number(own?.reasons.some(reason => reason.kind === kind) === true)
+      return { name: 'zkcluster_stop_obstacle', labels: { kind }, value }
+    }),
+  ]
+}

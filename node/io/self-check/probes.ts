@@ -1,0 +1,159 @@
+/** Runs the parts of a self-check that need real files and sockets. */
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
+import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
+import { findMember, type Member } from '../../../lib/wire/config-string.ts'
+import type { PortAnswer } from '../../../lib/wire/ok-to-stop/messages.ts'
+import type { PortsReach, Reach } from '../../../lib/wire/ok-to-stop/self-check.ts'
+import type { Config, QuorumConfig } from '../../config/config.ts'
+import type { FileFindings, TestedPorts } from '../../member/self-check/examination.ts'
+import type { ProbeFactory } from '../../member/self-check/self-checks.ts'
+import type { Server } from '../../server.ts'
+import { dataDirs } from '../../storage/file-names.ts'
+import { systemTimers } from '../clock.ts'
+import { fileOracle } from '../disk/oracle-file.ts'
+import { type CurrentPasswords, linkAuthOf } from '../links/link-auth.ts'
+import type { MemberSettings } from '../process/member-config.ts'
+import { type MemberKeys, revealed, SILENT_LOG } from './next-keys.ts'
+import { certificateInvalidity, NextStart, type NextStartFindings } from './next-start.ts'
+import { lookupProblem, testPort } from './port-test.ts'
+import { within } from './within.ts'
+import { testWriting } from './write-test.ts'
+
+interface RunningMember extends MemberKeys {
+  readonly settings: MemberSettings
+  readonly server: Server
+  readonly passwords: CurrentPasswords
+}
+
+type StartingPoint = MemberKeys & { readonly config: Config; readonly passwords?: CurrentPasswords }
+
+const FILES_LIMIT_MS = 5000
+const UNTESTED: PortsReach = { election: null, quorum: null }
+
+export function probesOf(member: RunningMember): ProbeFactory {
+  const { settings, server, security, kerberos, passwords } = member
+  const { config } = settings
+  const running = { config, security, kerberos, passwords }
+  const nextStart = new NextStart(settings, server, { security, kerberos })
+  const dirs = dataDirs(config.dataDir, config.dataLogDir)
+  const oraclePath = config.quorum?.oraclePath
+  const askOracle = oraclePath && fileOracle(oraclePath, systemTimers, config.tickTimeMs / 2)
+  const checkStart = oneAtATime((isRequested: boolean) =>
+    nextStart.check(isRequested).catch((error: unknown): NextStartFindings => {
+      return { startUnchecked: `the check has failed: ${errorMessageOf(error)}` }
+    }),
+  )
+  const checkWriting = oneAtATime(() => testWriting(dirs))
+  const seconds = FILES_LIMIT_MS / 1000
+  return isRequested => {
+    const start = within(FILES_LIMIT_MS + 1000, checkStart(isRequested), {
+      startUnchecked: 'its files could not be read in time',
+    })
+    return {
+      checkFiles: async (): Promise<FileFindings> => {
+        const [{ startProblem, startUnchecked }, writing, oracle] = await Promise.all([
+          start,
+          within(FILES_LIMIT_MS, checkWriting(undefined), {
+            createProblem: `its disk has not finished writing a small file in ${seconds} s`,
+          }),
+          askOracle ? askOracle() : undefined,
+        ])
+        return { ...writing, ...omitUndefined({ startProblem, startUnchecked, oracle }) }
+      },
+      testPorts: to => testPorts(running, start, to, settings.pod !== undefined),
+    }
+  }
+}
+
+/** A call that hangs on a disk blocks a thread which the log needs too, so none is added to it. */
+function oneAtATime<A, T>(work: (argument: A) => Promise<T>): (argument: A) => Promise<T> {
+  let running: Promise<T> | undefined
+  return argument => (running ??= work(argument).finally(() => (running = undefined)))
+}
+
+async function testPorts(
+  running: StartingPoint,
+  start: Promise<NextStartFindings>,
+  to: Member,
+  isPod: boolean,
+): Promise<TestedPorts> {
+  const present = testBoth(running, to)
+  const afterRestart = async (): Promise<PortsReach> => {
+    const { next } = await start
+    const quorum = next?.config.quorum
+    if (next === undefined || quorum === undefined) return UNTESTED
+    // With reconfig, a member takes the server list from the ensemble, whatever its files say.
+    const followsEnsemble = isPod || next.config.features.reconfigEnabled
+    const target = followsEnsemble ? to : findMember(quorum.membership, to.id)
+    if (target === undefined) return failing('zoo.cfg has no server.N line for that member')
+    const isSame =
+      callsAlike(running, next) && revealed(target.addresses) === revealed(to.addresses)
+    const [{ reach, answer }, lookups] = await Promise.all([
+      isSame ? present : testBoth(next, target),
+      Promise.all(target.addresses.map(({ host }) => lookupProblem(host))),
+    ])
+    const problem = lookups.includes(undefined) ? answer && refusalOf(quorum, answer) : lookups[0]
+    return problem === undefined ? reach : failing(problem)
+  }
+  const [{ reach, answer }, later] = await Promise.all([present, afterRestart()])
+  return { now: reach, afterRestart: later, isQuorumPortIdle: answer?.isQuorumPortOpen === false }
+}
+
+function failing(problem: string): PortsReach {
+  return { election: problem, quorum: problem }
+}
+
+async function testBoth(
+  { config, security, kerberos, passwords }: StartingPoint,
+  to: Member,
+): Promise<{ readonly reach: PortsReach; readonly answer?: PortAnswer | undefined }> {
+  const { quorum } = config
+  if (quorum === undefined) return { reach: UNTESTED }
+  const auth = linkAuthOf(config, quorum, SILENT_LOG, kerberos?.links, passwords)
+  const caller = { quorum, security: security.links, auth }
+  const [onElection, onQuorum] = await Promise.all([
+    testPort(caller, to, 'electionPort'),
+    // Such an observer may be meant to reach only the observer masters.
+    quorum.role === 'observer' && quorum.observerMasterPort > 0
+      ? null
+      : testPort(caller, to, 'quorumPort'),
+  ])
+  // A member that refuses our certificate just closes the connection.
+  const invalidity = quorum.tls.enabled ? certificateInvalidity(security, 'members') : undefined
+  const reachOf = (result: PortAnswer | string): Reach =>
+    typeof result !== 'string' || (invalidity ? `its own certificate ${invalidity}` : result)
+  const answer = typeof onElection === 'string' ? undefined : onElection
+  const isIdle = answer?.isQuorumPortOpen === false
+  return {
+    reach: {
+      election: reachOf(onElection),
+      quorum: isIdle || onQuorum === null ? null : reachOf(onQuorum),
+    },
+    answer,
+  }
+}
+
+function callsAlike(running: StartingPoint, next: StartingPoint): boolean {
+  const loginOf = ({ config: { quorum }, passwords }: StartingPoint): string =>
+    revealed([
+      quorum?.sasl.enabled,
+      quorum?.sasl.learnerRequired,
+      (passwords?.() ?? quorum?.sasl)?.login,
+      quorum?.sasl.servicePrincipal,
+    ])
+  const hasSameKeys = running.security === next.security && running.kerberos === next.kerberos
+  return hasSameKeys && loginOf(running) === loginOf(next)
+}
+
+/** Why a member with these settings would refuse the connections that the other member opens. */
+function refusalOf({ tls, sasl }: QuorumConfig, other: PortAnswer): string | undefined {
+  if (other.callsWithTls !== tls.enabled && !tls.portUnification) {
+    return `only one of the two would use TLS, which needs portUnification=true on both`
+  }
+  if (sasl.serverRequired && !other.callsWithSasl) {
+    return 'it would require SASL, and that member does not log in yet'
+  }
+  return other.callsWithSasl && !sasl.enabled
+    ? 'that member logs in with SASL, which would be turned off'
+    : undefined
+}

@@ -1,0 +1,151 @@
+/** One self-check: the member's files, its new connections, and whether it keeps up. */
+import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
+import type { Timers } from '../../../lib/base/ports.ts'
+import { type Member, votersOf } from '../../../lib/wire/config-string.ts'
+import { counterOf, epochOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import type {
+  FollowerCheck,
+  PeerCheck,
+  PortsReach,
+  SelfCheck,
+  ServingRole,
+} from '../../../lib/wire/ok-to-stop/self-check.ts'
+import type { PeerDescription } from '../../zab/peer-description.ts'
+import type { CheckExchange } from './exchange.ts'
+
+/** The state of the running member. */
+export interface ExaminedMember {
+  readonly id: PeerId
+  readonly role: () => ServingRole
+  readonly appliedZxid: () => Zxid
+  /** Undefined on a standalone server. */
+  readonly describe: () => PeerDescription | undefined
+  readonly lostFiles: () => string | undefined
+  readonly logProblem: () => string | undefined
+}
+
+export type FileFindings = Pick<
+  SelfCheck,
+  'logProblem' | 'createProblem' | 'startProblem' | 'startUnchecked' | 'oracle'
+>
+
+export interface TestedPorts extends Pick<PeerCheck, 'now' | 'afterRestart'> {
+  /** True if the other member has said that it has no reason to listen on its quorum port yet. */
+  readonly isQuorumPortIdle: boolean
+}
+
+/** The parts of a self-check that need files or sockets. They end in time, and never reject. */
+export interface Probes {
+  readonly checkFiles: () => Promise<FileFindings>
+  readonly testPorts: (to: Member) => Promise<TestedPorts>
+}
+
+/** A member that needs longer than this to reach a transaction counts as behind. */
+const CATCH_UP_MS = 1000
+const CATCH_UP_POLL_MS = 20
+/** A new follower opens its quorum port with its next ping, which comes about once a second. */
+const PORT_OPENS_MS = 1200
+const UNTESTED: PortsReach = { election: null, quorum: null }
+
+export async function examine(
+  member: ExaminedMember,
+  probes: Probes,
+  exchange: CheckExchange,
+  timers: Pick<Timers, 'after'>,
+): Promise<SelfCheck> {
+  const pause = (ms: number): Promise<void> => new Promise(done => timers.after(ms, done))
+  const committed = member.describe()?.delivered
+  const caughtUp = async (): Promise<void> => {
+    for (let ms = 0; ms < CATCH_UP_MS && isAnyBehind(member, committed); ms += CATCH_UP_POLL_MS) {
+      await pause(CATCH_UP_POLL_MS)
+    }
+  }
+  const [files, peers] = await Promise.all([
+    probes.checkFiles(),
+    testPeers(member, probes, exchange, pause),
+    caughtUp(),
+  ])
+  return {
+    id: member.id,
+    role: member.role(),
+    zxid: member.appliedZxid(),
+    ...files,
+    ...omitUndefined({ lostFiles: member.lostFiles(), logProblem: member.logProblem() }),
+    ...lagOf(member, committed),
+    peers,
+  }
+}
+
+export function otherVoters(member: ExaminedMember): readonly Member[] {
+  const config = member.describe()?.committedConfig
+  return config === undefined ? [] : votersOf(config).filter(({ id }) => id !== member.id)
+}
+
+async function testPeers(
+  member: ExaminedMember,
+  probes: Probes,
+  exchange: CheckExchange,
+  pause: (ms: number) => Promise<void>,
+): Promise<readonly PeerCheck[]> {
+  const voters = otherVoters(member)
+  const pongs = new Map(
+    voters.flatMap(({ id }) =>
+      exchange.understands(id) === true ? [[id, exchange.ping(id)]] : [],
+    ),
+  )
+  // Without a connection to a voter, only a third member can say that the voter is running and
+  // understands the test.
+  const isVouchedFor = async (id: PeerId): Promise<boolean> =>
+    (await Promise.all(pongs.values())).some(pong => pong?.testable?.includes(id) === true)
+  const test = async (voter: Member): Promise<Pick<PeerCheck, 'now' | 'afterRestart'>> => {
+    if (!(exchange.understands(voter.id) ?? (await isVouchedFor(voter.id)))) {
+      return { now: UNTESTED, afterRestart: UNTESTED }
+    }
+    const first = await probes.testPorts(voter)
+    if (!first.isQuorumPortIdle || member.role() === 'none') return first
+    await pause(PORT_OPENS_MS)
+    return await probes.testPorts(voter)
+  }
+  return await Promise.all(
+    voters.map(async voter => {
+      const { id } = voter
+      const [{ now, afterRestart }, pong] = await Promise.all([test(voter), pongs.get(id)])
+      const isLinked = exchange.understands(id) === false ? null : pong !== undefined
+      return { id, isLinked, now, afterRestart }
+    }),
+  )
+}
+
+function isAnyBehind(member: ExaminedMember, committed: Zxid | undefined): boolean {
+  const { unapplied, followers } = lagOf(member, committed)
+  return unapplied > 0 || followers.some(({ behind }) => behind > 0)
+}
+
+/**
+ * Finds who hasn't reached `committed`, the newest commit at the start of the self-check. A busy
+ * follower always lacks the very latest transactions, so those must not count.
+ */
+function lagOf(
+  member: ExaminedMember,
+  committed: Zxid | undefined,
+): Pick<SelfCheck, 'unapplied' | 'followers'> {
+  const peer = member.describe()
+  if (peer === undefined || member.role() === 'none') return { unapplied: 0, followers: [] }
+  const isOfThisEpoch = committed !== undefined && epochOf(committed) === peer.epoch
+  const counter = (zxid: Zxid): number => (epochOf(zxid) === peer.epoch ? counterOf(zxid) : 0)
+  const lack = (has: Zxid): number =>
+    isOfThisEpoch && counter(has) < counterOf(committed)
+      ? counter(peer.delivered) - counter(has)
+      : 0
+  const voters = otherVoters(member)
+  const followers = peer.learners
+    .filter(({ id, isSynced }) => isSynced && voters.some(voter => voter.id === id))
+    .map(({ id, acked, hasSpace, isObserver }): FollowerCheck => {
+      // A voter that temporarily observes sends no acknowledgements.
+      return { id, behind: isObserver ? 0 : lack(acked), hasSpace: hasSpace !== false }
+    })
+  return {
+    unapplied: lack(member.appliedZxid()),
+    followers: peer.role === 'leading' ? followers : [],
+  }
+}
