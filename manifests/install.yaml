@@ -17,7 +17,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 spec:
   podSelector:
@@ -42,7 +42,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 ---
 # Source: zk-operator/templates/crds.yaml
@@ -2711,9 +2711,10 @@ spec:
                   allowDowngrade:
                     default: false
                     description: Allows a downgrade, which is a change to an image
-                      whose tag has an older version than all voters are running.
-                      You don't need this field to cancel an upgrade that is still
-                      in progress.
+                      whose tag has an older version than the one with which all voters
+                      have served. You don't need this field to cancel an upgrade
+                      that is still in progress, or to leave an image that doesn't
+                      start.
                     type: boolean
                   canarySeconds:
                     default: 0
@@ -5404,7 +5405,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   # The objects that users write.
@@ -5495,7 +5496,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
@@ -5520,7 +5521,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
@@ -5539,7 +5540,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5560,7 +5561,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5580,7 +5581,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5602,7 +5603,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -5619,7 +5620,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -5640,7 +5641,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 spec:
   selector:
@@ -5661,7 +5662,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 spec:
   replicas: 1
@@ -5675,7 +5676,7 @@ spec:
         app.kubernetes.io/instance: zk-operator
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: zkcluster-operator
-        app.kubernetes.io/version: 0.6.0
+        app.kubernetes.io/version: 0.7.0
         helm.sh/chart: zk-operator-0.7.0
     spec:
       serviceAccountName: zk-operator

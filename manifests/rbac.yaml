@@ -11,7 +11,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 ---
 # Source: zk-operator/templates/rbac.yaml
@@ -23,7 +23,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   # The objects that users write.
@@ -114,7 +114,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
@@ -139,7 +139,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -159,7 +159,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
@@ -181,7 +181,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 rules:
   - apiGroups: [coordination.k8s.io]
@@ -198,7 +198,7 @@ metadata:
     app.kubernetes.io/instance: zk-operator
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
-    app.kubernetes.io/version: 0.6.0
+    app.kubernetes.io/version: 0.7.0
     helm.sh/chart: zk-operator-0.7.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io

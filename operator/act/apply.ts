@@ -2,7 +2,13 @@
 
 import { hasErrorReason, KubeError, PERMANENT_ERROR_REASONS } from '../../lib/kubernetes/errors.ts'
 import { isObject } from '../api/defaults.ts'
-import { type JsonObject, type Manifest, objectKeyOf, shortKey } from '../api/manifest.ts'
+import {
+  hasFields,
+  type JsonObject,
+  type Manifest,
+  objectKeyOf,
+  shortKey,
+} from '../api/manifest.ts'
 import { numberAt, objectAt } from '../api/read.ts'
 import { Annotation, KINDS_TRACKED_BY_GENERATION } from '../desired/labels.ts'
 import { lowMemoryLimitWarning } from '../desired/memory-limits.ts'
@@ -116,8 +122,16 @@ async function count(kube: KubeApi, object: Manifest): Promise<void> {
 async function keepReplicas(kube: KubeApi, pool: Manifest): Promise<void> {
   if (numberAt(pool, 'spec', 'replicas') !== undefined) return
   const key = objectKeyOf(pool)
-  const replicas = numberAt(await kube.get(key), 'spec', 'replicas')
-  if (replicas === undefined) return
+  const found = await kube.get(key)
+  const replicas = numberAt(found, 'spec', 'replicas')
+  if (found === undefined || replicas === undefined) return
+  // An admission policy may refuse every write without the new labels, so they come first. The
+  // resource version keeps this request from undoing the work of an autoscaler.
+  if (!hasFields(found.metadata.labels, pool.metadata.labels)) {
+    const { resourceVersion } = found.metadata
+    const spec = { ...objectAt(pool, 'spec'), replicas }
+    await kube.apply({ ...pool, metadata: { ...pool.metadata, resourceVersion }, spec })
+  }
   const { apiVersion, kind, name, namespace } = key
   await kube.keep({ apiVersion, kind, metadata: { name, namespace }, spec: { replicas } })
 }

@@ -391,8 +391,8 @@ export const UPDATE_SCHEMA: Field = {
       default: false,
       description:
         'Allows a downgrade, which is a change to an image whose tag has an older version ' +
-        "than all voters are running. You don't need this field to cancel an upgrade that " +
-        'is still in progress.',
+        "than the one with which all voters have served. You don't need this field to cancel " +
+        "an upgrade that is still in progress, or to leave an image that doesn't start.",
     },
     minReadySeconds: {
       ...integerSchema(0, 3600),

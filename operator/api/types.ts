@@ -582,7 +582,7 @@ export interface Update {
   readonly strategy: 'Rolling' | 'OnDelete'
   /**
    * Allows a downgrade, which is a change to an image whose tag has an older version than
-   * all voters are running.
+   * the one with which all voters have served.
    */
   readonly allowDowngrade: boolean
   /**

@@ -27,6 +27,7 @@ import { type Plan, planNextStep } from '../plan/plan.ts'
 import type { StepFailure } from '../plan/status/conditions.ts'
 import { clusterStatus } from '../plan/status/status.ts'
 import { isChangingStep, type Step } from '../plan/steps.ts'
+import { OLD_CRDS_TEXT } from '../plan/updates/old-crds.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { takeTurn, withUpgrade } from '../upgrades/take-turn.ts'
@@ -42,6 +43,7 @@ import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
 import { stopOrphans } from './orphans.ts'
 import type { ReconcileResult } from './queue.ts'
+import { keepRecords } from './records.ts'
 import { POD_RETRY_MS, retryRefusedPods } from './retry-pods.ts'
 import {
   isDifferentBesideFigures,
@@ -147,6 +149,7 @@ async function runPass(
     const isOver = await stopOrphans(ports.kube, namespace, name, clock.wallMs())
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
+  await keepRecords(ports.kube, seen)
   const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings, ports.kube)
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(objectKeyOf)]
   const observed = await observeSameNamedObjects(ports.kube, seen, keys)
@@ -216,8 +219,7 @@ async function writeAllStatuses(
   } catch (error) {
     if (!hasErrorReason(error, 'Invalid')) throw error
     const { namespace, name } = observed.cluster.meta
-    const way = 'expected the CustomResourceDefinitions that came with the operator'
-    const what = `the status cannot be written, ${way}: ${error.message}`
+    const what = `${OLD_CRDS_TEXT}: ${error.message}`
     await reportUnobservable(controller.ports.kube, namespace, name, error, what, observed.nowMs)
     return false
   }

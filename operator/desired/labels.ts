@@ -62,6 +62,8 @@ export const Annotation = {
    * `spec.labels`.
    */
   givenLabels: 'zkcluster.dev/given-labels',
+  /** On the ensemble's ConfigMap: the last image with which all voters have served. */
+  servedImage: 'zkcluster.dev/served-image',
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
   /**

@@ -62,9 +62,10 @@ const FORCED = `fieldManager=${FIELD_MANAGER}&force=true`
 export const TIMEOUTS: Timeouts = { callMs: 15_000, retryForMs: 60_000 }
 /**
  * The API server ends a watch after this time. If no object changes, the watch may be completely
- * silent until then.
+ * silent until then. So this time also determines how soon the operator notices that a proxy has
+ * silently dropped the connection.
  */
-const WATCH_SECONDS = 300
+const WATCH_SECONDS = 30
 /** A watch that is still silent this long after it should have ended counts as dead. */
 const WATCH_GRACE_SECONDS = 30
 

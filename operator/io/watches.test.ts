@@ -30,8 +30,10 @@ test('a watch resumes from its last version, and backs off and lists after failu
   ]
   const ending = new AbortController()
   const asked: string[] = []
+  const seconds: number[] = []
   const server = http.createServer((request, response) => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost')
+    if (searchParams.has('watch')) seconds.push(Number(searchParams.get('timeoutSeconds')))
     if (pathname.endsWith('/zkclusters')) {
       asked.push(searchParams.has('watch') ? `from ${searchParams.get('resourceVersion')}` : 'list')
       if (answers.length === 0) ending.abort()
@@ -60,6 +62,10 @@ test('a watch resumes from its last version, and backs off and lists after failu
   })
   deepEqual(asked, ['list', 'from 1', 'from 2', 'from 5', 'list', 'from 8', 'list', 'from 9'])
   deepEqual(heard, ['apps/zk', 'apps/zk'], 'it was added, and the next list lacked it')
+  ok(
+    seconds.length > SOURCES.length && seconds.every(each => each > 0 && each <= 30),
+    `a watch that a proxy drops is noticed only after its end: ${seconds.join()}`,
+  )
   const [first = 0, second = 0] = pausesMs
   ok(500 <= first && first <= 1000 && 1000 <= second && second <= 2000, pausesMs.join())
 })

@@ -11,11 +11,6 @@ import type { KubeClient } from './kube-client.ts'
 const PAUSE_MS = { first: 500, max: 15_000, forbidden: 600_000 } as const
 /** A stream that lasted this long was healthy, even if a proxy has cut it off. */
 const HEALTHY_MS = 30_000
-/**
- * A connection that dies silently is only noticed when its watch should have ended. So a watch is
- * short if it can revoke access, or says where the operator sends its password.
- */
-const SHORT_WATCH_SECONDS = 30
 
 interface WatchOptions {
   readonly client: KubeClient
@@ -38,7 +33,6 @@ async function watchOne(options: WatchOptions, store: Store): Promise<void> {
   const { client, log, signal, onWake } = options
   const { source, namespace } = store
   const { selector, kind, wakes } = source
-  const seconds = wakes.includes('applications') || kind === 'Pod' ? SHORT_WATCH_SECONDS : undefined
   const report = (change: Change): void => {
     for (const wake of wakesOf(source, change)) onWake(wake)
   }
@@ -64,7 +58,7 @@ async function watchOne(options: WatchOptions, store: Store): Promise<void> {
         selector,
         (type, object) => report(store.update(type, object)),
         signal,
-        { since, seconds },
+        { since },
       )
       backoff.reset()
     } catch (error) {

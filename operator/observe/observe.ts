@@ -8,7 +8,7 @@ import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { Label, ZONE_LABEL } from '../desired/labels.ts'
+import { Annotation, Label, ZONE_LABEL } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
 import { withFirstId, withMigration } from '../migration/observe.ts'
 import type { OldEnsembleApi } from '../migration/old-ensemble.ts'
@@ -145,6 +145,7 @@ export async function observeCluster(
     startList: startListOf(ensembleMap),
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
+    servedImage: ensembleMap?.metadata.annotations?.[Annotation.servedImage],
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
     ...judgeLeaders(cluster, seen, tryParseMembership(startListOf(ensembleMap))),
   }

@@ -18,7 +18,7 @@ import type {
 import { firstStartList } from '../desired/zoo-cfg.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { latestMs } from './clocks.ts'
-import { isInitialized, isRestoring, isStopped, voterPods, voterSetOf } from './context.ts'
+import { isInitialized, isRestoring, isStopped, voterSetOf } from './context.ts'
 import { waitingForRoom } from './placement/no-room.ts'
 import { roomLimit } from './placement/room.ts'
 import { postponedSeparations } from './placement/separation.ts'
@@ -26,8 +26,8 @@ import { authStageForNewPods, memberStage } from './security/auth.ts'
 import { kerberosForNewPods } from './security/kerberos.ts'
 import { memberTlsOf } from './security/member-tls.ts'
 import { clientTlsOf } from './security/tls-secrets.ts'
+import { heldImage } from './updates/downgrade.ts'
 import { restartAsked, rolloutRestartTimes } from './updates/restarts.ts'
-import { isOlderVersion } from './updates/versions.ts'
 
 /**
  * How long members are allowed to start with empty disks. The operator renews this permission until
@@ -128,35 +128,6 @@ function firstStartUntil(observed: ObservedState): number {
   const now = Math.floor(latestMs(observed) / 1000)
   if (before !== undefined && before > now + FIRST_START_SECONDS / 2) return before
   return now + FIRST_START_SECONDS
-}
-
-/**
- * Prevents a downgrade. If every voter runs a newer version than the spec asks for, returns the
- * image that the voters keep instead. If some voters don't, as in the middle of an upgrade, the
- * user may still go back to the old version. If the voters run several newer images, the oldest of
- * them is returned, so that a cancelled upgrade doesn't continue.
- */
-function heldImage(observed: ObservedState, settings: OperatorSettings): string | undefined {
-  const { cluster } = observed
-  const set = voterSetOf(observed)
-  const pods = voterPods(observed)
-  // A user may have edited the pod template, for example with `kubectl rollout undo`. In that case
-  // ignore the template's image, unless there are no pods to look at.
-  const template = set?.isEdited === true && pods.length > 0 ? undefined : set?.image
-  // If the cluster has only one voter, there is briefly no pod whenever that voter restarts. The
-  // pod template is then the only record of the image that it ran.
-  const running = pods.length === 0 ? [template] : pods.map(pod => pod.image)
-  if (cluster.spec.update.allowDowngrade || !isInitialized(observed)) return undefined
-  const wanted = wantedImage({ cluster, settings })
-  const isNewer = (image: string | undefined): image is string =>
-    image !== undefined && isOlderVersion(wanted, image)
-  if (!running.every(isNewer)) return undefined
-  // Also consider the image in the pod template, which an earlier reconciliation may have chosen to
-  // prevent a downgrade. That image is missing from `running` if the only member that uses it has
-  // no pod right now.
-  return [template, ...running]
-    .filter(isNewer)
-    .reduce((oldest, image) => (isOlderVersion(image, oldest) ? image : oldest))
 }
 
 /**

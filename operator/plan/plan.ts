@@ -69,6 +69,7 @@ import {
 } from './storage/keep-last-copy.ts'
 import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
 import { configRefused, reportDowngrade } from './updates/held-values.ts'
+import { reportOldCrds, whenStatusWritable } from './updates/old-crds.ts'
 import { reportOldMembers } from './updates/old-members.ts'
 import {
   awaitTemplate,
@@ -219,7 +220,7 @@ const CHANGE: Rules = {
   dynamicObservers: outsideMigration(whenPasswordKnown(dynamicObservers)),
   recreateSet: always(recreateStatefulSet, { skippable: hasVoterSet }),
   awaitRestoredPods: always(awaitRestoredPods),
-  roll: always(afterPendingPodsWithdrawn(whenPodsCanStart(rollingRestart))),
+  roll: always(afterPendingPodsWithdrawn(whenPodsCanStart(whenStatusWritable(rollingRestart)))),
   awaitTemplate: always(awaitTemplate),
   beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginVolumeMove))),
   prune: always(pruneConfigMaps),
@@ -231,6 +232,7 @@ const CHANGE: Rules = {
  */
 const REPORT: Rules = {
   reportDeletedClaims: always(reportDeletedClaims),
+  reportOldCrds: always(reportOldCrds),
   reportHeldRestart: outsideMigration(reportHeldRestart),
   volumesGrown: always(volumesGrown),
   secretMissing: always(secretMissing),

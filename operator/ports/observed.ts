@@ -431,6 +431,8 @@ export interface ObservedState {
    * ConfigMap.
    */
   readonly inherited: ReadonlySet<string>
+  /** The last image with which all voters have served, if the operator has recorded one. */
+  readonly servedImage?: string | undefined
   /** The text of zoo.cfg in the ConfigMap that new voter pods mount. */
   readonly zooCfg?: string | undefined
   /**

@@ -4,6 +4,7 @@
  * The planner knows nothing about the limit. A waiting ensemble is planned as if the operator still
  * had the old image, so its repairs and its user's changes go ahead as usual.
  */
+
 import type { UpgradeStatus, ZkClusterStatus } from '../api/types.ts'
 import { buildDesiredState, type DesiredState } from '../desired/desired.ts'
 import type { OperatorSettings } from '../desired/settings.ts'
@@ -13,6 +14,7 @@ import { desiredInput } from '../plan/facts.ts'
 import { planNextStep } from '../plan/plan.ts'
 import { backupHealth } from '../plan/recovery/backups.ts'
 import { reasonOfStep, SETTLED_STEP } from '../plan/steps.ts'
+import { servedImage } from '../plan/updates/downgrade.ts'
 import { isOlderVersion } from '../plan/updates/versions.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
@@ -110,6 +112,7 @@ function imageToKeep(observed: ObservedState, wanted: string): string | undefine
 function isRepair(observed: ObservedState, present: string, wanted: string): boolean {
   const voters = voterPods(observed)
   if (voters.some(pod => pod.isReady && pod.image === wanted)) return true
+  if (servedImage(observed) === wanted) return true
   if (lastCondition(observed, 'Degraded')?.status !== 'True') return false
   const isStuck =
     voters.some(pod => pod.isReady && pod.image !== present) &&

@@ -52,6 +52,7 @@ export const SLOW_FILES: readonly string[] = [
   'operator/controller/scenarios/room',
   'operator/controller/scenarios/surroundings',
   'operator/controller/scenarios/services',
+  'operator/controller/scenarios/small-ensembles',
   'operator/controller/scenarios/stories',
   'operator/controller/scenarios/volumes',
   'operator/migration/advice',

@@ -65,3 +65,19 @@ test('a member that fails at its start is reported at its first failure', async 
   match(await degraded(1, 3_600_000), /^False MemberStarting zk-1 may take .*exit code 1/)
   match(await degraded(255, 1000), /^False MemberStarting/)
 })
+
+test('a planned hand-over is no lost quorum, unless it leaves the ensemble without a leader', async () => {
+  const world = await settled()
+  world.edit({ config: { snapCount: '5000' } })
+  while (world.plan.step.step !== 'passLead') await world.settle(1)
+  world.ensemble.isCut = true
+  await world.settle(1)
+  match(said(world, 'QuorumAvailable'), /^Unknown HandingOver/)
+  await world.settle(11)
+  match(said(world, 'QuorumAvailable'), /^False Electing/)
+
+  const unplanned = await settled()
+  unplanned.ensemble.isCut = true
+  await unplanned.settle(1)
+  match(said(unplanned, 'QuorumAvailable'), /^False Electing/)
+})

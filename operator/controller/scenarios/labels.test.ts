@@ -101,3 +101,14 @@ test("the operator's own keys can't be set, not even where it leaves them out", 
   const claim = world.kube.find('PersistentVolumeClaim', 'data-zk-0')!
   equal(claim.metadata.labels?.[instance], undefined)
 })
+
+test('a late policy lets autoscaled observers get the label, and keep their number', async () => {
+  const world = await settled({ observers: { autoscaling: { minReplicas: 2, maxReplicas: 4 } } })
+  world.kube.policy = ({ metadata }) =>
+    metadata.labels?.['team'] === undefined ? 'the label team is required' : undefined
+  world.edit({ labels: { team: 'a' } })
+  ok(await world.settle(), world.plan.step.message)
+  assertHealthy(world)
+  deepEqual(without(world, 'a'), [])
+  equal(world.kube.find('ZkObservers', 'zk')?.spec?.['replicas'], 2)
+})

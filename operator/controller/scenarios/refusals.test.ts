@@ -464,10 +464,7 @@ test('with older CustomResourceDefinitions a cluster is still managed, and its s
   world.edit({ voters: 5 })
   ok(await world.settle())
   equal(voters(world).length, 5)
-  match(
-    degraded(world),
-    /^True KubernetesInvalid the status cannot be written, expected .*declared$/,
-  )
+  match(degraded(world), /^True KubernetesInvalid the status cannot be written, so .*declared$/)
   deepEqual(warnings(world), ['KubernetesInvalid'])
   world.kube.applyStatus = applyStatus
   ok(await world.settle())

@@ -148,6 +148,7 @@ export class TestKube implements KubeApi {
   async keep(manifest: Manifest): Promise<void> {
     this.#call('before', `keep ${manifest.kind}/${manifest.metadata.name}`)
     const found = this.#find(keyFrom(manifest))
+    this.#admit(found, manifest)
     if (found.spec?.['replicas'] !== objectAt(manifest, 'spec')['replicas']) {
       throw new KubeError('Conflict', `${found.metadata.name} was scaled`)
     }
@@ -350,6 +351,12 @@ export class TestKube implements KubeApi {
       for (const pod of this.podsOf(set)) {
         const ordinal = Number(pod.metadata.name.slice(set.metadata.name.length + 1))
         if (ordinal >= replicas) this.terminate(pod)
+      }
+      for (const claim of this.all('PersistentVolumeClaim')) {
+        const { name, deletionTimestamp } = claim.metadata
+        const pod = name.slice(name.indexOf('-') + 1)
+        const isLeft = pod.startsWith(`${set.metadata.name}-`) && !this.find('Pod', pod)
+        if (isLeft && deletionTimestamp !== undefined) this.delete(claim)
       }
     }
   }

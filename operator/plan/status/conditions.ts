@@ -46,6 +46,7 @@ import { reasonOfStep, SETTLED_STEP } from '../steps.ts'
 import { spaceShortage } from '../storage/disk-space.ts'
 import { deletedClaims, lastCopyWarning } from '../storage/keep-last-copy.ts'
 import { expansionProblem, isGrowing, undersizedClaims } from '../storage/volumes.ts'
+import { downgradeText } from '../updates/held-values.ts'
 import { unsupportedFields } from '../updates/old-members.ts'
 import { unreplacedVoters } from '../voters/missing-voters.ts'
 import { isUnreadyTooLong, lostDisks, lostDisksText } from '../voters/repair.ts'
@@ -55,6 +56,7 @@ import {
   conditionTrue,
   conditionUnknown,
 } from './finding.ts'
+import { HANDING_OVER, isHandingOver } from './hand-over.ts'
 
 const SLOW_REASONS = {
   cpu: 'SlowProcess',
@@ -119,6 +121,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (leader !== undefined) return conditionTrue('LeaderServes', `${leader.name} leads`)
     const split = splitDecision(observed)
     if (split !== undefined) return conditionFalse('TwoEnsembles', split)
+    if (isHandingOver(observed))
+      return conditionUnknown(HANDING_OVER, 'the leader is handing over to another voter')
     const unreachable = unknownLeaderReason(observed)
     if (unreachable !== undefined) return conditionUnknown('MembersUnheard', unreachable)
     if (!isInitialized(observed))
@@ -304,6 +308,13 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     // Report a missing Secret at once, even while the operator is busy with another change.
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return conditionTrue('SecretMissing', secret)
+    // A user who rolls back because of a crash must learn why that has no effect.
+    const downgrade = downgradeText(desired.input)
+    const down = voterPods(observed).find(pod => isCrashing(observed, pod))
+    if (downgrade !== undefined && down !== undefined) {
+      const problem = `${down.name} does not become ready${problemSuffix(down)}`
+      return conditionTrue('DowngradeRefused', `${downgrade}; ${problem}`)
+    }
     if (step.step === 'refused' && step.reason !== 'Paused')
       return conditionTrue(step.reason, step.message)
     const unreplaced = unreplacedVoters(observed)

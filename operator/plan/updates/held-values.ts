@@ -3,8 +3,10 @@
  * downgrade them. The members keep their current values. The rules in this file only report that a
  * value was refused.
  */
+
 import { startupProblem } from '../../desired/config-keys.ts'
 import { wantedImage } from '../../desired/pod.ts'
+import type { DesiredInput } from '../../desired/settings.ts'
 import { zooCfg } from '../../desired/zoo-cfg.ts'
 import { type PlanRule, refusedStep } from '../context.ts'
 
@@ -20,16 +22,17 @@ export const configRefused: PlanRule = ({ desired: { input } }) => {
 }
 
 /**
- * Reports that the spec's image would be a downgrade. plan/facts.ts keeps the members on their
+ * Reports that the spec's image would be a downgrade. downgrade.ts keeps the members on their
  * current image.
  */
 export const reportDowngrade: PlanRule = ({ desired }) => {
-  const held = desired.input.facts.heldImage
+  const message = downgradeText(desired.input)
+  return message === undefined ? undefined : refusedStep('DowngradeRefused', message)
+}
+
+export function downgradeText(input: DesiredInput): string | undefined {
+  const held = input.facts.heldImage
   if (held === undefined) return undefined
-  const wanted = wantedImage(desired.input)
   const way = 'update.allowDowngrade: true allows it'
-  return refusedStep(
-    'DowngradeRefused',
-    `${wanted} is older than ${held}, which all voters run; ${way}`,
-  )
+  return `${wantedImage(input)} is older than ${held}, which all voters have run; ${way}`
 }

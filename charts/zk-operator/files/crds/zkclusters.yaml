@@ -2277,8 +2277,9 @@ spec:
                     allowDowngrade:
                       type: boolean
                       description: Allows a downgrade, which is a change to an image whose tag has an older version than
-                        all voters are running. You don't need this field to cancel an upgrade that
-                        is still in progress.
+                        the one with which all voters have served. You don't need this field to
+                        cancel an upgrade that is still in progress, or to leave an image that
+                        doesn't start.
                       default: false
                     minReadySeconds:
                       type: integer
