@@ -299,9 +299,11 @@ test('a learner that no configuration lists is logged with its address', async (
   await introduce(-77n, PacketType.observerInfo, ProtocolFeature.ancestry)
   deepEqual(warnings, [], 'that is an archiver')
   await introduce(9n)
-  await introduce(9n)
+  deepEqual(warnings, [], 'that may be a new member')
+  await introduce(2n ** 62n)
+  await introduce(2n ** 62n)
   const event = 'a learner joins that no configuration lists'
-  deepEqual(warnings, [[event, 9, '127.0.0.1']], 'once a minute')
+  deepEqual(warnings, [[event, 'without an id', '127.0.0.1']], 'once a minute')
   learner.closeAll()
   leader.closeAll()
 })

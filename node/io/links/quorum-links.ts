@@ -3,10 +3,10 @@
  * learner opens one. The packets that are queued for a link during one turn of the event loop are
  * sent in a single write.
  */
+
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
-import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { findMember, type HostPort, type Membership } from '../../../lib/wire/config-string.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
@@ -18,7 +18,7 @@ import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import type { Database } from '../../tree/database.ts'
 import type { QuorumPortCall } from '../../zab/effects.ts'
 import type { LinkId, TxnEntry } from '../../zab/inputs.ts'
-import { systemClock, systemTimers } from '../clock.ts'
+import { systemTimers } from '../clock.ts'
 import type { AddressListener } from '../net/moving-port.ts'
 import { countSocketRead } from '../net/socket-garbage.ts'
 import { answeringPortTests, listenAddresses, listenForLinks } from './link-listener.ts'
@@ -27,6 +27,7 @@ import { MovingPorts } from './moving-ports.ts'
 import { QuorumOutput } from './quorum-output.ts'
 import { QuorumReceiver } from './quorum-receiver.ts'
 import { type AddressOptions, SYSTEM_DIALER, socketTransport } from './transport.ts'
+import { UnlistedLearners } from './unlisted-learners.ts'
 
 const FINISH_MS = 500
 
@@ -72,7 +73,7 @@ class Link {
 
 export class QuorumLinks {
   readonly #options: QuorumLinksOptions & ProbeOptions
-  readonly #warnings: WarningLimiter
+  readonly #unlisted: UnlistedLearners
   readonly #links = new Map<LinkId, Link>()
   #dirty = new Set<Link>()
   #isFlushDue = false
@@ -89,7 +90,7 @@ export class QuorumLinks {
 
   constructor(options: QuorumLinksOptions, membership: Membership) {
     this.#options = { ...options, ...SYSTEM_DIALER }
-    this.#warnings = new WarningLimiter(options.log, systemClock)
+    this.#unlisted = new UnlistedLearners(options.log)
     this.#membership = membership
   }
 
@@ -119,6 +120,7 @@ export class QuorumLinks {
 
   reconfigure(membership: Membership): void {
     this.#membership = membership
+    this.#unlisted.reconfigure(membership)
     this.#follow()
   }
 
@@ -292,15 +294,8 @@ export class QuorumLinks {
     if (isArchiver) {
       this.#options.log.info('an archiver has connected', { address: link.socket.remoteAddress })
     } else if (findMember(this.#membership, id) === undefined) {
-      // Warn about an unlisted learner, but don't refuse it. A new member connects before the
-      // reconfig that adds it, and some observers are never in the configuration.
-      this.#warnings.warn('a learner joins that no configuration lists', {
-        learner: Number.isSafeInteger(id) ? id : 'without an id',
-        address: link.socket.remoteAddress,
-        role: type === PacketType.observerInfo ? 'observer' : 'follower',
-        advice:
-          'unless it is a member of yours, protect this port: its requests for clients are trusted',
-      })
+      const role = type === PacketType.observerInfo ? 'observer' : 'follower'
+      this.#unlisted.joined(id, link.socket.remoteAddress, role)
     }
     this.#watch(link, this.#addresses(id, 'quorum'))
   }
