@@ -1,4 +1,5 @@
 /** Writes a restored state as the data directory of a new ensemble (archive.md "Restoring"). */
+
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { epochOf, hex, makeZxid, sessionId, unseenEpoch } from '../../lib/wire/ids.ts'
@@ -8,11 +9,12 @@ import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { snapshotName, zxidOfName } from '../../node/storage/file-names.ts'
 import { EPOCH_FILES } from '../../node/storage/metadata/epoch-files.ts'
 import type { PastState } from '../history.ts'
+import { type NeededLimit, neededLimit } from '../needed-limit.ts'
 import { snapshotBytes } from '../snapshot-bytes.ts'
 import { timeText } from '../target.ts'
 
 /** A summary of a restore: the original state, and what was changed for the new ensemble. */
-export interface RestoreSummary {
+export interface RestoreSummary extends Partial<NeededLimit> {
   readonly zxid: string
   readonly time: string | undefined
   readonly timeline: string | undefined
@@ -82,7 +84,7 @@ export async function writeDataDirectory(
   // are outdated.
   const owners = new Set([...database.sessions.keys(), ...tree.ephemerals.owners()].map(sessionId))
   const closed = keepsSessions ? [] : [...owners]
-  const restored = {
+  const original = {
     zxid: hex(lastZxid),
     time: timeMs === 0 ? undefined : timeText(timeMs),
     timeline,
@@ -95,6 +97,7 @@ export async function writeDataDirectory(
   const body = { type: OpCode.closeSession, paths: null } as const
   for (const clientId of closed)
     database.apply({ clientId, cxid: 0, zxid, timeMs, body, digest: null })
+  const restored = { ...original, ...neededLimit(tree) }
   database.lastZxid = zxid
   // Clear the configuration. Apache ZooKeeper would serve the stored `server.N` lines, and Curator
   // clients would then connect to the original ensemble.

@@ -91,7 +91,17 @@ function reported(
 ): CommandResult {
   const report = values.get('report')
   if (report !== undefined) writeFileSync(report, JSON.stringify(restored))
-  return { text: lines.join('\n'), json: restored }
+  return { text: [...lines, ...limitAdvice(restored)].join('\n'), json: restored }
+}
+
+function limitAdvice({ maxBufferBytes, largestZnode = '' }: RestoreSummary): readonly string[] {
+  if (maxBufferBytes === undefined) return []
+  // Round up to whole MiB, so that the znode can grow a little.
+  const roomy = Math.ceil(maxBufferBytes / 2 ** 20) * 2 ** 20
+  return [
+    `This data needs a jute.maxbuffer of at least ${maxBufferBytes}, or clients lose their connection when they rewrite ${escapeName(largestZnode)}.`,
+    `Give every member the original ensemble's limit, or add -Djute.maxbuffer=${roomy} to SERVER_JVMFLAGS.`,
+  ]
 }
 
 async function stateOf(

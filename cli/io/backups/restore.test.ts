@@ -38,6 +38,7 @@ import { ControlGroup } from '../../../lib/base/io/control-groups.ts'
 import { hex, makeZxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { logName, snapshotName } from '../../../node/storage/file-names.ts'
+import { setDataBytes } from '../../request-size.ts'
 import { memoryGuardedScope } from '../memory-guard.ts'
 import { commandsAt } from '../testing/run.ts'
 import { archiverSettingsOf } from './archive-command.ts'
@@ -96,6 +97,22 @@ test('a restored directory has a new epoch, no sessions, and private files', asy
   match(readFileSync(report, 'utf8'), /"closedSessions":1/)
   for (const file of [join(dataDir, snapshot), join(archive, objectKeyOf(segmentAfter(1)))])
     equal(statSync(file).mode & 0o007, 0)
+})
+
+test('a restore names the jute.maxbuffer that its data needs', async () => {
+  const data = new Uint8Array(2_000_000)
+  const folder = fresh()
+  const name = snapshotName(z(2), 'plain')
+  const database = new Ledger([create('/small'), create('/synonyms')]).treeAt(2)
+  database.tree.setData(database.tree.find('/synonyms'), data, 1)
+  await new FolderStore(folder).write(name, snapshotBytes(database))
+  const needed = setDataBytes('', '/synonyms', data.length)
+  const dataDir = fresh()
+  for (const again of ['', '--if-missing ']) {
+    const text = await run(`restore ${again}${folder}/${name} ${dataDir}`)
+    match(text, new RegExp(`at least ${needed}, .* /synonyms.\\n.*-Djute.maxbuffer=2097152 `))
+  }
+  equal((await restore(archive)).maxBufferBytes, undefined)
 })
 
 test('existing data stays, and --if-missing accepts only that of a restore', async () => {
