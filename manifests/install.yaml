@@ -2733,6 +2733,18 @@ spec:
                     maximum: 3600
                     minimum: 0
                     type: integer
+                  order:
+                    description: When this ensemble gets a new operator's image, if
+                      the operator's chart sets `maxConcurrentUpgrades`. It waits
+                      until all ensembles with a lower number have been upgraded,
+                      except for those that are pinned, paused, stopped or migrating.
+                      Defaults to 0, or to 1000 for one or two voters, which a broken
+                      image would take down. An ensemble that isn't Ready holds up
+                      another one only if one of the two sets this field.
+                    format: int64
+                    maximum: 1000
+                    minimum: -1000
+                    type: integer
                   progressDeadlineSeconds:
                     default: 600
                     description: How long a member may take to become ready before
@@ -3547,6 +3559,19 @@ spec:
                       ensemble.
                     maxLength: 18
                     type: string
+                  largestZnode:
+                    description: The path of the znode that needs this limit. A long
+                      path is cut off.
+                    maxLength: 1024
+                    type: string
+                  maxBufferBytes:
+                    description: The least `spec.maxBufferBytes` with which clients
+                      can rewrite every restored znode. It is omitted once the members'
+                      limit is high enough.
+                    format: int64
+                    maximum: 9007199254740991
+                    minimum: 0
+                    type: integer
                   time:
                     description: The point in time that the data reflects.
                     format: date-time
@@ -3668,13 +3693,13 @@ spec:
                 description: 'Whether the ensemble may use the operator''s image yet.
                   It is omitted unless the operator''s chart sets `maxConcurrentUpgrades`.
                   Ensembles join the queue once they are Ready, and neither paused,
-                  stopped nor migrating. To upgrade one sooner, set `spec.image`.
-                  New ensembles don''t wait. A turn ends when the ensemble has been
-                  Ready with the new image for 30 seconds, and its backups work if
-                  they did before. With `update.strategy: OnDelete`, that can be before
-                  any pod has restarted. Deleting an ensemble ends its turn, but pausing
-                  or pinning it doesn''t. To continue past a failed ensemble, raise
-                  the limit.'
+                  stopped nor migrating, and once those with a lower `spec.update.order`
+                  are done. To upgrade one sooner, set `spec.image`. New ensembles
+                  don''t wait. A turn ends when the ensemble has been Ready with the
+                  new image for 30 seconds, and its backups work if they did before.
+                  With `update.strategy: OnDelete`, that can be before any pod has
+                  restarted. Deleting an ensemble ends its turn, but pausing or pinning
+                  it doesn''t. To continue past a failed ensemble, raise the limit.'
                 properties:
                   image:
                     description: The operator's image for members.

@@ -470,8 +470,10 @@ updateStrategy:
   # With RollingUpdate, the operator restarts one member at a time, and the leader last. With OnDelete, a member only
   # restarts when you delete its pod.
   type: RollingUpdate
-  # Allow an image with an older version than the one that all voters are running.
+  # Allow an image with an older version than the one with which all voters have served.
   allowDowngrade: false
+  # With the operator's `maxConcurrentUpgrades`, ensembles with a lower number are upgraded first. Default: 0, or 1000 for fewer than three voters.
+  order: null
   # Seconds that a restarted member must be ready before the next member restarts.
   minReadySeconds: 5
   # Seconds to wait after the first voter has been updated, before the other voters are updated.

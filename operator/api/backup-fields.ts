@@ -352,5 +352,16 @@ export const RESTORE_STATUS_SCHEMA: Field = {
       maxLength: 18,
       description: 'The digest (checksum) that this data had in the original ensemble.',
     },
+    maxBufferBytes: {
+      ...integerSchema(0),
+      description:
+        'The least `spec.maxBufferBytes` with which clients can rewrite every restored znode. ' +
+        "It is omitted once the members' limit is high enough.",
+    },
+    largestZnode: {
+      kind: 'string',
+      maxLength: 1024,
+      description: 'The path of the znode that needs this limit. A long path is cut off.',
+    },
   },
 }

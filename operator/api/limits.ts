@@ -87,3 +87,6 @@ export const SET_ASIDE_MAX = 32
  * that was meant as kB or MB.
  */
 export const MAX_BUFFER_RANGE = { min: 0xfffff, max: 0x8000000 } as const
+
+/** The highest `spec.update.order`. */
+export const LAST_ORDER = 1000

@@ -1,5 +1,10 @@
 /** Parts of the ZkCluster spec: pods, probes, restarts and network access. */
-import { MEMBER_CONTAINER_NAME, OWN_VOLUMES, RESERVED_VARIABLE_PREFIX } from './limits.ts'
+import {
+  LAST_ORDER,
+  MEMBER_CONTAINER_NAME,
+  OWN_VOLUMES,
+  RESERVED_VARIABLE_PREFIX,
+} from './limits.ts'
 import { RESOURCES_SCHEMA } from './resource-fields.ts'
 import {
   type Field,
@@ -393,6 +398,15 @@ export const UPDATE_SCHEMA: Field = {
         'Allows a downgrade, which is a change to an image whose tag has an older version ' +
         "than the one with which all voters have served. You don't need this field to cancel " +
         "an upgrade that is still in progress, or to leave an image that doesn't start.",
+    },
+    order: {
+      ...integerSchema(-LAST_ORDER, LAST_ORDER),
+      description:
+        "When this ensemble gets a new operator's image, if the operator's chart sets " +
+        '`maxConcurrentUpgrades`. It waits until all ensembles with a lower number have been ' +
+        'upgraded, except for those that are pinned, paused, stopped or migrating. Defaults to ' +
+        `0, or to ${LAST_ORDER} for one or two voters, which a broken image would take down. ` +
+        "An ensemble that isn't Ready holds up another one only if one of the two sets this field.",
     },
     minReadySeconds: {
       ...integerSchema(0, 3600),

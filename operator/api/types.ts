@@ -586,6 +586,11 @@ export interface Update {
    */
   readonly allowDowngrade: boolean
   /**
+   * When this ensemble gets a new operator's image, if the operator's chart sets
+   * `maxConcurrentUpgrades`.
+   */
+  readonly order?: number
+  /**
    * How long a restarted member must be ready before the operator restarts the next one.
    */
   readonly minReadySeconds: number
@@ -952,6 +957,12 @@ export interface RestoreStatus {
   readonly znodes?: number
   /** The digest (checksum) that this data had in the original ensemble. */
   readonly digest?: string
+  /**
+   * The least `spec.maxBufferBytes` with which clients can rewrite every restored znode.
+   */
+  readonly maxBufferBytes?: number
+  /** The path of the znode that needs this limit. */
+  readonly largestZnode?: string
 }
 
 /** The next step that you need to take. */

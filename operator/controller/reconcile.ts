@@ -27,6 +27,7 @@ import { type Plan, planNextStep } from '../plan/plan.ts'
 import type { StepFailure } from '../plan/status/conditions.ts'
 import { clusterStatus } from '../plan/status/status.ts'
 import { isChangingStep, type Step } from '../plan/steps.ts'
+import { isObjectHeld } from '../plan/updates/held-parts.ts'
 import { OLD_CRDS_TEXT } from '../plan/updates/old-crds.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
@@ -362,7 +363,7 @@ async function refresh(
   const objects = withoutTakenNames(observed, [
     ...allObjects(observed, desired),
     ...desired.extraServices,
-  ])
+  ]).filter(object => !isObjectHeld(observed, objectKeyOf(object)))
   // Skip the refresh while any object is missing or outdated. Applying such an object is left to
   // the planner's rules.
   if (spec.paused || meta.isDeleting || outdatedManifests(observed, objects).length > 0)

@@ -16,10 +16,14 @@ export async function keepRecords(kube: KubeApi, observed: ObservedState): Promi
   const map = observed.objects.get(`ConfigMap/${names.ensemble(meta.name)}`)
   if (spec.paused || meta.isDeleting || map?.controllerUid !== meta.uid) return
   const image = servedImage(observed)
-  if (image === observed.servedImage) return
+  const { stored, current } = observed.fields ?? {}
+  if (image === observed.servedImage && stored === current) return
   const key = { ...KINDS.configMap, namespace: meta.namespace, name: map.name, uid: map.uid }
   try {
-    await annotate(kube, key, { [Annotation.servedImage]: image ?? null })
+    await annotate(kube, key, {
+      [Annotation.servedImage]: image ?? null,
+      [Annotation.fieldsInUse]: current ?? null,
+    })
   } catch (error) {
     if (!(error instanceof KubeError)) throw error
   }

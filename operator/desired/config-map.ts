@@ -57,7 +57,7 @@ export function ensembleMap(input: DesiredInput): Manifest {
             'created-at': `${Math.floor(cluster.meta.createdMs / 1000)}\n`,
           }),
       ...migrationData(input),
-      settings: hotSettings(cluster.spec),
+      settings: facts.keptSettings ?? hotSettings(cluster.spec),
     },
   })
 }

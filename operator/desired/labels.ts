@@ -64,6 +64,13 @@ export const Annotation = {
   givenLabels: 'zkcluster.dev/given-labels',
   /** On the ensemble's ConfigMap: the last image with which all voters have served. */
   servedImage: 'zkcluster.dev/served-image',
+  /** On the ensemble's ConfigMap: the spec fields that are in use (api/fields-in-use.ts). */
+  fieldsInUse: 'zkcluster.dev/fields-in-use',
+  /**
+   * On a ZkCluster or ZkObservers: gives up the fields that a rollback has taken from the operator.
+   * The value is the object's generation, so that the decision doesn't apply to a later spec.
+   */
+  dropFields: 'zkcluster.dev/drop-unknown-fields',
   /** On every object that the operator applies: hash of the applied manifest. */
   applied: 'zkcluster.dev/applied',
   /**

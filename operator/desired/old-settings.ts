@@ -117,6 +117,11 @@ function isPassword(key: string): boolean {
   return findKey(key)?.type.kind === 'secret'
 }
 
+/** The members' `jute.maxbuffer`, as far as the spec shows it. */
+export function givenMaxBuffer(spec: ZkClusterSpec): number {
+  return Number(givenSettings(spec).get(MAX_BUFFER_KEY)) || MAX_BUFFER_RANGE.min
+}
+
 /** The settings that the user has given the members, in any field of the spec. */
 function givenSettings({ pod, config, maxBufferBytes }: ZkClusterSpec): ServerSettingValues {
   const env = (pod.env ?? []).map(

@@ -44,7 +44,12 @@ export interface ObservedFacts {
    * running instead.
    */
   readonly heldImage: string | undefined
-  /** The existing pod templates that stay until the ensemble's upgrade, by StatefulSet. */
+  /** The reloadable settings that stay, because a rollback has endangered a field. */
+  readonly keptSettings?: string | undefined
+  /**
+   * The existing pod templates that stay, by StatefulSet: until the ensemble's upgrade, or because
+   * a rollback has endangered a field.
+   */
   readonly keptTemplates?: ReadonlyMap<string, ManifestPart | undefined>
   /** True if the archiver's objects stay as they are until the ensemble's upgrade. */
   readonly keepsArchiver?: boolean

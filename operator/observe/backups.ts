@@ -170,5 +170,13 @@ function resultIn(message: string | undefined): RestoreStatus {
   const [timeline, zxid, time, digest] = ['timeline', 'zxid', 'time', 'digest'].map(key =>
     textAt(report, key),
   )
-  return omitUndefined({ timeline, zxid, time, digest, znodes: numberAt(report, 'znodes') })
+  return omitUndefined({
+    timeline,
+    zxid,
+    time,
+    digest,
+    znodes: numberAt(report, 'znodes'),
+    maxBufferBytes: numberAt(report, 'maxBufferBytes'),
+    largestZnode: textAt(report, 'largestZnode'),
+  })
 }

@@ -28,6 +28,7 @@ import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isNodeClosing, isNodeDown } from './closing-nodes.ts'
 import { withDnsProblems } from './dns.ts'
+import { observeFields } from './fields-in-use.ts'
 import { judgeLeaders } from './leaders.ts'
 import { observeLogins } from './logins.ts'
 import { askMember } from './members.ts'
@@ -146,6 +147,8 @@ export async function observeCluster(
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
     servedImage: ensembleMap?.metadata.annotations?.[Annotation.servedImage],
+    fields: observeFields(found, ownPools, ensembleMap),
+    settings: textAt(ensembleMap, 'data', 'settings'),
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
     ...judgeLeaders(cluster, seen, tryParseMembership(startListOf(ensembleMap))),
   }

@@ -2,6 +2,7 @@
  * The input of the planner's rules: the observed state, the desired objects, and whether the
  * ensemble is stable enough for a change (`gate`).
  */
+
 import { findMember, type Member, parseMembership, votersOf } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type Manifest, type ObjectKey, objectKeyOf, shortKey } from '../api/manifest.ts'
@@ -19,6 +20,7 @@ import type {
 } from '../ports/observed.ts'
 import type { ChangeGate, OpenGate } from './gate.ts'
 import type { Step } from './steps.ts'
+import { isObjectHeld } from './updates/held-parts.ts'
 
 export interface PlanContext {
   readonly observed: ObservedState
@@ -211,7 +213,7 @@ export function withoutTakenNames(
 
 /**
  * Objects that are missing, differ from the desired manifest, or were edited since
- * they were applied.
+ * they were applied. Objects that must stay as they are (held-parts.ts) are left out.
  */
 export function outdatedManifests(
   observed: ObservedState,
@@ -219,6 +221,7 @@ export function outdatedManifests(
 ): readonly Manifest[] {
   const different = objects.filter(object => {
     const found = observed.objects.get(`${object.kind}/${object.metadata.name}`)
+    if (found !== undefined && isObjectHeld(observed, found)) return false
     return !isAsWanted(found, object) || found?.isEdited !== false
   })
   return withoutTakenNames(observed, different)

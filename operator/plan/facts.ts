@@ -27,6 +27,7 @@ import { kerberosForNewPods } from './security/kerberos.ts'
 import { memberTlsOf } from './security/member-tls.ts'
 import { clientTlsOf } from './security/tls-secrets.ts'
 import { heldImage } from './updates/downgrade.ts'
+import { keptForMembers } from './updates/endangered-fields.ts'
 import { restartAsked, rolloutRestartTimes } from './updates/restarts.ts'
 
 /**
@@ -65,6 +66,7 @@ function factsOf(observed: ObservedState, settings: OperatorSettings): ObservedF
     startList: startList(observed, settings),
     credentialsUid: observed.credentialsUid ?? '',
     heldImage: held,
+    ...keptForMembers(observed, image),
     postponedSeparations: postponedSeparations(observed, image),
     memberTls: memberTlsOf(observed),
     // Don't switch to Kerberos while members still authenticate each other with passwords. Both

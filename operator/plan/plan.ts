@@ -43,6 +43,7 @@ import { afterPendingPodsWithdrawn, awaitRoom } from './placement/room.ts'
 import { endLingeringRestore, restoreBackup, startArchiver } from './recovery/backups.ts'
 import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recovery/recover.ts'
 import { restoreFromVolumeSnapshot } from './recovery/restore.ts'
+import { reportRestoredLimit } from './recovery/restored-limit.ts'
 import { awaitRestoredPods, awaitRestoredVoters } from './recovery/restored-pods.ts'
 import { awaitLogins, reportAuth } from './security/auth.ts'
 import {
@@ -68,6 +69,7 @@ import {
   sparingLastCopy,
 } from './storage/keep-last-copy.ts'
 import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
+import { reportEndangeredFields, sparingFields } from './updates/endangered-fields.ts'
 import { configRefused, reportDowngrade } from './updates/held-values.ts'
 import { reportOldCrds, whenStatusWritable } from './updates/old-crds.ts'
 import { reportOldMembers } from './updates/old-members.ts'
@@ -232,6 +234,7 @@ const CHANGE: Rules = {
  */
 const REPORT: Rules = {
   reportDeletedClaims: always(reportDeletedClaims),
+  reportEndangeredFields: always(reportEndangeredFields),
   reportOldCrds: always(reportOldCrds),
   reportHeldRestart: outsideMigration(reportHeldRestart),
   volumesGrown: always(volumesGrown),
@@ -244,6 +247,7 @@ const REPORT: Rules = {
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
   downgrade: always(reportDowngrade),
   configRefused: always(configRefused),
+  reportRestoredLimit: always(reportRestoredLimit),
   reportOldMembers: always(reportOldMembers),
   reportAuth: always(reportAuth),
   reportLittleRoom: always(reportLowDiskSpace),
@@ -283,7 +287,7 @@ export function planNextStep(
   for (const [name, { rule, runsInMigration, skippable }] of RULES) {
     if (without.has(name)) continue
     if (observed.migration !== undefined && !runsInMigration) continue
-    const step = sparingLastCopy(observed, rule(world))
+    const step = sparingLastCopy(observed, sparingFields(observed, rule(world)))
     if (step === undefined) continue
     const isSkippable = skippable?.(observed) === true
     return { step: withEdits(observed, step), rule: name, isSkippable, desired, gate: world.gate }

@@ -9,6 +9,7 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
+import type { Part } from '../api/fields-in-use.ts'
 import type { KerberosSetup } from '../api/kerberos-setup.ts'
 import type { JsonObject, Labels, ManifestPart } from '../api/manifest.ts'
 import type { MemberTls } from '../api/member-tls.ts'
@@ -377,7 +378,26 @@ export interface SplitLeader {
   readonly isStray: boolean
 }
 
+/** A field that is in use, but that this operator doesn't know or can no longer read. */
+export interface EndangeredField {
+  readonly owner: { readonly kind: string; readonly name: string; readonly generation: number }
+  readonly path: string
+  readonly problem: 'unknown' | 'hidden'
+  /** The objects that were built from the field. */
+  readonly parts: readonly Part[]
+}
+
+export interface ObservedFields {
+  /** The record of the fields in use, as it is stored and as it should be. */
+  readonly stored: string | undefined
+  readonly current: string
+  readonly endangered: readonly EndangeredField[]
+}
+
 export interface ObservedState {
+  readonly fields?: ObservedFields | undefined
+  /** The settings that members re-read while they run, as the ConfigMap currently has them. */
+  readonly settings?: string | undefined
   /** Absent if no migration was asked for, or if it is over. */
   readonly migration?: ObservedMigration | undefined
   readonly predecessor?: ObservedPredecessor | undefined

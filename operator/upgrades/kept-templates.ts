@@ -39,7 +39,10 @@ export function keepTemplates(
   const hashes = recorded ?? changedByOperator(observed, all).map(each => each.hash)
   const kept = all.filter(each => hashes.includes(each.hash))
   if (kept.length === 0) return { desired: plain, hashes }
-  const keptTemplates = new Map(kept.flatMap(({ set }) => (set ? [[set.name, set.template]] : [])))
+  const keptTemplates = new Map([
+    ...kept.flatMap(({ set }) => (set ? [[set.name, set.template] as const] : [])),
+    ...(input.facts.keptTemplates ?? []),
+  ])
   const keepsArchiver = kept.some(each => each.set === undefined)
   const facts = { ...input.facts, keptTemplates, keepsArchiver }
   return { desired: buildDesiredState({ ...input, facts }), hashes }

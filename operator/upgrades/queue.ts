@@ -1,4 +1,4 @@
-/** The order in which ensembles take the operator's image: first come, first served. */
+/** The queue for the operator's image: first come, first served. order.ts decides who may join. */
 import type { ObjectMeta } from '../api/objects.ts'
 
 export type ClusterRef = Pick<ObjectMeta, 'namespace' | 'name' | 'uid'>

@@ -3,12 +3,14 @@
  * operator may always write in its own namespace. Each write names the resource version that it is
  * based on, so neither an outdated read nor a second operator can exceed the limit.
  */
+
 import type { Clock } from '../../lib/base/ports.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { KINDS } from '../api/kinds.ts'
 import { canonicalJson, type Labels } from '../api/manifest.ts'
 import { conditionOf, textAt } from '../api/read.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
+import { comesFirst, type Follower, followersIn, type UpgradeOrder } from './order.ts'
 import { type ClusterRef, type Entry, frontOf, nextQueue, type Request } from './queue.ts'
 
 export const QUEUE_ANNOTATION = 'zkcluster.dev/upgrades'
@@ -27,7 +29,7 @@ const ERROR_MAX = 1024
 
 interface Options {
   /** Must read live, because an ensemble that seems to be gone loses its turn. */
-  readonly kube: Pick<KubeApi, 'get' | 'apply' | 'patch'>
+  readonly kube: Pick<KubeApi, 'get' | 'list' | 'apply' | 'patch'>
   readonly clock: Clock
   readonly limit: number
   readonly lease: { readonly namespace: string; readonly name: string; readonly labels: Labels }
@@ -40,6 +42,8 @@ export interface Place {
   readonly hasTurn: boolean
   /** The ensembles that this one waits for, as `namespace/name`. Empty if it is far behind them. */
   readonly front: readonly string[]
+  /** An ensemble with a lower order that keeps this one from joining the queue. */
+  readonly earlier?: string | undefined
   /** Why the queue can't be read or written. No upgrade begins while that lasts. */
   readonly problem: string | undefined
 }
@@ -48,6 +52,8 @@ export type Writer = Pick<KubeApi, 'patch'>
 
 export interface PassRequest extends Request {
   readonly writer?: Writer
+  /** Without an order, the ensemble may join the queue at once. */
+  readonly order?: UpgradeOrder
 }
 
 export interface UpgradeQueue {
@@ -63,6 +69,8 @@ export class StoredQueue implements UpgradeQueue {
   readonly #options: Options
   #lease: LiveObject | undefined
   #entries: readonly Entry[] = []
+  /** Listed only while an ensemble asks for a turn. An old list can only delay that turn. */
+  #followers: readonly Follower[] | undefined
   #problem: string | undefined
   #readMs = Number.NEGATIVE_INFINITY
   /** Requests run one after another, so that the workers don't conflict with each other. */
@@ -80,10 +88,13 @@ export class StoredQueue implements UpgradeQueue {
 
   async #serve(cluster: ClusterRef, request: PassRequest): Promise<Place> {
     const { clock, limit, lease } = this.#options
+    let earlier: string | undefined
     try {
       if (clock.monotonicMs() - this.#readMs >= REREAD_MS) await this.#refresh()
       if (this.#problem === undefined) {
-        await this.#write(nextQueue(this.#entries, limit, cluster, request), request.writer)
+        earlier = await this.#earlierThan(cluster, request)
+        const allowed = earlier === undefined ? request : { ...request, wanted: undefined }
+        await this.#write(nextQueue(this.#entries, limit, cluster, allowed), request.writer)
       }
     } catch (error) {
       if (!(error instanceof KubeError)) throw error
@@ -96,12 +107,32 @@ export class StoredQueue implements UpgradeQueue {
     return {
       hasTurn: front.some(({ uid, turn }) => uid === cluster.uid && turn !== undefined),
       front: named.map(({ namespace, name }) => `${namespace}/${name}`),
+      earlier,
       problem: this.#problem,
     }
   }
 
+  /**
+   * Looks at the ZkClusters instead of the queue, because the ensembles of a lower order may not
+   * have asked for their turn yet.
+   */
+  async #earlierThan(
+    { namespace, name }: ClusterRef,
+    { wanted, order }: PassRequest,
+  ): Promise<string | undefined> {
+    if (wanted === undefined || order === undefined) return undefined
+    const { kube, namespaces } = this.#options
+    this.#followers ??= followersIn(
+      (await Promise.all(namespaces.map(each => kube.list(KINDS.cluster, each, '')))).flat(),
+    )
+    return this.#followers.find(
+      each => each.name !== `${namespace}/${name}` && comesFirst(each, order, wanted.image),
+    )?.name
+  }
+
   async #refresh(): Promise<void> {
     const { kube, clock, limit, lease } = this.#options
+    this.#followers = undefined
     await this.#read()
     if (this.#lease === undefined) {
       await kube.apply({ ...KINDS.lease, metadata: lease })

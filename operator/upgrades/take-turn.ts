@@ -18,6 +18,7 @@ import { servedImage } from '../plan/updates/downgrade.ts'
 import { isOlderVersion } from '../plan/updates/versions.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
+import { upgradeOrder } from './order.ts'
 import type { Request, Turn } from './queue.ts'
 import type { Place, UpgradeQueue, Writer } from './stored-queue.ts'
 
@@ -43,7 +44,8 @@ export async function takeTurn(
     wanted: isDue ? { image, hadBackups: backupHealth(observed)?.status === 'True' } : undefined,
     renew: turn => renewed(observed, desired, turn),
   }
-  const place = await queue.request(observed.cluster.meta, { ...request, writer })
+  const order = upgradeOrder(observed.cluster.spec)
+  const place = await queue.request(observed.cluster.meta, { ...request, order, writer })
   if (place.hasTurn) {
     return { desired, upgrade: { state: 'Upgrading', image, message: turnText(desired) } }
   }
@@ -152,8 +154,9 @@ function renewed(observed: ObservedState, desired: DesiredState, turn: Turn): Tu
 
 const NAMED_MAX = 3
 
-function queueText({ front, problem }: Place): string {
+function queueText({ front, earlier, problem }: Place): string {
   if (problem !== undefined) return `because the operator cannot use its queue in ${problem}`
+  if (earlier !== undefined) return `for ensembles with a lower update.order, such as ${earlier}`
   if (front.length === 0)
     return 'for other ensembles, first for those with status.upgrade.state: Upgrading'
   const more = front.length > NAMED_MAX ? [`${front.length - NAMED_MAX} more`] : []

@@ -42,6 +42,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
   maxBufferBytes: ['integer', 'null'],
+  'updateStrategy.order': ['integer', 'null'],
   'backup.priorityClassName': ['string', 'null'],
   'persistence.existingClaim': ['string', 'null'],
   'persistence.dataLogDir.existingClaim': ['string', 'null'],

@@ -330,6 +330,9 @@ spec:
   update:
     strategy: {{ ternary "Rolling" "OnDelete" (eq .Values.updateStrategy.type "RollingUpdate") }}
     allowDowngrade: {{ .Values.updateStrategy.allowDowngrade }}
+    {{- if not (kindIs "invalid" .Values.updateStrategy.order) }}
+    order: {{ .Values.updateStrategy.order | int }}
+    {{- end }}
     minReadySeconds: {{ .Values.updateStrategy.minReadySeconds }}
     canarySeconds: {{ .Values.updateStrategy.canarySeconds }}
     progressDeadlineSeconds: {{ .Values.updateStrategy.progressDeadlineSeconds }}

@@ -2,12 +2,14 @@
  * spec.backup, spec.restore and ZkBackups, in the model. test/e2e/backups/backup.test.ts has real
  * pods.
  */
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { listAt, objectAt, textAt } from '../../api/read.ts'
 import { podViolation, withoutClaims } from '../../desired/pod-guard.ts'
+import { Administrator } from '../testing/administrator.ts'
 import type { Mutable } from '../testing/kube.ts'
 import { assertHealthy, settled, steps } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
@@ -287,4 +289,23 @@ test('a restore finishes although an injected sidecar keeps its pod running', as
   equal(job(), undefined, 'the pod must release the volume before the first voter needs it')
   await run(world)
   deepEqual([job(), textAt(world.cluster, 'status', 'restore', 'zxid')], [undefined, '0x7'])
+})
+
+test('restored data that is too large for the members is reported, with its remedy', async () => {
+  let world = new TestWorld(1, { backup, restore: {} })
+  await run(world)
+  const message = JSON.stringify({ zxid: '0x5', maxBufferBytes: 2_000_029, largestZnode: '/big' })
+  const containerStatuses = [{ name: 'restore', state: { terminated: { exitCode: 0, message } } }]
+  runPod(world, 'Job', 'zk-restore', { phase: 'Succeeded', containerStatuses })
+  await run(world, 3)
+  // The model can't run the Job, so an ensemble that already has data takes over its result.
+  const restore = objectAt(world.cluster, 'status', 'restore')
+  world = await settled()
+  world.kube.setStatus(world.cluster, { ...world.cluster.status, restore })
+  await run(world, 1)
+  equal(state(world, 'Ready'), 'False MaxBufferTooLow')
+  const administrator = new Administrator(world)
+  await administrator.workUntil(() => world.condition('Ready')['status'] === 'True')
+  equal(world.cluster.spec?.['maxBufferBytes'], 2 ** 21)
+  deepEqual(objectAt(world.cluster, 'status', 'restore'), { zxid: '0x5' })
 })

@@ -1,5 +1,5 @@
 /**
- * Random histories of small ensembles, with an administrator who pastes every command of the status.
+ * Random histories of small ensembles, whose administrator pastes every command of the status.
  * PVCs are deleted by mistake, ensembles stop, images are broken, and the operator is rolled back
  * at any moment. No step and no command may destroy the last copy of the data (administrator.ts),
  * and rolling back to an image that works must bring the ensemble back.
@@ -45,7 +45,7 @@ class History {
   }
 
   get isEphemeral(): boolean {
-    return booleanAt(this.#world.cluster, 'spec', 'storage', 'ephemeral') === true
+    return booleanAt(this.#world.cluster, 'spec', 'storage', 'ephemeral')
   }
 
   get isBroken(): boolean {

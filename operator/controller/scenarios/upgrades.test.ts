@@ -300,3 +300,22 @@ test('without its Lease, the operator upgrades nothing, says why, and still appl
   await fleet.until(() => runs(a, OLD_IMAGE) && uids(a).length === 2)
   match(upgrade(a, 'message'), /Lease zk-system\/upgrades: a policy forbids it/)
 })
+
+test('ensembles upgrade in their order, and a single voter goes last', SLOW, async () => {
+  const fleet = new TestFleet(SEED)
+  const single = await fleet.add('a-single', { voters: 1 })
+  const production = await fleet.add('b-production', { update: { order: 10 } })
+  const staging = await fleet.add('c-staging')
+  const parked = await fleet.add('d-parked', { update: { order: -5 } })
+  parked.edit({ stopped: true })
+  staging.deletePod('zk-0')
+  fleet.startOperator(GOOD)
+  const all = [staging, production, single]
+  for (const [i, next] of all.entries()) {
+    await fleet.until(() => all.slice(i).some(each => upgrade(each) === 'Upgrading'))
+    equal(upgrade(next), 'Upgrading')
+    for (const later of all.slice(i + 1)) deepEqual(images(later), [OLD_IMAGE])
+    if (next === staging) match(upgrade(production, 'message'), /order, such as apps\/c-staging/)
+  }
+  await fleet.until(() => all.every(each => runs(each, GOOD)))
+})

@@ -202,12 +202,13 @@ export class Administrator {
       else kube.delete(object)
     } else if (verb === 'patch') {
       this.#patch(object, JSON.parse(optionOf(words, '-p') ?? '') as JsonObject)
-    } else if (verb === 'label') {
+    } else if (verb === 'label' || verb === 'annotate') {
       const changes = operandsOf(words).filter(word => /=|-$/.test(word))
       const labels = changes.map(each =>
         each.includes('=') ? each.split('=') : [each.slice(0, -1), null],
       )
-      this.#patch(object, { metadata: { labels: Object.fromEntries(labels) as JsonObject } })
+      const key = verb === 'label' ? 'labels' : 'annotations'
+      this.#patch(object, { metadata: { [key]: Object.fromEntries(labels) as JsonObject } })
     } else if (verb === 'rollout') {
       const annotations = { [Annotation.restartedAt]: formatTime(kube.nowMs) }
       this.#patch(object, { spec: { template: { metadata: { annotations } } } })

@@ -71,7 +71,11 @@ export class TestFleet {
     const worlds = [...this.worlds.values()]
     for (let ms = 0; ms < forMs; ms += PASS_MS) {
       this.shared.nowMs += PASS_MS
-      for (const world of worlds) world.tick(PASS_MS)
+      for (const [name, world] of this.worlds) {
+        world.tick(PASS_MS)
+        const { spec, status } = world.kube.find('ZkCluster', 'zk') ?? {}
+        Object.assign(this.shared.find('ZkCluster', name) ?? {}, { spec, status })
+      }
       await Promise.all(worlds.map(world => world.reconcile()))
     }
   }

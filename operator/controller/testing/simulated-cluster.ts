@@ -59,7 +59,7 @@ export class TestWorld {
   /** VolumeSnapshots by name. */
   readonly #snapshots = new Map<string, Disk>()
   readonly loginFailures: Map<string, string> = new Map()
-  readonly #controller: Controller
+  readonly controller: Controller
   /** Replaces parts of the operator, as its upgrade does. */
   operator: Partial<Pick<Controller, 'settings' | 'upgrades'>> = {}
   #watches: TestWatches | undefined
@@ -95,7 +95,7 @@ export class TestWorld {
       throw new Crash(what)
     }
     this.kube.onRemovePod = pod => this.#judgeRestart(pod)
-    this.#controller = this.#makeController()
+    this.controller = this.#makeController()
     this.#create(spec)
   }
 
@@ -156,7 +156,7 @@ export class TestWorld {
     try {
       this.#watches?.run()
       const cache = this.#watches?.cache
-      return await reconcile({ ...this.#controller, ...this.operator, cache }, 'apps', 'zk')
+      return await reconcile({ ...this.controller, ...this.operator, cache }, 'apps', 'zk')
     } catch (error) {
       if (!(error instanceof Crash)) throw error
       this.log.push(`crash at ${error.message}`)

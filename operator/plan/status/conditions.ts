@@ -46,6 +46,7 @@ import { reasonOfStep, SETTLED_STEP } from '../steps.ts'
 import { spaceShortage } from '../storage/disk-space.ts'
 import { deletedClaims, lastCopyWarning } from '../storage/keep-last-copy.ts'
 import { expansionProblem, isGrowing, undersizedClaims } from '../storage/volumes.ts'
+import { endangeredFieldsText } from '../updates/endangered-fields.ts'
 import { downgradeText } from '../updates/held-values.ts'
 import { unsupportedFields } from '../updates/old-members.ts'
 import { unreplacedVoters } from '../voters/missing-voters.ts'
@@ -175,6 +176,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         )
   },
   ConfigurationApplied: (observed, { desired }) => {
+    const endangered = endangeredFieldsText(observed)
+    if (endangered !== undefined) return conditionFalse('FieldsUnknown', endangered)
     if (hasOldTemplate(observed, desired)) return conditionFalse('TemplateOld', OLD_TEMPLATE)
     if (observed.pods.length === 0) return conditionUnknown('NoMembers', 'no member has a pod')
     const unseen = unprocessedTemplateText(observed)
@@ -317,6 +320,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     }
     if (step.step === 'refused' && step.reason !== 'Paused')
       return conditionTrue(step.reason, step.message)
+    const endangered = endangeredFieldsText(observed)
+    if (endangered !== undefined) return conditionTrue('FieldsUnknown', endangered)
     const unreplaced = unreplacedVoters(observed)
     if (unreplaced !== undefined) return unreplaced
     const stuck = expansionProblem(observed)

@@ -34,6 +34,7 @@ import { roomStatus } from '../placement/room.ts'
 import type { Plan } from '../plan.ts'
 import { backupHealth, backupStatus } from '../recovery/backups.ts'
 import { recoveryStatus } from '../recovery/recover.ts'
+import { restoreStatus } from '../recovery/restored-limit.ts'
 import { setAsideData } from '../recovery/set-aside.ts'
 import { reasonOfStep } from '../steps.ts'
 import { smallestClaimCapacity } from '../storage/volumes.ts'
@@ -96,7 +97,7 @@ export function clusterStatus(
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),
       migration: migrationStatus(observed, plan.desired.input, plan.step),
-      restore: observed.backups.restore?.result ?? cluster.status.restore,
+      restore: restoreStatus(observed),
     }),
   }
 }

@@ -1,6 +1,8 @@
 /** Values that users migrate from a widely used ZooKeeper chart. */
+
 import { deepEqual, equal, match, rejects } from 'node:assert/strict'
 import { test } from 'node:test'
+import { objectAt } from '../../../operator/api/read.ts'
 import { only, type Rendered, render } from './render.ts'
 
 /** Default values of that chart that have no counterpart here. Ignoring them is harmless. */
@@ -97,6 +99,12 @@ test('certificates from a Secret keep their meaning', async () => {
   const { tls: alone } = await specOf({ tls: { client }, service })
   deepEqual(alone, { clients: { secretName: 'server', clientAuth: 'none', plaintext: false } })
   deepEqual((await specOf({}))['tls'], undefined)
+})
+
+test('updateStrategy.order reaches the ZkCluster even if it is 0', async () => {
+  const orderOf = async (order: number | null): Promise<unknown> =>
+    objectAt(await specOf({ updateStrategy: { order } }), 'update')['order']
+  deepEqual([await orderOf(0), await orderOf(null)], [0, undefined])
 })
 
 test('maxBufferBytes reaches the ZkCluster as a whole number, and is absent by default', async () => {

@@ -2281,6 +2281,17 @@ spec:
                         cancel an upgrade that is still in progress, or to leave an image that
                         doesn't start.
                       default: false
+                    order:
+                      type: integer
+                      format: int64
+                      minimum: -1000
+                      maximum: 1000
+                      description: When this ensemble gets a new operator's image, if the operator's chart sets
+                        `maxConcurrentUpgrades`. It waits until all ensembles with a lower number
+                        have been upgraded, except for those that are pinned, paused, stopped or
+                        migrating. Defaults to 0, or to 1000 for one or two voters, which a broken
+                        image would take down. An ensemble that isn't Ready holds up another one
+                        only if one of the two sets this field.
                     minReadySeconds:
                       type: integer
                       format: int64
@@ -2857,12 +2868,13 @@ spec:
                       description: Identifies the previous operator's pod templates that the ensemble keeps.
                   description: "Whether the ensemble may use the operator's image yet. It is omitted unless the
                     operator's chart sets `maxConcurrentUpgrades`. Ensembles join the queue once
-                    they are Ready, and neither paused, stopped nor migrating. To upgrade one
-                    sooner, set `spec.image`. New ensembles don't wait. A turn ends when the
-                    ensemble has been Ready with the new image for 30 seconds, and its backups work
-                    if they did before. With `update.strategy: OnDelete`, that can be before any pod
-                    has restarted. Deleting an ensemble ends its turn, but pausing or pinning it
-                    doesn't. To continue past a failed ensemble, raise the limit."
+                    they are Ready, and neither paused, stopped nor migrating, and once those with a
+                    lower `spec.update.order` are done. To upgrade one sooner, set `spec.image`. New
+                    ensembles don't wait. A turn ends when the ensemble has been Ready with the new
+                    image for 30 seconds, and its backups work if they did before. With
+                    `update.strategy: OnDelete`, that can be before any pod has restarted. Deleting
+                    an ensemble ends its turn, but pausing or pinning it doesn't. To continue past a
+                    failed ensemble, raise the limit."
                 voterMissingSince:
                   type: string
                   format: date-time
@@ -3022,6 +3034,17 @@ spec:
                       type: string
                       maxLength: 18
                       description: The digest (checksum) that this data had in the original ensemble.
+                    maxBufferBytes:
+                      type: integer
+                      format: int64
+                      minimum: 0
+                      maximum: 9007199254740991
+                      description: The least `spec.maxBufferBytes` with which clients can rewrite every restored znode. It
+                        is omitted once the members' limit is high enough.
+                    largestZnode:
+                      type: string
+                      maxLength: 1024
+                      description: The path of the znode that needs this limit. A long path is cut off.
                   description: Describes the data that this ensemble was restored from.
                 migration:
                   type: object
