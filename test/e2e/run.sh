@@ -12,8 +12,8 @@
 # E2E_BASE=slim uses Debian with a shell as base, like the Dockerfile's BASE. The default, tiny, has only Node.js and libc.
 #
 # With KUBECONFIG set it uses that cluster instead, which must have the images E2E_NODE_IMAGE,
-# E2E_NEXT_IMAGE (another version of it), E2E_OPERATOR_IMAGE and E2E_LOAD_IMAGE. Tests that need add-ons are then skipped,
-# unless E2E_ADDONS lists these add-ons.
+# E2E_NEXT_IMAGE (another version of it), E2E_VERSIONED_IMAGE (one with a tag such as 1.0.0), E2E_OPERATOR_IMAGE and
+# E2E_LOAD_IMAGE. Tests that need add-ons are then skipped, unless E2E_ADDONS lists these add-ons.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 CACHE="${ZKCLUSTER_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/zkcluster}"
@@ -105,6 +105,7 @@ case " $ADDONS " in *" kerberos "*) test/e2e/cluster/kerberos.sh ;; esac
 case " $ADDONS " in *" stand-ins "*) test/e2e/cluster/stand-ins.sh ;; esac
 # For an upgrade, another image name is enough.
 echo localhost/zkcluster-node:e2e localhost/zkcluster-node:e2e-next > "$E2E_STATE/images/names"
+echo localhost/zkcluster-node:e2e localhost/zkcluster-node:1.0.0-e2e >> "$E2E_STATE/images/names"
 exec 9>&-
 for each in apache previous registry; do
   case " $ADDONS " in *" $each "*) "test/e2e/cluster/$each.sh" ;; esac

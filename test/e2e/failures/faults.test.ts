@@ -49,7 +49,7 @@ void describe('faults', () => {
   void test('kubectl rollout restart restarts every voter once, and clients do not notice', async () => {
     const old = await uids()
     const report = await underLoad('rollout', async () => {
-      await follow('troubleshooting/lost-disk.md', 'The claim of a running voter was deleted')
+      await follow('troubleshooting/lost-disk.md', 'The claim of a running voter was deleted', 1)
       await replaced(old)
       await ready(3)
     })

@@ -13,13 +13,16 @@ const run = promisify(execFile)
 const OUTPUT_MAX_BYTES: number = 32 << 20
 const ASK_AGAIN_MS = 500
 
-export const IMAGES: Readonly<Record<'node' | 'next' | 'operator' | 'load', string>> = {
-  node: process.env['E2E_NODE_IMAGE'] ?? 'localhost/zkcluster-node:e2e',
-  /** The image for upgrades. */
-  next: process.env['E2E_NEXT_IMAGE'] ?? 'localhost/zkcluster-node:e2e-next',
-  operator: process.env['E2E_OPERATOR_IMAGE'] ?? 'localhost/zkcluster-operator:e2e',
-  load: process.env['E2E_LOAD_IMAGE'] ?? 'localhost/zkcluster-load:e2e',
-}
+export const IMAGES: Readonly<Record<'node' | 'next' | 'versioned' | 'operator' | 'load', string>> =
+  {
+    node: process.env['E2E_NODE_IMAGE'] ?? 'localhost/zkcluster-node:e2e',
+    /** The image for upgrades. */
+    next: process.env['E2E_NEXT_IMAGE'] ?? 'localhost/zkcluster-node:e2e-next',
+    /** An image whose tag is a version. */
+    versioned: process.env['E2E_VERSIONED_IMAGE'] ?? 'localhost/zkcluster-node:1.0.0-e2e',
+    operator: process.env['E2E_OPERATOR_IMAGE'] ?? 'localhost/zkcluster-operator:e2e',
+    load: process.env['E2E_LOAD_IMAGE'] ?? 'localhost/zkcluster-load:e2e',
+  }
 
 /** Runs a program. Rejects with its output. */
 export async function command(program: string, ...args: readonly string[]): Promise<string> {
