@@ -10,7 +10,7 @@ import type { ShedRequest } from '../lib/base/rebalance.ts'
 import { TimeSlicer } from '../lib/base/time-slicer.ts'
 import type { GssAcceptor } from '../lib/kerberos/ports.ts'
 import { isLoopback, votersOf } from '../lib/wire/config-string.ts'
-import { hex, type Zxid } from '../lib/wire/ids.ts'
+import { counterOf, hex, type Zxid } from '../lib/wire/ids.ts'
 import { handleFourLetterWord, isFourLetterWord, parseWhitelist } from './admin/four-letter.ts'
 import { connectGauges } from './admin/gauges.ts'
 import { MemberView, type SystemInfo } from './admin/member-view.ts'
@@ -35,6 +35,7 @@ import {
   zabOptions,
 } from './member/options.ts'
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
+import { LostFiles } from './member/recovery/lost-files.ts'
 import { durableStateOf, type MemberDisk, openMemberDisk } from './member/recovery/member-disk.ts'
 import { startOrRecover } from './member/recovery/recovery-marker.ts'
 import {
@@ -45,6 +46,7 @@ import {
 import { closeRestoredSessions } from './member/recovery/restored-sessions.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/recovery/standalone-branch.ts'
 import { SelfChecks } from './member/self-check/self-checks.ts'
+import { StandaloneLog } from './member/standalone-log.ts'
 import type {
   Connection,
   Listener,
@@ -57,7 +59,6 @@ import { Pipeline } from './pipeline/pipeline.ts'
 import type { ProposalPort } from './pipeline/ports.ts'
 import { adoptSessions, PeriodicRoleTasks } from './pipeline/sessions/expiry.ts'
 import { PIPELINE_STAGES } from './pipeline/stages.ts'
-import { deliverUpTo } from './pipeline/writes/commit.ts'
 import type { Compression, Disk } from './storage/disk.ts'
 import { type DataDirs, dataDirs } from './storage/file-names.ts'
 import { LogWriter } from './storage/log/log-writer.ts'
@@ -110,6 +111,11 @@ export interface ServerPorts {
    * error.
    */
   readonly onFatal: (error: StorageError) => void
+  /**
+   * Writes the files outside `version-2` that a start needs, such as `myid`, if they have been
+   * deleted. It is called when the member saves its data after losing files.
+   */
+  readonly putBackFiles?: () => Promise<void>
 }
 
 const POLL_MS = 1
@@ -136,12 +142,9 @@ export class Server {
   readonly #housekeeping: Housekeeping
   /** The writer of the transaction log. It starts a new log file after a restore or a snapshot. */
   #log: LogWriter | undefined = undefined
-  /**
-   * Called with the first transaction that a standalone server proposes, and then cleared. It is
-   * set only if that server runs on the data of an ensemble member (see `StandaloneDisk.onFirst`).
-   */
-  #onFirst: StandaloneDisk['onFirst'] = undefined
-  #lastLogged: StandaloneDisk['lastLogged'] = undefined
+  readonly #lostFiles: LostFiles
+  /** Writes the history of a standalone server or of an ensemble member. */
+  readonly #writer: StandaloneLog | DiskTasks
 
   /** Recovers the data in the directories. Rejects with StorageError. */
   static async open(config: Config, ports: ServerPorts): Promise<Server> {
@@ -159,11 +162,11 @@ export class Server {
     }
     const { bufferBytes } = memoryShares(config, ports.system.memory.limitBytes())
     const recent = { count: config.storage.commitLogCount, bytes: bufferBytes }
-    const member = config.quorum === undefined ? undefined : await openMemberDisk(timed, recent)
-    const { recovered, lastLogged, lastProposed, onFirst }: StandaloneDisk =
-      member === undefined
+    const opened =
+      config.quorum === undefined
         ? await openStandaloneDisk(timed, () => randomEnsembleId(ports.random))
-        : { ...member, lastProposed: member.recovered.database.lastZxid }
+        : await openMemberDisk(timed, recent)
+    const { recovered } = opened
     const { database, txnsReplayed } = recovered
     const loadedMs = clock.monotonicMs()
     metrics.dbinittime.observe(loadedMs - startedMs)
@@ -179,10 +182,9 @@ export class Server {
       sessions: database.sessions.size,
       durationMs: Math.round(loadedMs - startedMs),
     })
-    const server = new Server(config, ports, recovery, metrics, recovered, member)
-    server.pipeline.lastProposed = lastProposed
-    server.#onFirst = onFirst
-    server.#lastLogged = lastLogged
+    const server = new Server(config, ports, recovery, metrics, opened)
+    if ('lastProposed' in opened) server.pipeline.lastProposed = opened.lastProposed
+    await server.#lostFiles.needed.startFrom(recovered.snapshot)
     return server
   }
 
@@ -191,9 +193,10 @@ export class Server {
     ports: ServerPorts,
     recovery: RecoveryOptions,
     metrics: Metrics,
-    recovered: RecoveredDatabase,
-    member: MemberDisk | undefined,
+    opened: MemberDisk | StandaloneDisk,
   ) {
+    const { recovered } = opened
+    const member = 'epochs' in opened ? opened : undefined
     this.config = config
     this.metrics = metrics
     this.#ports = ports
@@ -208,8 +211,9 @@ export class Server {
     // No closure in this constructor may refer to the loaded database. Otherwise that database
     // couldn't be freed when another one replaces it. The reason is that the closures share one
     // scope, which holds every variable that any of them uses, and they live as long as the member.
-    const proposals = this.ensemble ?? this.#standalone(recovered.database.lastZxid)
-    this.pipeline = this.#makePipeline(recovered.database, proposals)
+    this.#lostFiles = this.#makeLostFiles(recovery)
+    const standalone = 'epochs' in opened ? undefined : this.#standalone(recovery, opened)
+    this.pipeline = this.#makePipeline(recovered.database, standalone ?? this.ensemble!)
     this.#housekeeping = new Housekeeping(this.pipeline, this.snapshots, this.#dirs, ports, {
       reviewLeadership: disk => this.ensemble?.handOvers.review(disk) ?? false,
       hasOthers: () => this.#hasOtherVoters,
@@ -218,10 +222,11 @@ export class Server {
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
       excusedWriteMs: () => this.ensemble?.delayWatch.excusedWriteMs ?? 0,
+      hasLostFiles: () => this.#lostFiles.needed.loss !== undefined,
     })
     this.#roleTasks = new PeriodicRoleTasks(this.pipeline, ports.timers)
     this.selfChecks = this.#makeSelfChecks()
-    if (member !== undefined) this.#connectEnsemble(recovery, member)
+    this.#writer = standalone ?? this.#connectEnsemble(recovery, this.ensemble!, member!)
     this.view = new MemberView(
       this.pipeline,
       ports,
@@ -232,6 +237,7 @@ export class Server {
       body => this.#restore(body),
       request => this.#shed(request),
       this.selfChecks,
+      this.#lostFiles,
     )
     connectGauges(metrics, this.view)
   }
@@ -245,8 +251,10 @@ export class Server {
     const { ensemble } = this
     if (ensemble !== undefined) {
       await startOrRecover(ensemble, this.#ports, this.config.dataDir)
+      this.#lostFiles.start()
       return
     }
+    this.#lostFiles.start()
     recordLostAcls(this.pipeline, this.snapshots)
     this.snapshots.startIfNeeded()
     this.pipeline.isServing = true
@@ -297,8 +305,8 @@ export class Server {
   }
 
   /**
-   * Hands over leadership, answers the pending requests and closes the log. The member writes
-   * nothing after that.
+   * Hands over leadership, answers the pending requests and closes the log. If files are lost, it
+   * then saves the tree. The member writes nothing after that.
    */
   async stop(): Promise<void> {
     this.ensemble?.prepareToStop()
@@ -315,10 +323,13 @@ export class Server {
       if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
-    if (this.ensemble === undefined) await this.#log?.close()
-    else await this.ensemble.stop()
-    await this.#lastLogged?.close()
+    this.#lostFiles.prepareToStop()
+    const standalone = this.#writer instanceof StandaloneLog ? this.#writer : undefined
+    await standalone?.closeLog()
+    await this.ensemble?.stop()
     await this.snapshots.stop()
+    await this.#lostFiles.saveBeforeStop()
+    await standalone?.closeRecord()
   }
 
   /** Closes a share of the connections (`AdminView.shedConnections`). */
@@ -347,6 +358,7 @@ export class Server {
       compression,
       log,
     )
+    if (!(await this.#lostFiles.needed.check())) throw new Error(this.#lostFiles.problem)
     if (ensemble === undefined) {
       // No proposal may be made during the restore.
       this.#roleTasks.end()
@@ -382,7 +394,8 @@ export class Server {
       loaded: recovered.snapshot,
       txnsReplayed: recovered.txnsReplayed,
       onLogged: bytes => this.#housekeeping.space.logged(bytes),
-      onTaken: durationMs => {
+      onTaken: (durationMs, file) => {
+        this.#lostFiles.needed.snapshotTaken(file)
         metrics.snapshottime.observe(durationMs)
         this.#housekeeping.snapshotTaken()
       },
@@ -437,25 +450,41 @@ export class Server {
     )
   }
 
-  /**
-   * Returns the `ProposalPort` implementation for a standalone server, which commits a transaction
-   * as soon as it is durable.
-   */
-  #standalone(lastZxid: Zxid): ProposalPort {
-    const log = this.#openLog(lastZxid, upTo => {
-      deliverUpTo(this.pipeline, upTo)
-      this.#lastLogged?.advance(upTo)
-    })
-    return {
-      propose: ({ txn }) => {
-        this.#onFirst?.(txn)
-        this.#onFirst = undefined
-        const sizeBytes = log.append(txn)
-        this.snapshots.appended(sizeBytes)
-        return sizeBytes
+  #makeLostFiles(recovery: RecoveryOptions): LostFiles {
+    const { putBackFiles, onFatal } = this.#ports
+    return new LostFiles({
+      recovery,
+      snapshots: this.snapshots,
+      writer: () => this.#writer,
+      database: () => this.pipeline.database,
+      isExact: () => this.ensemble?.isExact ?? true,
+      acknowledged: () => this.#writer.acknowledged,
+      epochEnds: () => {
+        const own = this.ensemble?.disks().get(this.ensemble.describe().id)
+        return (own?.terms ?? []).map(({ last }) => last).filter(last => counterOf(last) > 0)
       },
-      flush: () => log.flush(),
-    }
+      rollLog: () => this.#log?.roll(),
+      onChange: () => {
+        this.#housekeeping.space.abandonWrites()
+        this.#housekeeping.decideOnWrites()
+      },
+      putBackFiles,
+      onFatal,
+    })
+  }
+
+  #standalone(recovery: RecoveryOptions, disk: StandaloneDisk): StandaloneLog {
+    const { lastLogged, onFirst, records } = disk
+    const options = { recovery, snapshots: this.snapshots, lastLogged, onFirst, records }
+    return new StandaloneLog(
+      {
+        ...options,
+        pipeline: () => this.pipeline,
+        roleTasks: () => this.#roleTasks,
+        openLog: (lastZxid, onDurable) => this.#openLog(lastZxid, onDurable),
+      },
+      disk.recovered.database.lastZxid,
+    )
   }
 
   #makeEnsemble(quorum: QuorumConfig, recovery: RecoveryOptions, member: MemberDisk): Ensemble {
@@ -469,6 +498,7 @@ export class Server {
         historyMostBytes: bufferBytes,
       },
       state: durableStateOf(member),
+      onFatal: error => void this.#lostFiles.onFailure(error),
       observerMasterPort: quorum.observerMasterPort,
       mayHandOver: quorum.leader.autoHandOver,
       writingForMs: () => this.#log?.writingForMs ?? 0,
@@ -518,14 +548,13 @@ export class Server {
     return (this.#log?.pendingBytes ?? 0) > unwrittenMaxBytes
   }
 
-  #connectEnsemble(recovery: RecoveryOptions, member: MemberDisk): void {
-    const { ensemble } = this
+  #connectEnsemble(recovery: RecoveryOptions, ensemble: Ensemble, member: MemberDisk): DiskTasks {
     const { recovered, epochs, records } = member
-    if (ensemble === undefined) return
     const tasks = new DiskTasks(
       {
         recovery,
         snapshots: this.snapshots,
+        needed: this.#lostFiles.needed,
         openLog: (lastZxid, onDurable) => this.#openLog(lastZxid, onDurable),
         reclaimSpace: () => this.#reclaimSpace(),
         writeNextConfig: membership => this.#ports.configFiles.writeNext(membership),
@@ -536,20 +565,23 @@ export class Server {
       { database: recovered.database, lastLogged: recovered.lastZxid, epochs, records },
     )
     ensemble.connect(this.pipeline, tasks, this.selfChecks.exchange)
+    return tasks
   }
 
   #openLog(lastZxid: Zxid, onDurable: (upTo: Zxid) => void): LogWriter {
     const { storage } = this.config
-    const { log, onFatal } = this.#ports
+    const { disk, log } = this.#ports
+    const { needed } = this.#lostFiles
     this.snapshots.logReopened(lastZxid)
     this.#log = new LogWriter({
       ...this.#ports,
       ...storage,
+      disk: { openLog: (...args) => needed.openLog(...args), syncDir: dir => disk.syncDir(dir) },
       dir: this.#dirs.logs,
       lastZxid,
       mustNotBlock: () => this.snapshots.isWriting || this.#housekeeping.servesWithoutDisk,
       onDurable,
-      onFailure: onFatal,
+      onFailure: error => void this.#lostFiles.onFailure(error),
       reclaimSpace: () => this.#reclaimSpace(),
       onWrite: (durationMs, waitedMs, entries) => {
         countWrite(this.metrics, durationMs, waitedMs, entries)
@@ -579,6 +611,7 @@ export class Server {
   async #reclaimSpace(): Promise<boolean> {
     const { ensemble } = this
     const { space } = this.#housekeeping
+    if (this.#lostFiles.needed.loss !== undefined) return false
     if (!this.#hasOtherVoters && (await space.releaseBallast())) return true
     if (ensemble === undefined) return false
     const hasSpace = space.waitForSpace()

@@ -65,6 +65,15 @@ spec:
             summary: "{{ or $labels.pod $labels.instance }} keeps data that the ensemble does not serve"
             description: Save the znodes that you still need, then remove the set-aside folder.
             runbook_url: "docs/troubleshooting/alerts.md#zkdatasetaside"
+        - alert: ZkFilesLost
+          expr: zkcluster_lost_files{zk_cluster!=""} > 0
+          for: 0m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ or $labels.pod $labels.instance }} has lost its snapshot or transaction log"
+            description: Its memory may be the last copy of the data. Don't kill it, but save its data.
+            runbook_url: "docs/troubleshooting/alerts.md#zkfileslost"
         - alert: ZkDiskHangs
           expr: zkcluster_log_write_stalled_seconds{zk_cluster!=""} > 10
           for: 0m

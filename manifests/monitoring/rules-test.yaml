@@ -74,6 +74,17 @@ tests:
           - labels: "{}"
             value: 1
   - interval: 1m
+    name: ZkFilesLost fires
+    input_series:
+      - series: zkcluster_lost_files{zk_cluster="zk",namespace="apps",pod="zk-0"}
+        values: 1x20
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="ZkFilesLost",alertstate="firing"}) > bool 0
+        eval_time: 5m
+        exp_samples:
+          - labels: "{}"
+            value: 1
+  - interval: 1m
     name: ZkDiskHangs fires
     input_series:
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",namespace="apps",pod="zk-0"}
@@ -711,6 +722,8 @@ tests:
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
       - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
@@ -795,6 +808,8 @@ tests:
       - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
@@ -893,6 +908,8 @@ tests:
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
       - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
@@ -986,6 +1003,8 @@ tests:
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
       - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
@@ -1070,6 +1089,8 @@ tests:
       - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150
@@ -1174,6 +1195,8 @@ tests:
       - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0+60x150
       - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: "0x150"
       - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
         values: 0.2x150

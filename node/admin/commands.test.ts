@@ -22,7 +22,7 @@ test('the commands are those that Apache 3.9.6 lists, and our own', () => {
   const listed =
     'configuration connection_stat_reset connections delays diagnostics dirs disk disks dump environment expiries get_trace_mask hand_over hash ' +
     'initial_configuration is_read_only last_snapshot leader log_level monitor ' +
-    'observer_connection_stat_reset observers ok_to_stop outlook profile recent_log recover restore ruok server_stats set_trace_mask shed_connections snapshot ' +
+    'observer_connection_stat_reset observers ok_to_stop outlook profile recent_log recover restore ruok save server_stats set_trace_mask shed_connections snapshot ' +
     'stat_reset stats system_properties top voting_view watch_summary watches watches_by_path zabstate'
   assert.deepEqual(COMMAND_NAMES, listed.split(' '))
 })

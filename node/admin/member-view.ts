@@ -14,6 +14,7 @@ import type { Config } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { EnsembleDelays } from '../member/health/delay-watch.ts'
 import type { Housekeeping } from '../member/health/housekeeping.ts'
+import type { LostFiles } from '../member/recovery/lost-files.ts'
 import { Connection } from '../pipeline/connections/connection.ts'
 import type { SystemMemory } from '../pipeline/memory/system-memory.ts'
 import type { SessionExpiry } from '../pipeline/observe/expiries.ts'
@@ -108,6 +109,7 @@ export class MemberView implements AdminView {
   readonly #ports: ViewPorts
   readonly #housekeeping: Housekeeping
   readonly #keeper: SnapshotKeeper
+  readonly #lostFiles: LostFiles
   readonly #dirs: DataDirs
   readonly #ensemble: Ensemble | undefined
   readonly #startedMs: number
@@ -126,7 +128,9 @@ export class MemberView implements AdminView {
     restore: SnapshotOperations['restore'],
     shedConnections: AdminView['shedConnections'],
     selfChecks: AdminView['selfChecks'],
+    lostFiles: LostFiles,
   ) {
+    this.#lostFiles = lostFiles
     this.selfChecks = selfChecks
     this.shedConnections = shedConnections
     this.version = ports.system.version
@@ -148,7 +152,7 @@ export class MemberView implements AdminView {
       isRestoreEnabled: config.admin.restoreEnabled,
       isRestorable: config.storage.serializeLastProcessedZxid,
       rateLimiterIntervalMs: config.admin.rateLimiterIntervalMs,
-      restoreRefusal: () => this.#ensemble?.admin.restoreRefusal(),
+      restoreRefusal: () => this.lostFiles ?? this.#ensemble?.admin.restoreRefusal(),
       take: async () => {
         const file = await keeper.take()
         return {
@@ -157,12 +161,14 @@ export class MemberView implements AdminView {
           read: () => ports.system.readFile(file.path),
         }
       },
+      download: write => lostFiles.download({ write }),
+      save: () => lostFiles.save(),
       restore,
     }
   }
 
   get lostFiles(): string | undefined {
-    return this.#housekeeping.lostFiles
+    return this.#lostFiles.problem
   }
 
   isServing(): boolean {
@@ -518,6 +524,7 @@ export class MemberView implements AdminView {
 
   async recover(voters: readonly PeerId[] | undefined): Promise<string | undefined> {
     if (this.#ensemble === undefined) return 'a standalone member has only one history'
+    if (this.lostFiles !== undefined) return this.lostFiles
     return await this.#ensemble.admin.recover(voters)
   }
 

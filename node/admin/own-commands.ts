@@ -2,13 +2,17 @@
  * Commands that Apache does not have. They change something, so they require POST and the same
  * credentials as snapshot and restore.
  */
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { parseVoters } from '../member/recovery/recovery-marker.ts'
 import type { QueryParameters } from './command.ts'
 import { recoveryTokenOf } from './quorum-commands.ts'
 import type { AdminView } from './view.ts'
 
 interface Outcome {
-  /** HTTP status: 200, 400 for a bad argument, 409 if the command is not possible now. */
+  /**
+   * HTTP status: 200, 400 for a bad argument, 409 if the command is not possible now, 500 if it has
+   * failed.
+   */
   readonly status: number
   readonly error: string | null
 }
@@ -25,6 +29,7 @@ export const OWN_COMMANDS: ReadonlyMap<string, OwnCommand> = new Map<string, Own
   ['hand_over', handOver],
   ['log_level', setLogLevel],
   ['recover', recover],
+  ['save', save],
 ])
 
 /**
@@ -48,6 +53,17 @@ async function recover(view: AdminView, query: QueryParameters): Promise<Outcome
   }
   const error = await view.recover(voters)
   return error === undefined ? DONE : { status: 409, error }
+}
+
+/** Writes the member's data from memory to its disk, if the member has lost files. */
+async function save(view: AdminView): Promise<Outcome> {
+  try {
+    await view.snapshots.save()
+    return DONE
+  } catch (error) {
+    const advice = 'The member still has its data in memory. Repair the disk, and try again'
+    return { status: 500, error: `The data cannot be saved: ${errorMessageOf(error)}. ${advice}` }
+  }
 }
 
 /** The leader hands over its leadership, to `?to=N` or to any synchronised voter. */

@@ -25,6 +25,7 @@ test('a gauge without a value is left out', () => {
       'zkcluster_last_zxid',
       'zkcluster_has_leader',
       'zkcluster_set_aside_folders',
+      'zkcluster_lost_files',
       'zkcluster_log_write_stalled_seconds',
       'zkcluster_utilization',
       'zkcluster_max_buffer_bytes',

@@ -20,6 +20,8 @@ export const STATE_GAUGES = {
     '1 if this member is serving clients and has detected a second leader (split brain).',
   zkcluster_set_aside_folders:
     'The number of directories with set-aside data that you have not deleted yet.',
+  zkcluster_lost_files:
+    '1 if files that this member needs for its next start have been deleted. Its memory may then be the last copy of the data.',
   zkcluster_log_write_stalled_seconds:
     'How long the current write to the transaction log has been running, or 0 if there is none.',
   zkcluster_utilization:
@@ -70,6 +72,7 @@ export function readStateGauges(view: AdminView): readonly (readonly [StateGauge
     zkcluster_refused: quorum && Number(quorum.refusal !== undefined),
     zkcluster_split: quorum && Number(quorum.split !== undefined),
     zkcluster_set_aside_folders: disk.setAside.length,
+    zkcluster_lost_files: Number(view.lostFiles !== undefined),
     zkcluster_log_write_stalled_seconds: disk.logWriteMs / 1000,
     zkcluster_utilization: view.load().utilization,
     zkcluster_tree_bytes: memory.treeBytes,

@@ -550,6 +550,19 @@ export interface SnapshotOperations {
   restoreRefusal(): string | undefined
   /** Writes a new snapshot file now. */
   take(): Promise<TakenSnapshot>
+  /**
+   * Passes a new snapshot to `write` in pieces, without using the disk. Use it instead of `take`
+   * while `lostFiles` is set.
+   */
+  download(write: (bytes: Uint8Array) => Promise<void>): {
+    readonly zxid: Zxid
+    readonly done: Promise<void>
+  }
+  /**
+   * If `lostFiles` is set, writes the member's data from memory to its disk, and lets the member
+   * continue. Returns the last zxid of the tree.
+   */
+  save(): Promise<Zxid>
   /** Replaces the tree of this member only; returns the last zxid of the new tree. */
   restore(body: AsyncIterable<Uint8Array>): Promise<Zxid>
 }

@@ -26,6 +26,7 @@ import { diskSpace } from './disk/disk-space.ts'
 import { FileDisk } from './disk/file-disk.ts'
 import { zlibCompression } from './disk/gzip.ts'
 import { fileOracle } from './disk/oracle-file.ts'
+import { StartFiles } from './disk/start-files.ts'
 import { TreeLimitsFile } from './disk/tree-limits-file.ts'
 import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './http/health-pages.ts'
@@ -132,8 +133,12 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const logins = watchSaslUsers(config, systemTimers, log)
   let network: MemberNetwork | undefined
   const onLoaded = makeFullGcRarer(memoryShares(config, maxMemoryBytes()).limitBytes, systemTimers)
+  const disk = new FileDisk(config.storage)
+  const startFiles = new StartFiles(config, settings.pod !== undefined)
+  await startFiles.remember()
   const server = await Server.open(config, {
-    disk: new FileDisk(config.storage),
+    disk,
+    putBackFiles: () => startFiles.putBack(disk),
     compression: zlibCompression,
     clock: systemClock,
     timers: systemTimers,
@@ -156,9 +161,10 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       )),
     configFiles: {
       writeNext: membership => files.writeNext(membership),
-      activate: membership => {
+      activate: async membership => {
         if (clients !== undefined && me !== undefined) followOwnServerLine(clients, membership, me)
-        return files.activate(membership)
+        await files.activate(membership)
+        await startFiles.remember()
       },
     },
     treeLimits: new TreeLimitsFile(config.dataDir, log),

@@ -49,7 +49,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   /** Returns a random number. A recovery (`zk recover`) makes the ensemble's new id from it. */
   readonly freshId: () => bigint
   readonly metrics: Metrics
-  /** Called when a disk operation has failed, after which the member must stop. */
+  /** Called when a disk operation has failed. */
   readonly onFatal: (error: StorageError) => void
   readonly treeLimits?: TreeLimitStore
   readonly observerMasterPort?: number
@@ -407,6 +407,12 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
 
   useDatabase(database: Database): void {
     useDatabase(this.#pipeline, database)
+  }
+
+  halted(): void {
+    const reason = 'its files are lost'
+    this.#input({ on: 'diskFailed', reason })
+    this.#pipeline.turn(() => stopServing(this.#pipeline, `this member does not serve: ${reason}`))
   }
 
   failed(error: StorageError): void {

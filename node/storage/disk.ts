@@ -27,7 +27,10 @@ export interface ByteSink {
   abort(): Promise<void>
 }
 
-/** A transaction log that is open for writing. */
+/**
+ * A transaction log that is open for writing. A write fails with `staleLogError` if the file was
+ * deleted, moved, replaced or truncated before the write began.
+ */
 export interface LogFile {
   /**
    * Writes `bytes` at the offset `at`. `done` is called once, asynchronously, when the bytes are
@@ -39,7 +42,14 @@ export interface LogFile {
   writeNow(bytes: Uint8Array, at: number): void
   /** Extends the file to `size` bytes with zeros; never shrinks it. */
   extend(size: number, done: (error?: Error) => void): void
+  /** Checks whether the path still leads to this file, and the file holds what was written. */
+  isIntact(): Promise<boolean>
   close(): Promise<void>
+}
+
+/** The error of a write to a log that the next start wouldn't find. */
+export function staleLogError(): Error {
+  return new Error('ESTALE: the open log has been deleted, moved, replaced or truncated')
 }
 
 export interface Disk {
@@ -50,6 +60,11 @@ export interface Disk {
   list(dir: string): Promise<string[]>
   /** The size of a file in bytes, or undefined if it is missing. */
   size(file: string): Promise<number | undefined>
+  /**
+   * Returns a text that changes when the file is changed or replaced, but not when it is read or
+   * linked. Returns undefined if the file is missing.
+   */
+  stamp(file: string): Promise<string | undefined>
   /**
    * Reads `length` bytes from `at`, and fewer only at the end of the file. If `buffer` is given and
    * large enough, the result may be a view of it, which saves allocations when a lot is read.

@@ -62,13 +62,18 @@ export function zxidOfName(name: string): Zxid | null {
   return zxid(/^[0-9a-fA-F]{1,16}$/.test(digits) ? BigInt(`0x${digits}`) : -1n)
 }
 
+/** Returns the zxid in the name of a log, or undefined for any other file. */
+export function zxidOfLog(name: string): Zxid | undefined {
+  const digits = LOG_NAME.exec(name)?.[1]
+  return digits === undefined ? undefined : zxid(BigInt(`0x${digits}`))
+}
+
 /** Transaction logs, oldest first. Only exact names count: `log.5.bak` and `log.5.gz` do not. */
 export async function listLogs(disk: Disk, dir: string): Promise<StorageFile[]> {
   const files: StorageFile[] = []
   for (const name of await disk.list(dir)) {
-    const digits = LOG_NAME.exec(name)?.[1]
-    if (digits === undefined) continue
-    files.push({ name, path: `${dir}/${name}`, zxid: zxid(BigInt(`0x${digits}`)) })
+    const first = zxidOfLog(name)
+    if (first !== undefined) files.push({ name, path: `${dir}/${name}`, zxid: first })
   }
   return files.sort(oldestFirst)
 }

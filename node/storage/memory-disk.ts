@@ -4,13 +4,18 @@
  * A write is durable either completely or not at all (use `poke` to simulate a partial write). The
  * size of a file becomes durable with the next synced write. Reads see everything that was written.
  */
-import type { ByteSink, Disk, LogFile } from './disk.ts'
+import { type ByteSink, type Disk, type LogFile, staleLogError } from './disk.ts'
 import type { VolumeSpace } from './space.ts'
 
 class Inode {
+  readonly number: number
   bytes: Uint8Array = new Uint8Array(0)
   length = 0
   durable: Uint8Array = new Uint8Array(0)
+
+  constructor(number: number) {
+    this.number = number
+  }
 
   write(bytes: Uint8Array, at: number): void {
     this.resize(Math.max(this.length, at + bytes.length))
@@ -58,6 +63,7 @@ export class MemoryDisk implements Disk {
   #entries: Map<string, Inode> = new Map()
   #durableEntries: Map<string, Inode> = new Map()
   #held: PendingWrite[] | null = null
+  #inodeCount = 0
   /**
    * The number of simulated power losses. A write that was started before the latest one never gets
    * its callback.
@@ -124,6 +130,11 @@ export class MemoryDisk implements Disk {
 
   async size(file: string): Promise<number | undefined> {
     return this.#entries.get(file)?.length
+  }
+
+  async stamp(file: string): Promise<string | undefined> {
+    const inode = this.#entries.get(file)
+    return inode && `${inode.number} ${inode.length}`
   }
 
   async read(file: string, at: number, length: number): Promise<Uint8Array> {
@@ -203,23 +214,34 @@ export class MemoryDisk implements Disk {
   async openLog(file: string, options: { sync: boolean }): Promise<LogFile> {
     this.#check(file, 0)
     const inode = this.#create(file)
+    let end = 0
+    const isStale = (): boolean => this.#entries.get(file) !== inode || inode.length < end
     return {
-      write: (bytes, at, done) => {
+      write: (bytes, at, report) => {
         this.logWrites += 1
+        const stale = isStale() ? staleLogError() : undefined
+        const done = (error: Error | undefined = stale): void => {
+          if (error === undefined) end = at + bytes.length
+          report(error)
+        }
         const write = { sync: options.sync, inode, bytes, at, done }
         if (this.#held !== null) this.#held.push(write)
         else this.#later(() => this.#complete(write, this.#refusal(file, bytes.length)))
       },
       writeNow: (bytes, at) => {
         this.logWrites += 1
+        if (isStale()) throw staleLogError()
         this.#check(file, bytes.length)
         inode.write(bytes, at)
+        end = at + bytes.length
         if (options.sync) inode.sync()
       },
       extend: (size, done) => {
-        inode.resize(Math.max(size, inode.length))
-        this.#later(() => done())
+        const stale = isStale() ? staleLogError() : undefined
+        if (stale === undefined) inode.resize(Math.max(size, inode.length))
+        this.#later(() => done(stale))
       },
+      isIntact: async () => !isStale(),
       close: async () => undefined,
     }
   }
@@ -254,7 +276,7 @@ export class MemoryDisk implements Disk {
 
   #create(file: string): Inode {
     // An existing file is emptied in place: if its directory entry was durable, it stays so.
-    const inode = this.#entries.get(file) ?? new Inode()
+    const inode = this.#entries.get(file) ?? new Inode(++this.#inodeCount)
     inode.resize(0)
     this.#entries.set(file, inode)
     return inode

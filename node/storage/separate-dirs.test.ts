@@ -25,10 +25,10 @@ async function killedMember(): Promise<MemoryDisk> {
   return disk
 }
 
-function installSnap(options: RecoveryOptions): Promise<void> {
+async function installSnap(options: RecoveryOptions): Promise<void> {
   const sent = newDatabase()
   for (const i of [1, 2]) sent.apply(createTxn(i, `/sent${i}`))
-  return installDatabase(options, sent)
+  await installDatabase(options, sent)
 }
 
 type Work = (options: RecoveryOptions) => Promise<unknown>

@@ -99,6 +99,11 @@ export function isDiskFullError(error: unknown): boolean {
   return /ENOSPC|EDQUOT/.test(String(error))
 }
 
+/** Whether an error means that a file or its folder is no longer there. */
+export function isMissingFileError(error: unknown): boolean {
+  return /ENOENT|ENOTDIR|ESTALE/.test(String(error))
+}
+
 /** Repeats `work` as long as the disk is full and `reclaimSpace` says that there is space now. */
 export async function retryWhileDiskFull<T>(
   work: () => Promise<T>,

@@ -259,6 +259,15 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     fires: { [`zkcluster_set_aside_folders${M}`]: '1x20' },
   },
   {
+    name: 'ZkFilesLost',
+    severity: 'critical',
+    expr: `zkcluster_lost_files${ZK} > 0`,
+    for: '0m',
+    summary: `${MEMBER} has lost its snapshot or transaction log`,
+    description: "Its memory may be the last copy of the data. Don't kill it, but save its data.",
+    fires: { [`zkcluster_lost_files${M}`]: '1x20' },
+  },
+  {
     name: 'ZkDiskHangs',
     severity: 'critical',
     // A separate alert is needed, because ZkDiskSlow measures only writes that have finished.

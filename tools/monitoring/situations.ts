@@ -35,6 +35,7 @@ const HEALTHY: Series = {
   [`fsynctime_sum${POD(0)}`]: '0+60x150',
   [`fsynctime_count${POD(0)}`]: '0+60x150',
   [`zkcluster_set_aside_folders${POD(0)}`]: '0x150',
+  [`zkcluster_lost_files${POD(0)}`]: '0x150',
   [`zkcluster_log_write_stalled_seconds${POD(0)}`]: '0.2x150',
   [`zkcluster_tree_bytes${POD(0)}`]: '50x150',
   [`zkcluster_tree_max_bytes${POD(0)}`]: '100x150',

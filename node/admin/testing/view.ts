@@ -139,6 +139,8 @@ const FAKE_SNAPSHOTS: SnapshotOperations = {
   isRestorable: true,
   rateLimiterIntervalMs: 300_000,
   restoreRefusal: () => undefined,
+  download: write => ({ zxid: zxid(0x1an), done: write(new Uint8Array([4, 5])) }),
+  save: () => Promise.resolve(zxid(0x1an)),
   take: () =>
     Promise.resolve({
       lastZxid: zxid(0x1an),

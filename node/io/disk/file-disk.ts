@@ -4,6 +4,7 @@ import type { FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { ByteSink, Disk, LogFile } from '../../storage/disk.ts'
 import { snapshotReserve, type VolumeSpace } from '../../storage/space.ts'
+import { isMissingFileError } from '../../storage/storage-error.ts'
 import { diskSpaceFromStatfs } from './disk-space.ts'
 import { makeDirs } from './make-dirs.ts'
 import { createLog } from './open-log.ts'
@@ -49,6 +50,16 @@ export class FileDisk implements Disk {
     return fs.promises.stat(file).then(
       stat => stat.size,
       (error: unknown) => unlessMissing(error, undefined),
+    )
+  }
+
+  stamp(file: string): Promise<string | undefined> {
+    return fs.promises.stat(file, { bigint: true }).then(
+      ({ dev, ino, size, mtimeNs }) => `${dev} ${ino} ${size} ${mtimeNs}`,
+      (error: unknown) => {
+        if (isMissingFileError(error)) return undefined
+        throw error
+      },
     )
   }
 

@@ -11,9 +11,10 @@
  */
 import fs from 'node:fs'
 import { promisify } from 'node:util'
-import type { LogFile } from '../../storage/disk.ts'
+import { type LogFile, staleLogError } from '../../storage/disk.ts'
 import { isDiskFullError } from '../../storage/storage-error.ts'
 import { alignedZeros, blockEnd, blockStart, DirectBlocks } from './direct-blocks.ts'
+import { LogPlace } from './log-place.ts'
 
 const ZEROS: Uint8Array = alignedZeros(256 << 10)
 /**
@@ -31,6 +32,7 @@ const O_DIRECT: number | undefined = fs.constants.O_DIRECT
 
 const open = promisify(fs.open)
 const close = promisify(fs.close)
+const read = promisify(fs.read)
 
 type Done = (error?: Error) => void
 
@@ -56,7 +58,7 @@ export async function createLog(file: string, { sync, direct }: LogFlags): Promi
     direct && dsync !== 0 && O_DIRECT !== undefined
       ? await open(file, O_RDWR | dsync | O_DIRECT).catch(() => undefined)
       : undefined
-  return new OpenLog(fd, sync && dsync === 0, directFd)
+  return new OpenLog(fd, sync && dsync === 0, directFd, await LogPlace.of(file))
 }
 
 export class OpenLog implements LogFile {
@@ -73,10 +75,18 @@ export class OpenLog implements LogFile {
   #size = 0
   /** The highest offset that any write has reached. */
   #writtenTo = 0
+  /** Absent only in tests and benchmarks of the writes themselves. */
+  readonly #place: LogPlace | undefined
+  /** The offset and the value of the last byte that was written. */
+  #lastAt = -1
+  #lastByte = 0
+  /** What `isIntact` saw at its previous call. */
+  #verified = { modifiedNs: -1n, at: -1, byte: 0 }
   #running = 0
   #whenIdle: (() => void) | null = null
 
-  constructor(fd: number, syncAfterWrite: boolean, directFd?: number) {
+  constructor(fd: number, syncAfterWrite: boolean, directFd?: number, place?: LogPlace) {
+    this.#place = place
     this.#fd = fd
     this.#directFd = directFd
     this.#syncAfterWrite = syncAfterWrite
@@ -85,10 +95,16 @@ export class OpenLog implements LogFile {
 
   write(bytes: Uint8Array, at: number, done: Done): void {
     this.#running += 1
+    // The path is checked while the bytes are being written, so the check adds no delay.
+    let waits = 2
+    let failure: Error | null = null
     const end = (error: Error | null): void => {
-      if (error === null) this.#blocks?.written(bytes, at)
-      this.#end(error, done)
+      failure ??= error
+      if (--waits > 0) return
+      if (failure === null) this.#wrote(bytes, at)
+      this.#end(failure, done)
     }
+    this.#checkPlace(end)
     const blocks = this.#blocksFor(bytes, at)
     if (blocks === undefined) {
       this.#writeRest(bytes, at, this.#withZeros(bytes, at), end)
@@ -102,6 +118,7 @@ export class OpenLog implements LogFile {
   }
 
   writeNow(bytes: Uint8Array, at: number): void {
+    if (this.#place?.holdsNow(this.#leastSize) === false) throw staleLogError()
     if (!this.#writeDirectNow(bytes, at)) {
       let written = fs.writevSync(this.#fd, this.#withZeros(bytes, at), at)
       while (written < bytes.length) {
@@ -111,15 +128,67 @@ export class OpenLog implements LogFile {
       }
       if (this.#syncAfterWrite) fs.fdatasyncSync(this.#fd)
     }
-    this.#blocks?.written(bytes, at)
+    this.#wrote(bytes, at)
   }
 
   extend(size: number, done: Done): void {
     this.#running += 1
-    fs.ftruncate(this.#fd, size, error => {
-      if (error === null) this.#size = size
-      this.#end(error, done)
+    // Check first, because extending the file would hide that it has been truncated.
+    this.#checkPlace(stale => {
+      if (stale !== null) return this.#end(stale, done)
+      fs.ftruncate(this.#fd, size, error => {
+        if (error === null) this.#size = size
+        this.#end(error, done)
+      })
     })
+  }
+
+  /**
+   * A backup that is copied over the file leaves its inode and its preallocated size unchanged. So
+   * if the file has been modified, this method also reads the last byte that was written, and the
+   * byte that was the last one at the previous call.
+   */
+  async isIntact(): Promise<boolean> {
+    if (this.#place === undefined) return true
+    const [before, at, byte] = [this.#verified, this.#lastAt, this.#lastByte]
+    this.#running += 1
+    try {
+      const modifiedNs = await this.#place.modifiedNs(this.#leastSize)
+      if (modifiedNs === undefined) return false
+      if (modifiedNs === before.modifiedNs) return true
+      if (!(await this.#hasByte(at, byte))) return false
+      if (before.at !== at && !(await this.#hasByte(before.at, before.byte))) return false
+      this.#verified = { modifiedNs, at, byte }
+      return true
+    } finally {
+      this.#end(null, () => undefined)
+    }
+  }
+
+  async #hasByte(at: number, byte: number): Promise<boolean> {
+    if (at < 0) return true
+    // Read the way we write. A read through the page cache can race with a direct write, and leave
+    // an outdated page there.
+    const fd = this.#blocks === undefined ? this.#fd : this.#directFd!
+    const from = blockStart(at)
+    const block = alignedZeros(blockEnd(at + 1) - from)
+    const { bytesRead } = await read(fd, block, 0, block.length, from)
+    return bytesRead > at - from && block[at - from] === byte
+  }
+
+  get #leastSize(): number {
+    return Math.max(this.#size, this.#lastAt + 1)
+  }
+
+  #checkPlace(done: fs.NoParamCallback): void {
+    if (this.#place === undefined) done(null)
+    else this.#place.holds(this.#leastSize, isThere => done(isThere ? null : staleLogError()))
+  }
+
+  #wrote(bytes: Uint8Array, at: number): void {
+    this.#blocks?.written(bytes, at)
+    this.#lastAt = at + bytes.length - 1
+    this.#lastByte = bytes[bytes.length - 1] ?? 0
   }
 
   /**

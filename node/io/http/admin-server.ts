@@ -1,7 +1,7 @@
 /** The AdminServer, which serves node/admin/commands.ts over HTTP. */
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { Readable } from 'node:stream'
+import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import type { Clock, Log } from '../../../lib/base/ports.ts'
@@ -195,7 +195,9 @@ class AdminHttp {
   ): Promise<void> {
     const { view, clock } = this.#options
     const { snapshots, metrics } = view
-    if (!view.isServing()) return sendAnswer(response, 200, name, NOT_SERVING)
+    // The memory of a member that has lost files may be the last copy, even without a quorum.
+    const isAnswered = view.isServing() || view.lostFiles !== undefined
+    if (!isAnswered) return sendAnswer(response, 200, name, NOT_SERVING)
     const refused = this.#guard.authorize(request)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const wanted = operation === 'restore' ? 'POST' : 'GET'
@@ -298,6 +300,11 @@ class AdminHttp {
 
   async #snapshot(response: ServerResponse, isStreaming: boolean): Promise<void> {
     const { view, log } = this.#options
+    if (view.lostFiles !== undefined) {
+      return isStreaming
+        ? this.#download(response)
+        : sendAnswer(response, 500, 'snapshot', view.lostFiles)
+    }
     const taken = await view.snapshots.take().catch((error: unknown) => {
       view.metrics.snapshot_error_count.value++
       log.error('snapshot on request failed', { cause: String(error) })
@@ -323,6 +330,23 @@ class AdminHttp {
       // soon as it has the last byte, before we have ended the response.
       if (leftBytes > 0) throw error
     })
+  }
+
+  /** Sends a snapshot straight from memory. Its size isn't known in advance. */
+  async #download(response: ServerResponse): Promise<void> {
+    const body = new PassThrough()
+    const closed = new Promise<void>(resolve => body.once('close', resolve))
+    const { zxid, done } = this.#options.view.snapshots.download(async bytes => {
+      if (body.destroyed) throw new Error('the client has closed the connection')
+      const copy = Buffer.from(bytes)
+      await Promise.race([new Promise(resolve => body.write(copy, resolve)), closed])
+    })
+    done.then(
+      () => body.end(),
+      (error: Error) => body.destroy(error),
+    )
+    response.writeHead(200, { 'Content-Type': 'application/octet-stream', last_zxid: hex(zxid) })
+    await pipeline(body, response)
   }
 
   async #restore(request: IncomingMessage, response: ServerResponse): Promise<void> {

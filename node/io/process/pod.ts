@@ -10,15 +10,10 @@ import { RESTORED_EPOCH_FILE } from '../../member/recovery/restored-sessions.ts'
 import { EPOCH_FILES } from '../../storage/metadata/epoch-files.ts'
 import { RECORD_FILES } from '../../storage/metadata/side-files.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
+import { LOG_MARK } from '../disk/start-files.ts'
 import { writeWholeFile } from '../disk/whole-file.ts'
 import { writeAccessProblem } from '../disk/write-access.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './exit-codes.ts'
-
-/**
- * The name of a marker file on the transaction log volume. It shows that the volume belongs with
- * this member's data volume.
- */
-const LOG_MARK = 'zkcluster-member'
 
 export interface PodPaths {
   readonly data: string

@@ -90,6 +90,8 @@ async function tasksOver(
     settled: () => undefined,
     useDatabase: () => undefined,
     failed: error => assert.fail(error),
+    halted: () => undefined,
+    isExact: true,
     ...changes,
   }
   const openLog = (lastZxid: Zxid, onDurable: (upTo: Zxid) => void): LogWriter =>
@@ -109,6 +111,7 @@ async function tasksOver(
     {
       recovery,
       snapshots,
+      needed: { check: async () => true, change: async work => void (await work()) },
       openLog,
       writeNextConfig: options.writeNextConfig ?? (() => Promise.resolve()),
       ...(options.reclaimSpace === undefined ? {} : { reclaimSpace: options.reclaimSpace }),

@@ -5,18 +5,24 @@
  * - `persist` makes a sequence of steps durable, one after the other.
  * - `settle` runs between two roles of the member, and makes the tree in memory agree with the
  *   disk.
+ *
+ * While files are lost, none of them runs (`halt`), so the member stays between two roles.
  */
 import { InvariantError, invariant, unreachable } from '../../../lib/base/invariant.ts'
 import { RingQueue } from '../../../lib/base/ring.ts'
+import { pooledCopyOf } from '../../../lib/wire/byte-pool.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import type { Lineage } from '../../../lib/wire/disk-report.ts'
 import { epochOf, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Config } from '../../config/config.ts'
+import type { SnapshotFile } from '../../storage/file-names.ts'
 import type { LogWriter } from '../../storage/log/log-writer.ts'
 import type { DiskRecords } from '../../storage/metadata/disk-records.ts'
 import { EPOCH_FILES, type Epochs, writeEpoch } from '../../storage/metadata/epoch-files.ts'
+import type { NeededFiles } from '../../storage/needed-files.ts'
 import { discardAll, installDatabase, loadDatabaseAt } from '../../storage/recovery/discard.ts'
 import { type RecoveryOptions, recoverDatabase } from '../../storage/recovery/recovery.ts'
+import { rewriteDataDirs } from '../../storage/recovery/rewrite.ts'
 import { setAside } from '../../storage/recovery/set-aside.ts'
 import { truncateHistory } from '../../storage/recovery/truncate.ts'
 import { SnapshotCancelled } from '../../storage/snapshots/snapshot.ts'
@@ -25,6 +31,7 @@ import { ioError, retryWhileDiskFull, StorageError } from '../../storage/storage
 import type { Database } from '../../tree/database.ts'
 import type { AddressedPacket, DiskStep, Effect } from '../../zab/effects.ts'
 import type { DurableState, LinkId, LogSlice, TxnEntry } from '../../zab/inputs.ts'
+import type { HistoryWriter } from '../recovery/lost-files.ts'
 import { recoverWithRecentEntries } from '../recovery/member-disk.ts'
 import { DiskDiffs } from './disk-diffs.ts'
 
@@ -48,13 +55,18 @@ export interface DiskTaskEvents {
   settled(generation: number, state: DurableState): void
   /** From now on the tree in memory is that of `database`. */
   useDatabase(database: Database): void
-  /** Reports a failed disk operation, after which the member must stop. */
+  /** Reports a failed disk operation. No further task runs. */
   failed(error: StorageError): void
+  /** Reports that no task runs because files are lost. The member must end its role. */
+  halted(): void
+  /** Whether the tree contains only changes up to its last zxid. */
+  readonly isExact: boolean
 }
 
 interface DiskTasksOptions {
   readonly recovery: RecoveryOptions
   readonly snapshots: SnapshotKeeper
+  readonly needed: Pick<NeededFiles, 'change' | 'check'>
   /** Opens a log writer whose next entry follows `lastZxid`. */
   readonly openLog: (lastZxid: Zxid, onDurable: (upTo: Zxid) => void) => LogWriter
   /**
@@ -124,7 +136,10 @@ interface Awaited {
   readonly reject: (error: SnapshotCancelled) => void
 }
 
-export class DiskTasks {
+/** Ends the running task after `halt`. */
+class Halted extends Error {}
+
+export class DiskTasks implements HistoryWriter {
   readonly #options: DiskTasksOptions
   /** Reads the transaction log for learners. */
   readonly diffs: DiskDiffs
@@ -134,6 +149,16 @@ export class DiskTasks {
   #lastDurable: Zxid
   #acceptedEpoch: number
   #currentEpoch: number
+  /** See `Epochs.isPromiseLost`. */
+  #isAcceptedGuessed: boolean
+  /** The appended entries that may not be in the tree yet, oldest first. */
+  readonly #unapplied: RingQueue<readonly TxnEntry[]> = new RingQueue()
+  #isHalted = false
+  #whenHalted: (() => void) | undefined = undefined
+  /** Resolves when no task is running. */
+  #running: Promise<void> = Promise.resolve()
+  /** The `generation` of the newest `settle`. */
+  #generation = 0
   readonly #acks: RingQueue<Ack> = new RingQueue()
   readonly #tasks: RingQueue<Task> = new RingQueue()
   #isBusy = false
@@ -159,6 +184,7 @@ export class DiskTasks {
     this.#lastDurable = state.lastLogged
     this.#acceptedEpoch = state.epochs.accepted
     this.#currentEpoch = state.epochs.current
+    this.#isAcceptedGuessed = state.epochs.isPromiseLost
     this.#records = state.records
     const { events, recovery, storage } = options
     this.diffs = new DiskDiffs({
@@ -178,6 +204,11 @@ export class DiskTasks {
     return this.#waitingBytes
   }
 
+  /** The newest zxid that is durable. */
+  get acknowledged(): Zxid {
+    return this.#lastDurable
+  }
+
   /**
    * Whether so many bytes are waiting in the log writer that we should let them be written before
    * we append more. The writer copies entries into a buffer, which doubles whenever it is full.
@@ -188,6 +219,7 @@ export class DiskTasks {
   }
 
   append({ entries, ackTo, isRun }: Extract<Effect, { do: 'append' }>): void {
+    if (this.#isHalted) return
     if (this.#isBusy) {
       const sizeBytes = entries.reduce((sum, { bytes }) => sum + bytes.length, 0)
       this.#waitingBytes += sizeBytes
@@ -207,7 +239,11 @@ export class DiskTasks {
    * for this member's disk in that case, so the write can be delayed.
    */
   flush(): void {
-    const isCommitted = this.#lastAppended <= this.#database.lastZxid
+    const { lastZxid } = this.#database
+    while ((this.#unapplied.peek()?.at(-1)?.zxid ?? lastZxid + 1n) <= lastZxid) {
+      this.#unapplied.shift()
+    }
+    const isCommitted = this.#lastAppended <= lastZxid
     if (isCommitted) this.#log?.flushLater()
     else this.#log?.flush()
   }
@@ -217,6 +253,7 @@ export class DiskTasks {
       if (this.#isCutRefused) return
       await this.#allDurable()
       for (const step of steps) {
+        await this.#checkFiles()
         if (await this.#take(step)) continue
         this.#isCutRefused = true
         this.#options.events.notTruncated(token)
@@ -225,6 +262,7 @@ export class DiskTasks {
       // After these steps, the disk holds a leader's complete history. So remove the marker file
       // `incomplete`, which says that the log has lost transactions.
       if (steps.some(({ step }) => SYNCHRONISED_STEPS.has(step))) await this.#records.complete()
+      this.#endIfHalted()
       this.#options.events.persisted(token, thenSend)
     })
   }
@@ -243,6 +281,7 @@ export class DiskTasks {
     this.staged = incoming
     this.#enqueue(async () => {
       await this.#endSnapshots()
+      await this.#checkFiles()
       this.#dropTree()
     })
   }
@@ -270,10 +309,12 @@ export class DiskTasks {
 
   settle(generation: number, reload: boolean): void {
     this.diffs.clear()
+    this.#generation = generation
     this.#enqueue(async () => {
       // Don't close the transaction log, so that the next role can keep appending to the same file.
       await this.#allDurable()
       await this.#endSnapshots()
+      await this.#checkFiles()
       this.#toRemember = undefined
       this.staged?.tree.discard()
       this.staged = undefined
@@ -283,6 +324,7 @@ export class DiskTasks {
       this.#isCutRefused = false
       const kept = { recent: undefined, lineage: this.#records.lineage }
       const { recent, lineage } = mustReload ? await this.#reload() : kept
+      this.#endIfHalted()
       this.#options.events.settled(generation, {
         lastLogged: this.#lastDurable,
         delivered: this.#database.lastZxid,
@@ -311,15 +353,20 @@ export class DiskTasks {
         if (epoch > this.#acceptedEpoch) await this.#take({ step: 'acceptedEpoch', epoch })
         if (epoch > this.#currentEpoch) await this.#take({ step: 'currentEpoch', epoch })
         await this.#records.cutTo(database.lastZxid)
-        await installDatabase(this.#options.recovery, database)
+        await this.#options.needed.change(() => installDatabase(this.#options.recovery, database))
         resolve()
       })
     })
   }
 
-  /** Resolves when everything appended is durable and the log is closed; no write follows. */
+  /**
+   * Resolves when everything appended is durable and the log is closed, or when files are lost. No
+   * task follows.
+   */
   stop(): Promise<void> {
+    if (this.#isHalted) return Promise.resolve()
     return new Promise(resolve => {
+      this.#whenHalted = resolve
       this.#enqueue(async () => {
         await this.#quiet()
         await this.#records.sync()
@@ -328,7 +375,54 @@ export class DiskTasks {
     })
   }
 
+  async halt(): Promise<void> {
+    this.#isHalted = true
+    this.#tasks.clear()
+    this.#waitingBytes = 0
+    this.#whenDurable?.()
+    this.#whenHalted?.()
+    this.#options.events.halted()
+    await Promise.all([this.#running, this.#quiet()])
+  }
+
+  rewrite(): Promise<SnapshotFile | null> {
+    const [database, appended] = [this.#database, this.#unapplied]
+    const unapplied = Array.from({ length: appended.length }, (_, i) => appended.at(i)!).flat()
+    return rewriteDataDirs(this.#options.recovery, {
+      database,
+      isExact: this.#options.events.isExact,
+      unapplied: unapplied.filter(({ zxid }) => zxid > database.lastZxid),
+      records: this.#records,
+      epochs: {
+        accepted: this.#isAcceptedGuessed ? undefined : this.#acceptedEpoch,
+        current: this.#currentEpoch,
+      },
+    })
+  }
+
+  /**
+   * Consensus assumes that the tasks which `halt` has dropped were carried out. So the member reads
+   * its state back from the disk, as it would at a start.
+   */
+  resume(): void {
+    this.#isHalted = false
+    this.#isBusy = false
+    this.#whenDurable = undefined
+    this.settle(this.#generation, true)
+  }
+
+  /** Ends the running task if files are lost. A task calls this before it relies on the files. */
+  async #checkFiles(): Promise<void> {
+    await this.#options.needed.check()
+    this.#endIfHalted()
+  }
+
+  #endIfHalted(): void {
+    if (this.#isHalted) throw new Halted()
+  }
+
   #enqueue(task: Task): void {
+    if (this.#isHalted) return
     this.#tasks.push(task)
     if (!this.#isBusy) this.#run()
   }
@@ -341,8 +435,9 @@ export class DiskTasks {
       }
       this.#isBusy = false
     }
-    loop().catch((error: unknown) => {
+    this.#running = loop().catch((error: unknown) => {
       if (error instanceof InvariantError || error instanceof TypeError) throw error
+      if (this.#isHalted) return
       // Later tasks stay in the queue: nothing may be written after a failure.
       const { dirs } = this.#options.recovery
       this.#options.events.failed(ioError(dirs.snapshots, undefined, error))
@@ -350,7 +445,8 @@ export class DiskTasks {
   }
 
   #appendNow(entries: readonly TxnEntry[], ackTo: LinkId | undefined, isRun: boolean): void {
-    if (this.#isCutRefused) return
+    if (this.#isCutRefused || this.#isHalted) return
+    if (entries.length > 0) this.#unapplied.push(entries)
     this.#log ??= this.#options.openLog(this.#lastAppended, upTo => this.#onDurable(upTo))
     const log = this.#log
     for (const { zxid, bytes } of entries) {
@@ -374,6 +470,7 @@ export class DiskTasks {
   }
 
   #onDurable(upTo: Zxid): void {
+    if (this.#isHalted) return
     this.#lastDurable = upTo
     if (this.#awaited.length > 0) {
       for (const each of this.#awaited) if (each.upTo <= upTo) each.resolve()
@@ -397,11 +494,13 @@ export class DiskTasks {
 
   /** Resolves when everything appended is durable. */
   async #allDurable(): Promise<void> {
+    this.#endIfHalted()
     if (this.#log === undefined || this.#lastDurable === this.#lastAppended) return
     this.#log.flush()
     await new Promise<void>(resolve => {
       this.#whenDurable = resolve
     })
+    this.#endIfHalted()
   }
 
   /** Closes the log and ends any snapshot that is being written. */
@@ -442,6 +541,7 @@ export class DiskTasks {
       case 'acceptedEpoch':
         await this.#write(() => writeEpoch(recovery.disk, dir, EPOCH_FILES.accepted, step.epoch))
         this.#acceptedEpoch = step.epoch
+        this.#isAcceptedGuessed = false
         return true
       case 'currentEpoch':
         await this.#write(() => writeEpoch(recovery.disk, dir, EPOCH_FILES.current, step.epoch))
@@ -488,50 +588,80 @@ export class DiskTasks {
 
   async #truncate(log: Zxid, tree: Zxid): Promise<boolean> {
     const { recovery } = this.#options
-    await this.#quiet()
-    const isAhead = this.#database.lastZxid > tree
-    if (isAhead) this.#dropTree()
-    const database = isAhead ? await loadDatabaseAt(recovery, tree) : this.#database
-    if (database === undefined) return false
-    try {
-      await truncateHistory(recovery, log, () => this.#records.cutTo(log))
-    } catch (error) {
-      if (error instanceof StorageError && error.kind === 'truncate') return false
-      throw error
-    }
-    this.#became(database, log)
-    return true
+    let isDone = false
+    await this.#changeFiles(async () => {
+      const isAhead = this.#database.lastZxid > tree
+      if (isAhead) this.#dropTree()
+      const database = isAhead ? await loadDatabaseAt(recovery, tree) : this.#database
+      if (database === undefined) return undefined
+      const unapplied: TxnEntry[] = []
+      const onReplayed: RecoveryOptions['onReplayed'] = ({ zxid }, { bytes, start, end }) => {
+        if (zxid > database.lastZxid)
+          unapplied.push({ zxid, bytes: pooledCopyOf(bytes, start, end) })
+      }
+      try {
+        const beforeCut = (): Promise<void> => this.#records.cutTo(log)
+        const { snapshot } = await truncateHistory({ ...recovery, onReplayed }, log, beforeCut)
+        this.#became(database, log)
+        if (unapplied.length > 0) this.#unapplied.push(unapplied)
+        isDone = true
+        return snapshot
+      } catch (error) {
+        if (error instanceof StorageError && error.kind === 'truncate') return undefined
+        throw error
+      }
+    })
+    return isDone
   }
 
-  async #install(): Promise<void> {
+  #install(): Promise<void> {
     const { staged } = this
+    const { recovery, events } = this.#options
     invariant(staged !== undefined, 'a received snapshot is waiting')
-    await this.#quiet()
-    await this.#records.cutTo(staged.lastZxid)
-    await installDatabase(this.#options.recovery, staged, () => this.#options.events.persisting())
-    this.staged = undefined
-    this.#became(staged, staged.lastZxid)
+    return this.#changeFiles(async () => {
+      await this.#records.cutTo(staged.lastZxid)
+      const snapshot = await installDatabase(recovery, staged, () => events.persisting())
+      this.staged = undefined
+      this.#became(staged, staged.lastZxid)
+      return snapshot
+    })
   }
 
-  async #reset(): Promise<void> {
-    await this.#quiet()
+  #reset(): Promise<void> {
     const { recovery } = this.#options
-    await this.#records.cutTo(NO_ZXID)
-    await discardAll(recovery)
-    const { database } = await recoverDatabase({ ...recovery, autocreate: true })
-    this.#became(database, NO_ZXID)
+    return this.#changeFiles(async () => {
+      await this.#records.cutTo(NO_ZXID)
+      await discardAll(recovery)
+      const { database, snapshot } = await recoverDatabase({ ...recovery, autocreate: true })
+      this.#became(database, NO_ZXID)
+      return snapshot
+    })
   }
 
   async #reload(): Promise<Pick<DurableState, 'recent' | 'lineage'>> {
+    let state: Pick<DurableState, 'recent' | 'lineage'> = { recent: undefined }
+    await this.#changeFiles(async () => {
+      this.#dropTree()
+      const { recovered, recent, lineage } = await recoverWithRecentEntries(
+        this.#options.recovery,
+        this.#records,
+        { count: this.#options.storage.commitLogCount, bytes: this.#options.bufferBytes },
+      )
+      this.#became(recovered.database, recovered.lastZxid)
+      state = { recent: recent.of(recovered), lineage }
+      return recovered.snapshot
+    })
+    return state
+  }
+
+  /**
+   * Runs `work`, which replaces the files or the tree (see `NeededFiles.change`). The files are
+   * checked first, because the tree must stay if it is the last copy.
+   */
+  async #changeFiles(work: () => Promise<SnapshotFile | null | undefined>): Promise<void> {
     await this.#quiet()
-    this.#dropTree()
-    const { recovered, recent, lineage } = await recoverWithRecentEntries(
-      this.#options.recovery,
-      this.#records,
-      { count: this.#options.storage.commitLogCount, bytes: this.#options.bufferBytes },
-    )
-    this.#became(recovered.database, recovered.lastZxid)
-    return { recent: recent.of(recovered), lineage }
+    await this.#checkFiles()
+    await this.#options.needed.change(work)
   }
 
   #dropTree(): void {
@@ -545,6 +675,7 @@ export class DiskTasks {
   #became(database: Database, lastLogged: Zxid): void {
     this.#lastAppended = lastLogged
     this.#lastDurable = lastLogged
+    this.#unapplied.clear()
     if (database === this.#database) return
     this.#database = database
     this.#options.events.useDatabase(database)

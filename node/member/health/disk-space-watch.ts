@@ -107,6 +107,11 @@ export class DiskSpaceWatch {
     this.#resume(false)
   }
 
+  /** Lets the waiting writes fail, because their files are gone. */
+  abandonWrites(): void {
+    this.#resume(false)
+  }
+
   #resume(hasSpace: boolean): void {
     for (const resolve of this.#waiting.splice(0)) resolve(hasSpace)
   }

@@ -66,6 +66,8 @@ interface Lead {
    * the number of milliseconds that such pauses can explain.
    */
   readonly excusedWriteMs?: () => number
+  /** Whether files that the next start needs have been deleted (`LostFiles`). */
+  readonly hasLostFiles?: () => boolean
 }
 
 export class Housekeeping {
@@ -73,8 +75,6 @@ export class Housekeeping {
   readonly stall: DiskStallWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
-  /** See `AdminView.lostFiles`. */
-  lostFiles: string | undefined = undefined
   #leadsOthers = false
   readonly #config: Config
   readonly #pipeline: Pipeline
@@ -241,7 +241,7 @@ export class Housekeeping {
    *
    * A leader also refuses writes while the voters that still have disk space don't form a quorum.
    * Otherwise it would fill the other voters' disks completely, and then no member could serve
-   * reads.
+   * reads. A member that has lost files refuses writes in every role.
    */
   decideOnWrites(): void {
     const { limits, memory, role, ports } = this.#pipeline
@@ -256,7 +256,8 @@ export class Housekeeping {
       hasBacklog: (this.#lead.writer()?.pendingBytes ?? 0) > memory.unwrittenMaxBytes / 2,
     })
     const hasGrace = isHandingOver && nowMs - (this.#shortSinceMs ?? nowMs) < HAND_OVER_GRACE_MS
-    if (this.#fullVoters.length > 0 || (isShort && !hasGrace)) {
+    const hasLostFiles = this.#lead.hasLostFiles?.() === true
+    if (this.#fullVoters.length > 0 || (isShort && !hasGrace) || hasLostFiles) {
       limits.writesRefusedUntilMs = Number.POSITIVE_INFINITY
     } else if (limits.writesRefusedUntilMs === Number.POSITIVE_INFINITY) {
       limits.writesRefusedUntilMs = 0

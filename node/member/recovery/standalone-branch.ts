@@ -20,12 +20,13 @@ export interface StandaloneDisk {
   readonly recovered: RecoveredDatabase
   /** The zxid that comes just before the first transaction that this server will propose. */
   readonly lastProposed: Zxid
-  readonly lastLogged?: LastLogged | undefined
+  readonly lastLogged: LastLogged
+  readonly records: DiskRecords
   /**
    * Call this function with the first new transaction. It is defined only if a standalone server
    * starts a separate history on the data of an ensemble member.
    */
-  readonly onFirst?: (txn: Txn) => void
+  readonly onFirst?: ((txn: Txn) => void) | undefined
 }
 
 /** Opens the disk of a standalone server when the process starts. Rejects with StorageError. */
@@ -45,7 +46,8 @@ export async function openStandaloneDisk(
     },
   })
   const { lastZxid } = recovered
-  if (records.ensembleId === undefined) return { recovered, lastLogged, lastProposed: lastZxid }
+  if (records.ensembleId === undefined)
+    return { recovered, lastLogged, records, lastProposed: lastZxid }
   const accepted = await readEpoch(disk, dir, EPOCH_FILES.accepted).catch(() => undefined)
   const epoch = Math.max(accepted ?? 0, epochOf(lastZxid)) + 1
   const lastProposed = makeZxid(epoch, 0)
@@ -72,5 +74,5 @@ export async function openStandaloneDisk(
         log.warn('the lineage cannot be written', { error: String(error) }),
       )
   }
-  return { recovered, lastLogged, lastProposed, onFirst }
+  return { recovered, lastLogged, records, lastProposed, onFirst }
 }

@@ -51,7 +51,7 @@ type LogConfig = Pick<
   Partial<Pick<Config['storage'], 'fsyncQuickMs'>>
 
 export interface LogWriterOptions extends LogConfig {
-  readonly disk: Disk
+  readonly disk: Pick<Disk, 'openLog' | 'syncDir'>
   /** The folder of the log, `<dataLogDir>/version-2`. */
   readonly dir: string
   /** The newest zxid that is already on disk. Every appended entry must have a higher zxid. */

@@ -160,7 +160,7 @@ export class LogScan {
  * Returns the files that may hold records from the zxid `from` on: the newest file that starts at
  * or before `from`, and all later files. `files` must be sorted oldest first.
  */
-export function logFilesFromZxid(files: readonly StorageFile[], from: Zxid): StorageFile[] {
+export function logFilesFromZxid<T extends StorageFile>(files: readonly T[], from: Zxid): T[] {
   const newest = files.findLast(file => file.zxid <= from)
   return newest === undefined ? [...files] : files.filter(file => file.zxid >= newest.zxid)
 }

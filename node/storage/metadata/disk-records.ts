@@ -200,6 +200,29 @@ export class DiskRecords {
     await this.#disk.syncDir(this.#dir)
   }
 
+  /**
+   * Writes all records again, after their files have been deleted or replaced. With `isUnfinished`,
+   * the disk is marked as incomplete until the next call.
+   */
+  writeAgain(isUnfinished: boolean): Promise<void> {
+    return this.#inTurn(async () => {
+      const [id, committed, lineage] = [this.#ensembleId, this.#committed, this.#lineage]
+      const hasLineage = lineage.terms.length > 0 || lineage.recovery !== undefined
+      const isIncomplete = isUnfinished || this.#isIncomplete
+      const files = [
+        [RECORD_FILES.incomplete, isIncomplete && bytesOf('its files were lost')],
+        [RECORD_FILES.ensemble, id !== undefined && bytesOf(hex(id))],
+        [RECORD_FILES.committed, committed !== undefined && printZxidNote(committed)],
+        [RECORD_FILES.lineage, hasLineage && bytesOf(printLineage(lineage))],
+      ] as const
+      for (const [name, bytes] of files) {
+        if (bytes === false) await this.#disk.remove(`${this.#dir}/${name}`)
+        else await writeAtomically(this.#disk, this.#dir, name, bytes)
+      }
+      await this.#disk.syncDir(this.#dir)
+    })
+  }
+
   #note(sync: boolean): Promise<void> {
     return this.#inTurn(() => this.#writeNote(sync))
   }

@@ -56,12 +56,22 @@ export async function installDatabase(
   options: RecoveryOptions,
   database: Database,
   onProgress?: () => void,
-): Promise<void> {
+): Promise<SnapshotFile> {
   await discardAfter(options, database.lastZxid)
   const file = await writeFirstSnapshot(options, database, onProgress)
+  await discardAllBut(options, file)
+  return file
+}
+
+/** Removes all logs, and all snapshots other than `kept`. */
+export async function discardAllBut(
+  options: RecoveryOptions,
+  kept: SnapshotFile | null,
+): Promise<void> {
+  if (kept === null) return discardAll(options)
   // Remove snapshots before logs, as a purge does. A crash in between must not leave an old
   // snapshot whose transaction log is gone.
-  await removeSnapshots(options, file)
+  await removeSnapshots(options, kept)
   await removeLogs(options)
 }
 

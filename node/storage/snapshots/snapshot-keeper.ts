@@ -85,7 +85,7 @@ export interface SnapshotKeeperOptions extends SnapshotConfig {
   readonly txnsReplayed: number
   /** Called with the size of each entry that goes to the log. */
   readonly onLogged?: (bytes: number) => void
-  readonly onTaken: (durationMs: number) => void
+  readonly onTaken: (durationMs: number, file: SnapshotFile) => void
   readonly onError: () => void
   /** Called when the log must continue in a new file. */
   readonly onRoll: () => void
@@ -111,6 +111,7 @@ export class SnapshotKeeper {
   #running: SnapshotWrite | undefined = undefined
   #last: SnapshotFile | null
   #stopped = false
+  #isSuspended = false
   /**
    * True if a snapshot must be taken soon. Otherwise the next start would have to replay too many
    * transactions or read too many log files, or it would find no snapshot at all.
@@ -287,7 +288,7 @@ export class SnapshotKeeper {
   startIfNeeded(): void {
     const isDue = this.#isDue
     if (!(isDue || this.#isRequired) || this.#running !== undefined || this.#stopped) return
-    if (this.#options.database().isStandIn) return
+    if (this.#options.database().isStandIn || this.#isSuspended) return
     if (!(isDue || this.#options.isExact()) || !this.#hasTurn()) return
     this.#start(this.#isNextStill).done.then(
       isDue ? this.#options.onRoll : undefined,
@@ -326,7 +327,7 @@ export class SnapshotKeeper {
    * the same while another removal is running.
    */
   async remove<T>(work: () => Promise<T>): Promise<T | undefined> {
-    if (this.#isQuiet || this.#removal !== undefined) return undefined
+    if (this.#isQuiet || this.#isSuspended || this.#removal !== undefined) return undefined
     const removal = work()
     this.#removal = removal
     try {
@@ -361,6 +362,19 @@ export class SnapshotKeeper {
     }
   }
 
+  /** Like `abandon`, but writes and removes no file until `continueFrom` is called. */
+  suspend(): Promise<void> {
+    this.#isSuspended = true
+    return this.abandon()
+  }
+
+  /** Ends `suspend`. `snapshot` is the one that the member has written in the meantime. */
+  continueFrom(snapshot: SnapshotFile | null): void {
+    this.#isSuspended = false
+    this.#last = snapshot
+    this.#txnsSinceLast = 0
+  }
+
   /** Cancels the snapshot that is being written, and takes no more. */
   async stop(): Promise<void> {
     this.#stopped = true
@@ -370,7 +384,7 @@ export class SnapshotKeeper {
   #start(isStill: boolean): SnapshotWrite {
     const { clock, log } = this.#options
     const database = this.#options.database()
-    if (this.#stopped || database.isStandIn) throw new SnapshotCancelled()
+    if (this.#stopped || this.#isSuspended || database.isStandIn) throw new SnapshotCancelled()
     this.#isDue = false
     this.#waitsSinceMs = undefined
     this.#loggedBytes = 0
@@ -408,7 +422,7 @@ export class SnapshotKeeper {
     this.#last = file
     this.#isRequired = false
     this.#isNextStill = false
-    onTaken(durationMs)
+    onTaken(durationMs, file)
     log.info('snapshot written', {
       zxid: hex(file.zxid),
       file: file.path,

@@ -124,6 +124,35 @@ export interface SnapshotWrite {
  * call.
  */
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
+  return begin(options, (...parts) => writeAll(options, ...parts))
+}
+
+/** A snapshot that is being written to something other than a file. */
+export interface SnapshotStream extends Omit<SnapshotWrite, 'done'> {
+  readonly done: Promise<void>
+}
+
+type StreamOptions = Omit<SnapshotOptions, 'compression' | 'dir' | 'disk' | 'method'>
+
+/** Like `startSnapshot`, but writes the uncompressed bytes to `sink`, which stays open. */
+export function streamSnapshot(
+  options: StreamOptions,
+  sink: Pick<ByteSink, 'write'>,
+): SnapshotStream {
+  return begin(options, (_, tree, trailer, control) =>
+    writeStream(options, sink, tree, trailer, control),
+  )
+}
+
+function begin<T>(
+  options: StreamOptions,
+  write: (
+    zxid: Zxid,
+    tree: TreeWriter,
+    trailer: () => SnapshotTrailer,
+    control: { readonly cancelled: boolean },
+  ) => Promise<T>,
+): Omit<SnapshotWrite, 'done'> & { readonly done: Promise<T> } {
   const { database, chunkBytes, isStill } = options
   const zxid = database.lastZxid
   // With `isStill`, the old values of changed znodes are saved in a buffer. These values can need
@@ -134,7 +163,7 @@ export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   const ofNow = isStill === true ? trailerOf(options) : undefined
   const trailer = (): SnapshotTrailer => ofNow ?? trailerOf(options)
   const control = { cancelled: false }
-  const done = writeAll(options, zxid, tree, trailer, control).finally(() => tree.close())
+  const done = write(zxid, tree, trailer, control).finally(() => tree.close())
   // Mark the rejection as handled. Otherwise, if a caller cancels the snapshot and ignores `done`,
   // the unhandled rejection would crash the process.
   done.catch(() => undefined)
@@ -175,8 +204,8 @@ async function writeAll(
 }
 
 async function writeStream(
-  options: SnapshotOptions,
-  sink: ByteSink,
+  options: StreamOptions,
+  sink: Pick<ByteSink, 'write'>,
   tree: TreeWriter,
   trailer: () => SnapshotTrailer,
   control: { readonly cancelled: boolean },
@@ -205,7 +234,7 @@ async function writeStream(
   await sink.write(tail.written())
 }
 
-function trailerOf(options: SnapshotOptions): SnapshotTrailer {
+function trailerOf(options: StreamOptions): SnapshotTrailer {
   const { database } = options
   const exact = (options.exact ?? true) && database.lastZxid > 0n
   const digest: DigestPoint = {

@@ -2,7 +2,12 @@
  * The disk of one process: a `Volume` behind operations that take time, so that the process can end
  * between any two of them and in the middle of a write.
  */
-import type { ByteSink, Disk, LogFile } from '../../../node/storage/disk.ts'
+import {
+  type ByteSink,
+  type Disk,
+  type LogFile,
+  staleLogError,
+} from '../../../node/storage/disk.ts'
 import { type VolumeSpace, writeReserve } from '../../../node/storage/space.ts'
 import type { World } from '../event-scheduler.ts'
 import type { Process } from './process.ts'
@@ -52,6 +57,9 @@ export class SimulatedDisk implements Disk {
   readonly #volume: Volume
   readonly #device: Device
   readonly #writes = new Set<Write>()
+  /** Stands in for the numbers of inodes. */
+  readonly #numbers = new WeakMap<File, number>()
+  #fileCount = 0
 
   constructor(world: World, process: Process, volume: Volume, device: Device) {
     this.#world = world
@@ -81,6 +89,14 @@ export class SimulatedDisk implements Disk {
 
   size(file: string): Promise<number | undefined> {
     return this.#late(() => this.#volume.files.get(file)?.length)
+  }
+
+  /** Takes no time, because the system has the names of recently used files in memory. */
+  async stamp(path: string): Promise<string | undefined> {
+    const file = this.#volume.files.get(path)
+    if (file === undefined) return undefined
+    if (!this.#numbers.has(file)) this.#numbers.set(file, ++this.#fileCount)
+    return `${this.#numbers.get(file)} ${file.length}`
   }
 
   read(file: string, at: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
@@ -161,8 +177,12 @@ export class SimulatedDisk implements Disk {
 
   async openLog(path: string, options: { sync: boolean }): Promise<LogFile> {
     const file = await this.#write(0, () => this.#volume.create(path))
+    let end = 0
+    const isStale = (): boolean => this.#volume.files.get(path) !== file || file.length < end
     const finish = (bytes: Uint8Array, at: number): Error | undefined => {
+      if (isStale()) return staleLogError()
       const error = this.#refusal(bytes.length)
+      if (error === undefined) end = at + bytes.length
       if (error !== undefined) file.write(this.#partOf(bytes), at)
       else if (options.sync) file.writeAndSync(bytes, at)
       else file.write(bytes, at)
@@ -193,11 +213,12 @@ export class SimulatedDisk implements Disk {
       extend: (size, done) => {
         this.#after(this.#device.slowestMs, () => {
           if (this.#process.isGone) return
-          const error = this.#refusal(size - file.length)
+          const error = isStale() ? staleLogError() : this.#refusal(size - file.length)
           if (size > file.length && error === undefined) file.resize(size)
           this.#process.enter(() => done(error))
         })
       },
+      isIntact: async () => !isStale(),
       close: () => this.pause(),
     }
   }

@@ -7,6 +7,7 @@ import { COLD_STARTS } from './cold-start.ts'
 import { contested } from './contested.ts'
 import { CORE_QUORUM } from './core-quorum.ts'
 import { CRASH_POINTS } from './crash-points.ts'
+import { DELETED_FILES } from './deleted-files.ts'
 import { DEPARTURES } from './departures.ts'
 import { deposedLeader } from './deposed-leader.ts'
 import { DISKS } from './disks.ts'
@@ -52,6 +53,7 @@ export const SCENES: readonly Scene[] = [
   ...LASTING_TROUBLES,
   ...EXPIRIES,
   ...DISKS,
+  ...DELETED_FILES,
   ...IN_FLIGHT,
   ...JOINING,
   ...RECONFIGS,
