@@ -7,7 +7,12 @@ import {
   type TokenCredential,
   WorkloadIdentityCredential,
 } from '@azure/identity'
-import { ContainerClient, StorageSharedKeyCredential } from '@azure/storage-blob'
+import {
+  ContainerClient,
+  newPipeline,
+  type RequestPolicyFactory,
+  StorageSharedKeyCredential,
+} from '@azure/storage-blob'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { secretPath } from './secret-path.ts'
 import { type AgentFor, agentsOf, type Environment } from './store-network.ts'
@@ -17,6 +22,24 @@ const SAS = 'AZURE_STORAGE_SAS_TOKEN'
 
 /** The library's default delays add up to 16 s, which would hide an outage from the status. */
 const RETRIES = { maxTries: 4, retryDelayInMs: 500 }
+
+/**
+ * The library names its newest version of the API, which a region may not have yet. An update of
+ * the library could then stop all backups. This version is the first that knows the tier Cold.
+ */
+const API_VERSION = '2021-12-02'
+/** Only a listing that begins at a given key needs this version, and the store can do without. */
+const START_FROM_VERSION = '2026-02-06'
+
+const WITH_API_VERSION: RequestPolicyFactory = {
+  create: next => ({
+    sendRequest: request => {
+      const hasStart = new URL(request.url).searchParams.has('startFrom')
+      request.headers.set('x-ms-version', hasStart ? START_FROM_VERSION : API_VERSION)
+      return next.sendRequest(request)
+    },
+  }),
+}
 
 /**
  * Returns a function that gives the container's client. It rereads a mounted Secret each time, so
@@ -32,9 +55,11 @@ export function azureLogin(
   const agentFor = agentsOf(env)
   const clientWith = ({ key, sas }: Keys): ContainerClient => {
     const options = { retryOptions: RETRIES, agent: agentFor(new URL(url)) }
-    if (sas) return new ContainerClient(`${url}?${sas.replace(/^\?/, '')}`, undefined, options)
-    const login = key ? new StorageSharedKeyCredential(account, key) : identityOf(env, agentFor)
-    return new ContainerClient(url, login, options)
+    const login = () =>
+      key ? new StorageSharedKeyCredential(account, key) : identityOf(env, agentFor)
+    const pipeline = newPipeline(sas ? undefined : login(), options)
+    pipeline.factories.push(WITH_API_VERSION)
+    return new ContainerClient(sas ? `${url}?${sas.replace(/^\?/, '')}` : url, pipeline)
   }
   let known: (Keys & { readonly client: ContainerClient }) | undefined
   return () => {

@@ -1,6 +1,6 @@
 /** An archive in a container of Azure Blob Storage. */
 import { createHash, randomBytes } from 'node:crypto'
-import type { BlockBlobClient, ContainerClient } from '@azure/storage-blob'
+import type { BlockBlobClient, ContainerClient, RestError } from '@azure/storage-blob'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { ArchiveError, coldStorageError, damagedObjectError, storeFailure } from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
@@ -46,6 +46,8 @@ export class AzureStore implements ObjectStore {
         }
       }
     } catch (error) {
+      // A region without the version of the API that `startFrom` needs refuses the request.
+      if (after && (error as RestError).statusCode === 400) return await this.list(prefix)
       throw this.#failure(prefix, error)
     }
     return objects
@@ -103,8 +105,27 @@ export class AzureStore implements ObjectStore {
     const { code, statusCode } = error as { code?: string; statusCode?: number }
     if (code === 'BlobNotFound') return damagedObjectError(object, 'is missing')
     if (code === 'BlobArchived' || code === 'BlobBeingRehydrated') return coldStorageError(object)
+    const expiredMs = statusCode === 403 ? expiryOfSas(error as RestError) : undefined
+    if (expiredMs !== undefined) {
+      const when = new Date(expiredMs).toISOString()
+      return storeFailure(object, `the SAS token expired at ${when}; create a new one`)
+    }
     // Without the request's ID and time, the status stays the same while the failure does.
     const message = errorMessageOf(error).replace(/\s*RequestId:.*/s, '')
     return storeFailure(object, code ?? statusCode?.toString(), message)
   }
+}
+
+/**
+ * Returns when the SAS token of a refused request expired, or undefined if it hasn't. Azure's own
+ * message blames the signature.
+ */
+function expiryOfSas({ request, response }: RestError): number | undefined {
+  const query = new URLSearchParams(request?.url.split('?')[1])
+  // `ske` is the end of the key that signed the token. If a token takes its times from a stored
+  // access policy, only the details of the answer name them.
+  const stated = /expiry(?: time)? \[([^\]]+)\]/i.exec(response?.bodyAsText ?? '')?.[1]
+  const ends = [query.get('se'), query.get('ske'), stated].map(text => Date.parse(text ?? ''))
+  const past = ends.filter(endMs => endMs <= Date.now())
+  return past.length === 0 ? undefined : Math.min(...past)
 }

@@ -20,7 +20,7 @@ import type { Environment } from './store-network.ts'
 import { googleKey } from './testing/google-key.ts'
 import { PART_BYTES } from './upload-parts.ts'
 
-type Answer = readonly [status: number, body?: object, headers?: object]
+type Answer = readonly [status: number, body?: object | string, headers?: object]
 
 const sockets = new Set<Socket>()
 /** The local ports of the proxy's tunnels. */
@@ -45,7 +45,7 @@ function answering(answer: (request: IncomingMessage, body: Buffer) => Answer) {
         ...(json && { 'content-type': 'application/json' }),
         ...headers,
       })
-      response.end(JSON.stringify(json))
+      response.end(typeof json === 'string' ? json : JSON.stringify(json))
     })
 }
 
@@ -216,9 +216,73 @@ test('a token that Google rejects is replaced, but a refusal is final', async ()
   deepEqual(sent('authorization'), ['Bearer token-1', 'Bearer token-2'])
 })
 
-test('a missing bucket at Google is no damage', async () => {
-  answers = [[404, { error: { message: 'The specified bucket does not exist.' } }]]
-  await rejects(buffer((await open(GCS)).read('a')), { kind: 'store' })
+test('a 404 from Google is a missing object only if Google says so', async () => {
+  const store = await open(GCS)
+  const asText = (text: string): Answer => [404, text, { 'content-type': 'text/html' }]
+  const asJson = (message: string): Answer => [404, { error: { code: 404, message } }]
+  const listing = (name: string): Answer => [200, { kind: 'storage#objects', items: [{ name }] }]
+  const gateway = asText('<h1>Not Found</h1>')
+  const noBucket = asJson('The specified bucket does not exist.')
+  for (const [label, isMissing, ...given] of [
+    ['as text', true, asText('No such object: backups/zk/a')],
+    ['as JSON', true, asJson('No such object: backups/zk/a')],
+    ['in other words', true, asJson('Not Found'), listing('zk/ab')],
+    ['no bucket', false, noBucket, noBucket],
+    ['a gateway', false, gateway, gateway],
+    ['a gateway that passes listings', false, gateway, listing('zk/a')],
+  ] as const) {
+    answers = [...given]
+    await rejects(buffer(store.read('a')), { kind: isMissing ? 'damaged' : 'store' }, label)
+    answers = [...given]
+    await (isMissing ? store.remove('a') : rejects(store.remove('a'), { kind: 'store' }, label))
+  }
+})
+
+test('every login to Azure names a version of the API that all regions have', async () => {
+  for (const login of [
+    {},
+    { AZURE_STORAGE_KEY: btoa('a') },
+    { AZURE_STORAGE_SAS_TOKEN: 'sig=a' },
+  ]) {
+    const store = await open(AZURE, login)
+    await store.remove('a')
+    await rejects(store.list('t/'))
+  }
+  deepEqual([...new Set(sent('x-ms-version'))], ['2021-12-02'])
+})
+
+test("a region of Azure that can't list from a given key lists everything", async () => {
+  const xml = { 'content-type': 'application/xml' }
+  const blob =
+    '<Blob><Name>zk/t/b</Name><Properties><Last-Modified>Thu, 02 Jan 2020 03:04:05 GMT</Last-Modified></Properties></Blob>'
+  answers = [
+    [400, '<Error><Code>InvalidHeaderValue</Code></Error>', xml],
+    [200, `<EnumerationResults><Blobs>${blob}</Blobs></EnumerationResults>`, xml],
+  ]
+  const [listed] = await (await open(AZURE)).list('t/', 't/a')
+  equal(listed?.key, 't/b')
+  deepEqual(sent('x-ms-version'), ['2026-02-06', '2021-12-02'])
+})
+
+test('a SAS token is called expired only if it has expired', async () => {
+  const [past, future] = ['2020-01-02T03:04:05Z', '2999-01-01T00:00:00Z']
+  const frame = (end: string): string =>
+    `Signature not valid in the specified time frame: Expiry [${new Date(end).toUTCString()}]`
+  const expired = /a: the SAS token expired at 2020-01-02T03:04:05.000Z; create a new one$/
+  for (const [token, detail, message] of [
+    [`se=${encodeURIComponent(past)}`, '', expired],
+    [`se=${future}&ske=${past}`, '', expired],
+    ['si=policy', frame(past), expired],
+    [`st=${future}&se=${future}`, frame(future), /a: AuthenticationFailed: Refused$/],
+  ] as const) {
+    const details = `<AuthenticationErrorDetail>${detail}</AuthenticationErrorDetail>`
+    const body = `<Error><Code>AuthenticationFailed</Code><Message>Refused</Message>${details}</Error>`
+    const refusal: Answer = [403, body, { 'content-type': 'application/xml' }]
+    answers = [refusal, refusal]
+    const store = await open(AZURE, { AZURE_STORAGE_SAS_TOKEN: `${token}&sig=a` })
+    await rejects(store.remove('a'), { kind: 'store', message }, token)
+    await rejects(buffer(store.read('a')), { kind: 'store', message }, token)
+  }
 })
 
 test('an upload to Google continues from what was kept, and must be confirmed', async () => {

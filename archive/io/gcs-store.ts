@@ -89,8 +89,8 @@ export class GcsStore implements ObjectStore {
       const url = `${this.#urlOf(key)}?alt=media`
       yield* (await this.#send<AsyncIterable<Buffer>>({ url, responseType: 'stream' })).data
     } catch (error) {
-      if (isMissingObject(error)) throw damagedObjectError(fullObjectName(this, key), 'is missing')
-      throw this.#failure(key, error)
+      await this.#failUnlessMissing(key, error)
+      throw damagedObjectError(fullObjectName(this, key), 'is missing')
     }
   }
 
@@ -121,9 +121,19 @@ export class GcsStore implements ObjectStore {
   }
 
   async remove(key: string): Promise<void> {
-    await this.#send({ method: 'DELETE', url: this.#urlOf(key) }).catch((error: unknown) => {
-      if (!isMissingObject(error)) throw this.#failure(key, error)
-    })
+    await this.#send({ method: 'DELETE', url: this.#urlOf(key) }).catch((error: unknown) =>
+      this.#failUnlessMissing(key, error),
+    )
+  }
+
+  /**
+   * A 404 may also mean a missing bucket, or come from a gateway. So it needs Google's own words,
+   * or a listing that lacks the object, because compatible stores use other words.
+   */
+  async #failUnlessMissing(key: string, error: unknown): Promise<void> {
+    if (statusOf(error) !== 404) throw this.#failure(key, error)
+    if (errorMessageOf(error).includes('No such object')) return
+    if ((await this.list(key)).some(each => each.key === key)) throw this.#failure(key, error)
   }
 
   async #sendWhole(name: string, content: Buffer, md5Hash: string): Promise<void> {
@@ -212,9 +222,4 @@ export class GcsStore implements ObjectStore {
 
 function statusOf(error: unknown): number | undefined {
   return error instanceof gaxios.GaxiosError ? error.response?.status : undefined
-}
-
-/** Only the message tells a missing bucket from a missing object. */
-function isMissingObject(error: unknown): boolean {
-  return statusOf(error) === 404 && !/bucket does not exist/i.test(errorMessageOf(error))
 }

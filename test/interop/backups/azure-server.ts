@@ -24,7 +24,8 @@ export async function startAzure(host: string = '127.0.0.1'): Promise<AzureServe
   const options = { retryOptions: { maxTries: 1 }, agent: new Agent() }
   const login = new StorageSharedKeyCredential('account', AZURE_KEY)
   const container = new ContainerClient(`${endpoint}/backups`, login, options)
-  // The library is usually released before Azurite knows its version of the API.
+  // The library is usually released before Azurite knows its version of the API. The tests' own
+  // client sends that version, unlike the store.
   const flags = ['--skipApiVersionCheck', '--disableTelemetry', '--inMemoryPersistence', '--silent']
   const stop = await runEmulator(
     process.execPath,

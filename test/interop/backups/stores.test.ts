@@ -193,6 +193,15 @@ void test("Azure: a SAS token with the manual's permissions works, and a wrong k
   })
 })
 
+void test('Azure: an expired SAS token is called expired', async () => {
+  const permissions = ContainerSASPermissions.parse('rwdl')
+  const expiresOn = new Date(Date.now() - 3_600_000)
+  const { search } = new URL(await azure.container.generateSasUrl({ permissions, expiresOn }))
+  const store = await openStore(AZURE_URL, { ...env, AZURE_STORAGE_SAS_TOKEN: search })
+  await rejects(store.write('sas/a', [content(1)]), /the SAS token expired at/)
+  await rejects(store.list('sas/'), /the SAS token expired at/)
+})
+
 void test("an archive in each store restores, and so does rclone's copy in the next", async t => {
   const ensemble = await Ensemble.start([{ kind: 'ours' }, { kind: 'ours' }])
   t.after(() => ensemble.stop())
