@@ -107,6 +107,11 @@ export const QUOTA_COMMANDS: Readonly<Record<string, Command>> = {
         note(`quota for ${escapeName(path)} does not exist.`)
         return { json: { path, quota: null } }
       }
+      if (quota.isMalformed) {
+        note(
+          '[Warning]: the text of this quota is malformed, so it may not be enforced. Remove the quota with delquota, and set it again',
+        )
+      }
       const { limits, usage } = quota
       const text =
         `Output quota for ${escapeName(path)} ${limitsText(limits)}\n` +

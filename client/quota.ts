@@ -35,6 +35,12 @@ export interface QuotaLimits {
 export interface Quota {
   readonly limits: QuotaLimits
   readonly usage: { readonly count: number; readonly bytes: number }
+  /**
+   * Present if the stored text of the limits or the usage is malformed, which older servers
+   * allowed. Only the readable entries are then returned, and the quota may not be enforced. Delete
+   * the quota and set it again.
+   */
+  readonly isMalformed?: true
 }
 
 interface Znodes {
@@ -53,8 +59,10 @@ export async function getQuota(znodes: Znodes, path: string): Promise<Quota | un
     ignoreErrorCode('noNode', znodes.getData(`${top}/${QUOTA_STATS_NAME}`)),
   ])
   if (limits === undefined || usage === undefined) return undefined
-  const { count, bytes } = numbersOf(usage, path)
-  return { limits: limitsOf(numbersOf(limits, path)), usage: { count, bytes } }
+  const [allowed, used] = [parseQuota(limits.data), parseQuota(usage.data)]
+  const { count, bytes } = used.numbers
+  const quota = { limits: limitsOf(allowed.numbers), usage: { count, bytes } }
+  return allowed.isMalformed || used.isMalformed ? { ...quota, isMalformed: true } : quota
 }
 
 export async function setQuota(znodes: Znodes, path: string, limits: QuotaLimits): Promise<void> {
@@ -109,13 +117,6 @@ export async function deleteQuota(znodes: Znodes, path: string): Promise<void> {
       throw error
     }
   }
-}
-
-function numbersOf({ text }: ZnodeData, path: string): QuotaNumbers {
-  const numbers = parseQuota(text)
-  if (numbers !== undefined) return numbers
-  const reason = `the text of the quota cannot be read: ${text}`
-  throw new ZkError('marshallingError', { operation: 'getQuota', path }, { reason })
 }
 
 /** Returns only the limits that are set. */

@@ -12,7 +12,6 @@ import { escapeName } from '../../lib/base/escape-text.ts'
 import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota } from '../../lib/wire/quota-text.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Field } from '../../node/tree/columns.ts'
 import { NOT_FOUND, ROOT } from '../../node/tree/data-tree.ts'
 import type { Database } from '../../node/tree/database.ts'
@@ -81,9 +80,9 @@ function modeOf({ tree }: Database, id: number): Pick<ExportedZnode, 'mode' | 't
 
 function quotaOf({ tree }: Database, path: string): ExportedZnode['quota'] {
   const id = tree.find(`${QUOTA_PATH}${path}/${QUOTA_LIMITS_NAME}`)
-  const data = id === NOT_FOUND ? null : tree.data(id)
-  const numbers = data === null ? undefined : parseQuota(decodeUtf8(data, 0, data.length))
-  return numbers && Object.fromEntries(Object.entries(numbers).filter(([, limit]) => limit >= 0))
+  if (id === NOT_FOUND) return undefined
+  const { numbers } = parseQuota(tree.data(id))
+  return Object.fromEntries(Object.entries(numbers).filter(([, limit]) => limit >= 0))
 }
 
 /**

@@ -36,6 +36,7 @@ const REFERENCE: Readonly<Record<KeySource, string>> = {
     netty.server.earlyDropSecureConnectionHandshakes client.portUnification client.certReload
     request_throttle_max_requests request_throttle_stall_time request_throttle_drop_stale
     request_stale_connection_check request_stale_latency_check request_throttler.shutdownTimeout
+    multiRead.maxOps multiRead.maxResponseBytes
     throttled_op_wait_time largeRequestMaxBytes largeRequestThreshold connection_throttle_tokens
     connection_throttle_fill_time connection_throttle_fill_count connection_throttle_freeze_time
     connection_throttle_drop_increase connection_throttle_drop_decrease

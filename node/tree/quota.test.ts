@@ -28,20 +28,25 @@ test('limits and statistics have the text format of Apache', () => {
     ['count=5,bytes=7=;byteHardLimit=9', numbers(5, 7, -1, 9)],
   ]
   for (const [text, value] of table) {
-    assert.deepEqual(parseQuota(text), value)
+    assert.deepEqual(parseQuota(Buffer.from(text)).numbers, value)
     assert.equal(printQuota(value), text)
   }
 })
 
-test('valid and invalid quota texts', () => {
-  assert.deepEqual(parseQuota(''), numbers(-1, -1, -1, -1))
-  assert.deepEqual(parseQuota('bytes=4,,;count=2;'), numbers(2, 4, -1, -1))
-  assert.deepEqual(parseQuota('count=,bytes=1'), numbers(-1, 1, -1, -1))
-  assert.deepEqual(parseQuota('other=4,count=1'), numbers(1, -1, -1, -1))
-  for (const text of ['x', 'count', 'count=a', 'count=1.5', 'count=1=2', 'count=1,bytes']) {
-    assert.equal(parseQuota(text), undefined, text)
+test('of a stored text, the readable entries count', () => {
+  for (const [text, expected, isMalformed] of [
+    ['', numbers(-1, -1, -1, -1), false],
+    ['bytes=4,,;count=2;', numbers(2, 4, -1, -1), false],
+    ['count=,bytes=1', numbers(-1, 1, -1, -1), false],
+    ['other=4,count=1=2', numbers(1, -1, -1, -1), false],
+    ['__proto__=1,toString=2', numbers(-1, -1, -1, -1), false],
+    ['x', numbers(-1, -1, -1, -1), true],
+    ['count=1.5,bytes=a;countHardLimit=3', numbers(-1, -1, 3, -1), true],
+    ['count=1,bytes', numbers(1, -1, -1, -1), true],
+    [`${'count=1'.padEnd(993, ',')}bytes=12345`, numbers(1, -1, -1, -1), true],
+  ] as const) {
+    assert.deepEqual(parseQuota(Buffer.from(text)), { numbers: expected, isMalformed }, text)
   }
-  assert.deepEqual(parseQuota('__proto__=1,toString=2'), numbers(-1, -1, -1, -1))
 })
 
 /** A database and helpers to change it. */
@@ -134,31 +139,26 @@ test('of nested quotas, the innermost counts', () => {
   assert.equal(quotas.excess('/a/b', 0, 5), undefined)
 })
 
-test('limits: reaching one is allowed, a hard one overrides the soft one, invalid ones are reported', () => {
-  const { database, create, write } = world()
+test('limits: reaching one is allowed, a hard one overrides the soft one', () => {
+  const { database, create } = world()
   create('/q', 'abc')
   setQuota(create, '/q', 'count=1,bytes=4=;byteHardLimit=5')
   const { quotas } = database.tree
   assert.equal(quotas.excess('/q', 0, 2), undefined)
   const over = quotas.excess('/q', 0, 3)
-  assert.ok(over !== undefined && over !== 'unreadable')
+  assert.ok(over !== undefined)
   assert.deepEqual([over.what, over.hard, over.limit, over.usage], ['bytes', true, 5, 6])
   const soft = quotas.excess('/q', 1, 0)
-  assert.ok(soft !== undefined && soft !== 'unreadable')
+  assert.ok(soft !== undefined)
   assert.equal(soft.hard, false)
   const both = quotas.excess('/q', 1, 3)
-  assert.ok(both !== undefined && both !== 'unreadable')
+  assert.ok(both !== undefined)
   assert.deepEqual(
     [both.what, both.hard],
     ['bytes', true],
     'an exceeded soft limit does not hide an exceeded hard one',
   )
-  write('/zookeeper/quota/q/zookeeper_limits', 'nonsense')
-  assert.equal(quotas.excess('/q', 1, 0), 'unreadable')
   assert.equal(quotas.excess('/other', 1, 0), undefined)
-  // Every change in the subtree would have to parse this long text.
-  write('/zookeeper/quota/q/zookeeper_limits', `count=1${',x=1'.repeat(1000)}`)
-  assert.equal(quotas.excess('/q', 1, 0), 'unreadable')
 })
 
 test('the maintained usage equals a new count', () => {

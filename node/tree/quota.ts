@@ -4,17 +4,16 @@ import {
   QUOTA_PATH,
   QUOTA_STATS_NAME,
 } from '../../lib/wire/paths.ts'
-import { parseQuota, printQuota, type QuotaNumbers } from '../../lib/wire/quota-text.ts'
-import { decodeUtf8, utf8Bytes } from '../../lib/wire/utf8.ts'
+import {
+  parseQuota,
+  printQuota,
+  type QuotaNumbers,
+  type StoredQuota,
+} from '../../lib/wire/quota-text.ts'
+import { utf8Bytes } from '../../lib/wire/utf8.ts'
+import { bytesInRange } from '../../lib/wire/views.ts'
 import { Field } from './columns.ts'
 import type { Znodes } from './znodes.ts'
-
-/**
- * The size limit for the text of a quota. Clients write this text, and it is parsed for every
- * change in the subtree, so a long text would slow down all of those changes. The longest valid
- * text has 150 bytes.
- */
-const TEXT_MAX_BYTES = 1000
 
 /** The limit that a change would exceed. */
 export interface QuotaExcess {
@@ -93,11 +92,13 @@ export class Quotas {
   }
 
   limits(subject: string): QuotaNumbers | undefined {
-    return this.#read(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`)
+    return this.#read(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`)?.numbers
   }
 
+  /** Returns undefined if the statistics are missing, or if a client has made them unreadable. */
   usage(subject: string): QuotaNumbers | undefined {
-    return this.#read(`${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`)
+    const stored = this.#read(`${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`)
+    return stored?.isMalformed === false ? stored.numbers : undefined
   }
 
   /** Handles a new znode, which may define a quota or count towards one. */
@@ -144,19 +145,19 @@ export class Quotas {
 
   /**
    * Returns the quota limit that a change would exceed, or undefined if the change stays within the
-   * limits. The subtree's usage is taken from the committed transactions only. Returns
-   * `'unreadable'` if the limits can't be parsed.
+   * limits. The subtree's usage is taken from the committed transactions only. Calls
+   * `onMalformed` with the path of each of the quota's znodes whose text is malformed.
    */
   excess(
     subject: string,
     countDifference: number,
     bytesDifference: number,
-  ): QuotaExcess | 'unreadable' | undefined {
-    if (this.#znodes.find(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`) < 0) return undefined
-    const limits = this.limits(subject)
-    if (limits === undefined) return 'unreadable'
-    const usage = this.usage(subject)
-    if (usage === undefined) return undefined
+    onMalformed?: (path: string) => void,
+  ): QuotaExcess | undefined {
+    const limits = this.#read(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`, onMalformed)?.numbers
+    const stats = this.#read(`${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`, onMalformed)
+    if (limits === undefined || stats === undefined || stats.isMalformed) return undefined
+    const usage = stats.numbers
     const { countHardLimit, byteHardLimit } = limits
     const count =
       countDifference === 0
@@ -169,11 +170,21 @@ export class Quotas {
     return bytes?.hard === true ? bytes : (count ?? bytes)
   }
 
-  #read(path: string): QuotaNumbers | undefined {
+  #read(path: string, onMalformed?: (path: string) => void): StoredQuota | undefined {
     const id = this.#znodes.find(path)
-    if (id < 0 || this.#znodes.columns.get(id, Field.dataLength) > TEXT_MAX_BYTES) return undefined
-    const data = this.#znodes.data(id)
-    return data === null ? undefined : parseQuota(decodeUtf8(data, 0, data.length))
+    if (id < 0) return undefined
+    const stored = parseQuota(this.#textOf(id))
+    if (stored.isMalformed) onMalformed?.(path)
+    return stored
+  }
+
+  /** Returns a view instead of a copy, because a malformed text may be large. */
+  #textOf(id: number): Uint8Array | null {
+    const { columns, slabs } = this.#znodes
+    const length = columns.get(id, Field.dataLength)
+    if (length <= 0) return this.#znodes.data(id)
+    const ref = columns.get(id, Field.dataRef)
+    return bytesInRange(slabs.view(ref), slabs.offset(ref), length)
   }
 
   #charge(path: string, count: number, bytes: number): void {

@@ -109,6 +109,7 @@ export class LimitKeys {
    * and its slowest stage. Use 0 to turn this off.
    */
   slowRequestMs: Key<number> = property('slowRequestThresholdMs', integerValue(1000, 'ms'))
+  multiRead: MultiReadKeys = new MultiReadKeys()
   perSession: SessionLimitKeys = new SessionLimitKeys()
   containers: ContainerKeys = new ContainerKeys()
 }
@@ -125,6 +126,23 @@ class RequestThrottleKeys {
    * back for longer than this. 0 means no limit.
    */
   throttledOpWaitMs: Key<number> = property('throttled_op_wait_time', integerValue(0, 'ms'))
+}
+
+class MultiReadKeys {
+  /**
+   * A multiRead with more operations than this fails with BadArguments. 0 or less means no limit.
+   * Apache's default is 1000 since 3.9.7.
+   */
+  maxOps: Key<number> = property('multiRead.maxOps', signedInteger(0))
+  /**
+   * A multiRead fails with BadArguments if its values and names of children exceed this size. 0 or
+   * less means no limit. A reply above 64 MiB always fails, and that is also Apache's default since
+   * 3.9.7.
+   */
+  maxResponseBytes: Key<number> = property(
+    'multiRead.maxResponseBytes',
+    integerValue(0, 'bytes', { min: Number.MIN_SAFE_INTEGER, max: Number.MAX_SAFE_INTEGER }),
+  )
 }
 
 class LargeRequestKeys {

@@ -148,7 +148,7 @@ test('the path of a quota counts for the tree until the quota is deleted', () =>
   client.create(folder)
   member.settle()
   const before = tree.footprintBytes
-  client.create(`${folder}/zookeeper_limits`)
+  client.create(`${folder}/zookeeper_limits`, new Uint8Array(0))
   member.settle()
   assert.ok(tree.footprintBytes > before + 290_000)
   client.delete(`${folder}/zookeeper_limits`)

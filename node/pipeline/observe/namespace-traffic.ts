@@ -37,6 +37,8 @@ const REMEMBERED_MAX = 1000
  * every write, and would otherwise flood the log.
  */
 const QUOTA_LOG_MS = 1000
+/** Malformed text stays until an administrator acts, so a rare reminder is enough. */
+const MALFORMED_LOG_MS = 60_000
 const SLASH = 0x2f
 
 export class NamespaceTraffic {
@@ -52,6 +54,7 @@ export class NamespaceTraffic {
   #last: Namespace = this.#longNamed
   #quotaLoggedMs = Number.NEGATIVE_INFINITY
   #quotaUnlogged = 0
+  #malformedLoggedMs = Number.NEGATIVE_INFINITY
 
   constructor(
     metrics: Metrics,
@@ -129,6 +132,18 @@ export class NamespaceTraffic {
     log.warn('quota exceeded', { ...excess, unlogged: this.#quotaUnlogged })
     this.#quotaLoggedMs = nowMs
     this.#quotaUnlogged = 0
+  }
+
+  /** `path` is a znode below /zookeeper/quota. */
+  quotaMalformed(path: string): void {
+    const { clock, log } = this.#ports
+    const nowMs = clock.monotonicMs()
+    if (nowMs - this.#malformedLoggedMs < MALFORMED_LOG_MS) return
+    this.#malformedLoggedMs = nowMs
+    log.warn('the text of a quota is malformed, so the quota may not be enforced', {
+      path,
+      remedy: 'remove the quota with zk delquota, and set it again',
+    })
   }
 
   #deleted(path: string): void {

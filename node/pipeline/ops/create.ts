@@ -20,6 +20,7 @@ import { OwnerKind, ownerWords, TTL_MS_MAX } from '../../tree/owner.ts'
 import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
+import { isInvalidQuotaZnode } from './quota-znodes.ts'
 
 export interface CreateRequest {
   readonly type: CreateTxn['type']
@@ -130,6 +131,7 @@ function prepare(
   const { view, pathStart, pathLength, dataLength } = znode
   if (changes.lookupBytes(view, pathStart, pathLength) !== undefined) return ErrorCode.nodeExists
   if (changes.kindOf(parent) === OwnerKind.ephemeral) return ErrorCode.noChildrenForEphemerals
+  if (isInvalidQuotaZnode(znode)) return ErrorCode.badArguments
   if (!checks.tree.quotas.isEmpty) {
     const quotaErr = checks.checkQuota(znode.path, 1, Math.max(0, dataLength))
     if (quotaErr !== ErrorCode.ok) return quotaErr

@@ -7,6 +7,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { STAT_BYTES } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
+import type { Config } from '../../config/config.ts'
 import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import { childNamesBytes, writeNodeStat } from '../../tree/replies.ts'
@@ -32,15 +33,35 @@ interface Part {
  * Answers a multiRead. It computes the size of the reply before building it, so that a reply that
  * is too long uses no memory.
  */
-export const multiRead: ReadHandler = ({ tree }, connection, reader, out) => {
+export const multiRead: ReadHandler = ({ tree }, connection, reader, out, { limits }) => {
   const maxBytes = Math.min(REPLY_MAX_BYTES, connection.replyMaxBytes)
   const parts: Part[] = []
   const bytes = multiReadBytes(tree, connection, reader, maxBytes, parts)
+  if (exceedsSettings(tree, parts, limits.multiRead)) return ErrorCode.badArguments
   if (bytes > maxBytes) throw new JuteError(`a multiRead of more than ${maxBytes} bytes`)
   out.reserve(Math.min(bytes, connection.output.roomBytes))
   for (const part of parts) writeResult(tree, connection, out, part)
   writeMultiEnd(out)
   return ErrorCode.ok
+}
+
+/** Like Apache, counts only the values, and each child's name with its four bytes of length. */
+function exceedsSettings(
+  tree: DataTree,
+  parts: readonly Part[],
+  { maxOps, maxResponseBytes }: Config['limits']['multiRead'],
+): boolean {
+  if (maxOps > 0 && parts.length > maxOps) return true
+  if (maxResponseBytes <= 0) return false
+  let bytes = 0
+  for (const part of parts) {
+    if (part.err !== ErrorCode.ok) continue
+    const framingBytes = part.type === OpCode.getData ? 4 + STAT_BYTES : 4
+    const mostBytes = Math.min(REPLY_MAX_BYTES, maxResponseBytes - bytes + framingBytes)
+    bytes += resultBytes(tree, part, mostBytes) - framingBytes
+    if (bytes > maxResponseBytes) return true
+  }
+  return false
 }
 
 type Rights = Pick<Connection, 'mayRead'>

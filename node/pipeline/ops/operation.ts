@@ -5,6 +5,7 @@ import type { Reader } from '../../../lib/wire/reader.ts'
 import type { RawAcl } from '../../../lib/wire/records/data.ts'
 import type { SingleTxn, TxnBody } from '../../../lib/wire/records/txn.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
+import type { Config } from '../../config/config.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
 import type { Connection } from '../connections/connection.ts'
@@ -19,6 +20,7 @@ export type ReadHandler = (
   connection: Connection,
   reader: Reader,
   out: Writer,
+  config: Config,
 ) => ErrorCode
 
 export interface ReadOperation {

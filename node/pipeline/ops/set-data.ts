@@ -10,6 +10,7 @@ import { readSetDataRecord, SetDataRecord } from '../../../lib/wire/records/set-
 import { writeNodeStat } from '../../tree/replies.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
+import { isInvalidQuotaZnode } from './quota-znodes.ts'
 
 /**
  * The setData operation. Requests and transactions use the same record type. Its version is the
@@ -44,6 +45,7 @@ function prepare(
     return invalidPathReason(request.path) === undefined ? ErrorCode.noNode : ErrorCode.badArguments
   }
   if (!checks.may(requester, node.acl, Perms.write)) return ErrorCode.noAuth
+  if (isInvalidQuotaZnode(znode)) return ErrorCode.badArguments
   const difference = Math.max(0, znode.dataLength) - changes.dataLength(node)
   if (!checks.tree.quotas.isEmpty) {
     const quotaErr = checks.checkQuota(request.path, 0, difference)

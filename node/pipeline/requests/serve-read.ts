@@ -3,7 +3,6 @@ import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { STAT_BYTES } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
-import type { Database } from '../../tree/database.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { RequestStage } from '../observe/slow-requests.ts'
 import type { ReadOperation } from '../ops/operation.ts'
@@ -40,13 +39,13 @@ export function serveRead(
   if (!operation.hasBody) {
     // Any watch events that the operation triggers are sent before the reply. The reply to a ping
     // always has the xid -2.
-    const err = run(operation, database, connection, reader, pipeline.scratch)
+    const err = run(operation, pipeline, connection, reader, pipeline.scratch)
     sendHeader(pipeline, connection, type === OpCode.ping ? Xid.ping : xid, zxid, err)
   } else {
     const { output } = connection
     const out = output.writer()
     const mark = beginReply(out, xid, zxid)
-    const err = run(operation, database, connection, reader, out)
+    const err = run(operation, pipeline, connection, reader, out)
     endReply(out, mark, err)
     const streamedBytes = output.insertedBytes
     replyBytes = out.length - mark - 4 + streamedBytes
@@ -100,13 +99,13 @@ function contentBytes(out: Writer, bodyAt: number, type: number, streamedBytes: 
 
 function run(
   operation: ReadOperation,
-  database: Database,
+  { database, config }: Pipeline,
   connection: Connection,
   reader: Reader,
   out: Writer,
 ): ErrorCode {
   try {
-    return operation.run(database, connection, reader, out)
+    return operation.run(database, connection, reader, out, config)
   } catch (error) {
     if (error instanceof JuteError) return ErrorCode.marshallingError
     throw error

@@ -75,7 +75,7 @@ for (const enforceQuota of [true, false]) {
     client.create('/a', new Uint8Array(8))
     client.create(`${QUOTA_PATH}/a`)
     client.create(limits, utf8Bytes('count=-1,bytes=-1=;byteHardLimit=10'))
-    client.create(`${QUOTA_PATH}/a/zookeeper_stats`)
+    client.create(`${QUOTA_PATH}/a/zookeeper_stats`, new Uint8Array(0))
     member.settle()
     const isRefused = (xid: number) => errorOf(client, xid) !== ErrorCode.ok
     assert.equal(isRefused(client.setData('/a', new Uint8Array(10))), false)
@@ -85,8 +85,8 @@ for (const enforceQuota of [true, false]) {
       member.pipeline.metrics.quota_exceeded_error_per_namespace.of('a').value,
       enforceQuota ? 2 : 0,
     )
-    errorOf(client, client.setData(limits, utf8Bytes('nonsense')))
-    assert.equal(isRefused(client.create('/a/c')), enforceQuota)
+    const malformed = client.setData(limits, utf8Bytes('nonsense'))
+    assert.equal(errorOf(client, malformed), ErrorCode.badArguments)
   })
 }
 

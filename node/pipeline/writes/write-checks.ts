@@ -144,11 +144,10 @@ export class WriteChecks {
     const { quotas } = this.tree
     const subject = quotas.subjectOf(path)
     if (subject === undefined) return ErrorCode.ok
-    const excess = quotas.excess(subject, countDifference, bytesDifference)
+    const excess = quotas.excess(subject, countDifference, bytesDifference, malformed =>
+      this.#traffic.quotaMalformed(malformed),
+    )
     if (excess === undefined) return ErrorCode.ok
-    if (excess === 'unreadable') {
-      return this.config.limits.enforceQuota ? ErrorCode.marshallingError : ErrorCode.ok
-    }
     const isRefused = excess.hard && this.config.limits.enforceQuota
     this.#traffic.quotaExceeded(excess, isRefused)
     return isRefused ? ErrorCode.quotaExceeded : ErrorCode.ok

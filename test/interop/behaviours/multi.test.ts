@@ -206,3 +206,25 @@ function errors(results: readonly MultiResult[]): number[] {
 function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex')
 }
+
+const READ_LIMITS = { 'multiRead.maxOps': 3, 'multiRead.maxResponseBytes': 20 }
+
+suite('limits of a multiRead', { cfg: READ_LIMITS }, item => {
+  item('maxOps counts failed reads too', async ({ connect }) => {
+    const client = await connect()
+    const ops = Array.from({ length: 4 }, () => op.getData('/missing'))
+    ok(await client.ask('multiRead', { ops: ops.slice(1) }))
+    assert.equal((await client.ask('multiRead', { ops })).err, ErrorCode.badArguments)
+  })
+
+  item('maxResponseBytes counts values, and names with their lengths', async ({ connect }) => {
+    const client = await connect()
+    ok(await client.create('/sized', { data: 'x'.repeat(11) }))
+    ok(await client.create('/sized/child'))
+    const ops = [op.getData('/sized'), op.getChildren('/sized')]
+    ok(await client.ask('multiRead', { ops }))
+    ok(await client.setData('/sized', 'x'.repeat(12)))
+    assert.equal((await client.ask('multiRead', { ops })).err, ErrorCode.badArguments)
+    ok(await client.getData('/sized'))
+  })
+})

@@ -98,6 +98,38 @@ suite('quotas without enforcement', {}, item => {
   })
 })
 
+suite('the text of quotas', {}, item => {
+  item('malformed text is refused in every kind of write', async ({ connect }) => {
+    const client = await connect()
+    await setQuota(client, '/old', 'count=1')
+    ok(await client.create('/zookeeper/quota/new'))
+    const valid = ['', ',;', 'count=+1;', 'count==1', 'count=1=x', 'other=-9223372036854775808']
+    const malformed = [null, 'x', 'count=', '=1', ',count=1', 'count= 1', 'count=1e3', 'count=1\n']
+    for (const data of [...valid, ...malformed, 'count=9223372036854775808']) {
+      const err = data !== null && valid.includes(data) ? ErrorCode.ok : ErrorCode.badArguments
+      for (const leaf of ['zookeeper_limits', 'zookeeper_stats']) {
+        const [old, fresh] = [`/zookeeper/quota/old/${leaf}`, `/zookeeper/quota/new/${leaf}`]
+        const [part] = ok(await client.multi([op.setData(old, data)]))
+        const errors = [
+          part !== undefined && 'err' in part ? part.err : ErrorCode.ok,
+          (await client.setData(old, data)).err,
+          (await client.create(fresh, { data })).err,
+        ]
+        assert.deepEqual(errors, [err, err, err], `${leaf}: ${JSON.stringify(data)}`)
+        await client.delete(fresh)
+      }
+    }
+  })
+
+  item('the root has no quota, and other names take any text', async ({ connect }) => {
+    const client = await connect()
+    const atRoot = await client.create('/zookeeper/quota/zookeeper_limits', { data: 'count=1' })
+    fails(atRoot, ErrorCode.badArguments)
+    ok(await client.create('/zookeeper/quota/notes', { data: 'x' }))
+    ok(await client.create('/zookeeper_limits', { data: 'x' }))
+  })
+})
+
 suite('quotas in metrics', {}, item => {
   item('mntr sums up the quotas of each top-level znode', async ({ connect, server }) => {
     const client = await connect()

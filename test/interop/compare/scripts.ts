@@ -407,7 +407,7 @@ function quotas(): Script {
     create('/quotas'),
     create(limits),
     { do: 'create', path: `${limits}/zookeeper_limits`, data: 'count=2,bytes=3' },
-    { do: 'create', path: `${limits}/zookeeper_stats`, data: 'anything' },
+    { do: 'create', path: `${limits}/zookeeper_stats`, data: 'count=7,bytes=7' },
     { do: 'getData', path: `${limits}/zookeeper_stats` },
     create('/quotas/a'),
     create('/quotas/b'),

@@ -4,11 +4,9 @@ import { join } from 'node:path'
 import { installOnce } from './cache.ts'
 import { copyLibraries, logTo, maven } from './maven.ts'
 
-const APACHE_VERSION = '3.9.6'
+export const APACHE_VERSION = '3.9.7'
 
-/** The parent POM of 3.9.6 is not available, so the libraries are those of 3.9.5. */
-const LIBRARIES_VERSION = '3.9.5'
-/** The newest available Prometheus provider. It works with 3.9.6. */
+/** The newest available Prometheus provider. It works with 3.9.7. */
 const PROMETHEUS_VERSION = '3.9.4'
 const SLF4J_VERSION = '2.0.13'
 const LEFT_OUT = 'zookeeper,zookeeper-jute,logback-classic,logback-core'
@@ -38,12 +36,12 @@ export async function apachePeer(): Promise<ApachePeer> {
 async function build(folder: string): Promise<void> {
   await copyLibraries(folder, {
     wanted: [
-      `org.apache.zookeeper:zookeeper:${LIBRARIES_VERSION}`,
+      `org.apache.zookeeper:zookeeper:${APACHE_VERSION}`,
       `org.apache.zookeeper:zookeeper-prometheus-metrics:${PROMETHEUS_VERSION}`,
       `org.slf4j:slf4j-reload4j:${SLF4J_VERSION}`,
       ...MANAGED,
     ],
-    versionsOf: `org.apache.zookeeper:parent:${LIBRARIES_VERSION}`,
+    versionsOf: `org.apache.zookeeper:parent:${APACHE_VERSION}`,
     options: [`-DexcludeArtifactIds=${LEFT_OUT}`],
   })
   await copyRelease(folder, APACHE_VERSION)

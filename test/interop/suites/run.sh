@@ -37,7 +37,7 @@ kazoo() {
     "$python/bin/pip" install -q "kazoo==$KAZOO" pure-sasl pytest pytest-timeout mock objgraph pyjks 'pyopenssl<24' gevent eventlet
     touch "$python/ready"
   fi
-  PATH="$work:$PATH" ZOOKEEPER_PATH="$work" ZOOKEEPER_VERSION=3.9.6 "$python/bin/python" -m pytest \
+  PATH="$work:$PATH" ZOOKEEPER_PATH="$work" ZOOKEEPER_VERSION=3.9.7 "$python/bin/python" -m pytest \
     -q -W ignore -p no:cacheprovider --timeout 120 --pyargs kazoo.tests -k 'not SSL and not GSSAPI'
 }
 
@@ -49,7 +49,7 @@ go_zookeeper() {
   cd "$work/go"
   # The client expects the date format of older servers in the answer to `srvr`.
   sed -i 's#(\\d\\d/\\d\\d/\\d\\d\\d\\d #(\\d+-\\d+-\\d+ #; s#"01/02/2006 15:04 MST"#"2006-01-02 15:04 MST"#' flw.go
-  ZK_VERSION=3.9.6 ZOOKEEPER_BIN_PATH="$work" go test -timeout 500s -skip TestFLWSrvr ./...
+  ZK_VERSION=3.9.7 ZOOKEEPER_BIN_PATH="$work" go test -timeout 500s -skip TestFLWSrvr ./...
 }
 
 for suite in "${@:-kazoo go}"; do
