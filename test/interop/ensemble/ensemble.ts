@@ -7,6 +7,7 @@ import { printMember, type QuorumAddress } from '../../../lib/wire/config-string
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { Client } from '../harness/client.ts'
 import { fourLetter } from '../harness/four-letter.ts'
+import type { Packaging } from '../harness/packagings.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
 import { Server, type ServerKind } from '../harness/server.ts'
 import { isConnectedTo, listensOn } from '../harness/sockets.ts'
@@ -51,6 +52,7 @@ export interface EnsembleOptions {
   readonly cfg?: Settings
   readonly jvm?: Readonly<Record<string, string | number | boolean>>
   readonly keepConfig?: boolean
+  readonly packaging?: Packaging
   /** The test writes each zoo.cfg itself, so the members' lists may differ. */
   readonly isEdited?: boolean
   /** Each member has `clientPort`, and the server lines have no client address. */
@@ -383,7 +385,7 @@ function makeServer(
   options: EnsembleOptions,
   checkout?: string,
 ): Server {
-  const { cfg, keepConfig, route, hasClientPortKey = false } = options
+  const { cfg, keepConfig, packaging, route, hasClientPortKey = false } = options
   const jvm = { ...options.jvm, ...place.plan.jvm }
   const known = places.filter(other => other.plan.joins !== true || other.id === place.id)
   const settings = {
@@ -401,7 +403,7 @@ function makeServer(
     ...(place.plan.role === 'observer' ? { peerType: 'observer' } : {}),
   }
   const prefix = [...(route?.prefixOf?.(place.id) ?? []), ...entryOf(checkout)]
-  const whole = { cfg: settings, dataDir: place.dataDir, jvm, keepConfig, prefix }
+  const whole = { cfg: settings, dataDir: place.dataDir, jvm, keepConfig, prefix, packaging }
   return new Server(kind, whole, place.ports.client, place.ports.admin)
 }
 

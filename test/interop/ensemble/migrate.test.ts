@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { Client, ok } from '../harness/client.ts'
+import { BITNAMI } from '../harness/packagings.ts'
 import { RoamingSession } from '../harness/roaming-session.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { within } from '../harness/wait.ts'
@@ -49,7 +50,7 @@ async function order(ensemble: Ensemble): Promise<readonly number[]> {
 
 void describe('an ensemble of Apache migrates to zkcluster', () => {
   void test('member by member, and back', async () => {
-    await withEnsemble([APACHE, APACHE, APACHE], {}, async ensemble => {
+    await withEnsemble([APACHE, APACHE, APACHE], { packaging: BITNAMI }, async ensemble => {
       const ports = ensemble.members.map(({ port }) => port)
       await write(ports[0]!)
       const session = new RoamingSession((knobs, i) =>

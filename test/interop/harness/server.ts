@@ -7,6 +7,7 @@ import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { apachePeer } from '../peers/apache.ts'
 import { fourLetter } from './four-letter.ts'
 import { startLogged } from './logged-process.ts'
+import { javaCommandOf, type Packaging, prepareSurroundings } from './packagings.ts'
 import { listensOn } from './sockets.ts'
 import { poll, until, within } from './wait.ts'
 
@@ -39,6 +40,8 @@ export interface ServerOptions {
   readonly keepConfig?: boolean | undefined
   /** Arguments before the command: a program that runs the rest of the line. */
   readonly prefix?: readonly string[]
+  /** Starts Apache as this package does. Ours gets the same locale, time zone and user. */
+  readonly packaging?: Packaging | undefined
 }
 
 const START_MS = 30_000
@@ -111,7 +114,10 @@ export class Server {
     const isWritten = existsSync(this.configFile)
     if (!isWritten || this.#options.keepConfig !== true) this.#writeConfig()
     const [server, args, env] = await this.#command()
-    const [program = server, ...rest] = [...(this.#options.prefix ?? []), server, ...args]
+    const { prefix = [], packaging } = this.#options
+    const folders = [this.folder, this.dataDir].filter(folder => existsSync(folder))
+    const surroundings = packaging === undefined ? [] : prepareSurroundings(packaging, folders)
+    const [program = server, ...rest] = [...prefix, ...surroundings, server, ...args]
     const { child, exited } = startLogged(program, rest, join(this.folder, 'server.log'), {
       cwd: this.kind === 'ours' ? REPOSITORY : this.folder,
       env: { ...process.env, ...env },
@@ -236,8 +242,12 @@ export class Server {
       const entry = process.env['ZKCLUSTER_ENTRY'] ?? join(REPOSITORY, 'node', 'main.ts')
       return [process.execPath, [entry, this.configFile], { JVMFLAGS: flags.join(' ') }]
     }
-    const peer = await apachePeer()
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
+    if (this.#options.packaging !== undefined) {
+      const [java, ...own] = await javaCommandOf(this.#options.packaging)
+      return [java, [...JVM_ARGUMENTS, ...flags, ...own, main, this.configFile], {}]
+    }
+    const peer = await apachePeer()
     if (existsSync(APACHE_CLASS_ARCHIVE))
       flags.push(`-XX:SharedArchiveFile=${APACHE_CLASS_ARCHIVE}`)
     const args = [...JVM_ARGUMENTS, ...flags, '-cp', peer.classPath, main, this.configFile]

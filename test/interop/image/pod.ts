@@ -9,6 +9,7 @@ import { srvrMode } from '../../../lib/wire/srvr.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { startLogged } from '../harness/logged-process.ts'
+import { BITNAMI, javaCommandOf, prepareSurroundings } from '../harness/packagings.ts'
 import { until } from '../harness/wait.ts'
 
 export const START_MS = 60_000
@@ -49,7 +50,7 @@ export class Pod {
     })
   }
 
-  async runApache(servers: readonly Pod[], classPath: string): Promise<void> {
+  async runApache(servers: readonly Pod[], version: string = BITNAMI.version): Promise<void> {
     const { dataDir } = this
     const path = join(this.folder, 'apache.cfg')
     const lines = [
@@ -60,8 +61,9 @@ export class Pod {
     mkdirSync(dataDir, { recursive: true })
     writeFileSync(join(dataDir, 'myid'), `${this.id}\n`)
     writeFileSync(path, lines.join('\n'))
-    const flags = ['-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-cp', classPath]
-    await this.#run('java', [...flags, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', path])
+    const [java, ...own] = await javaCommandOf({ ...BITNAMI, version })
+    const flags = ['-Xmx128m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', ...own]
+    await this.#run(java, [...flags, 'org.apache.zookeeper.server.quorum.QuorumPeerMain', path])
   }
 
   /** Empty without an answer. */
@@ -88,7 +90,8 @@ export class Pod {
     await this.stop()
     rmSync(join(this.folder, 'opt'), { recursive: true, force: true })
     const env = { ...process.env, ...variables }
-    this.#process = startLogged(program, args, join(this.folder, 'log'), { env })
+    const [first, ...rest] = [...prepareSurroundings(BITNAMI, [this.folder]), program, ...args]
+    this.#process = startLogged(first, rest, join(this.folder, 'log'), { env })
     const answers = async (): Promise<boolean> => {
       if (this.#process?.child.exitCode !== null) throw new Error(`pod ${this.id} has ended`)
       return (await this.ask('ruok')) !== ''

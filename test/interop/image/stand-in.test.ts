@@ -3,7 +3,7 @@
  * the change of the image.
  */
 
-import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
@@ -16,7 +16,7 @@ import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { pause, until } from '../harness/wait.ts'
 import { BackgroundWriter, whileWriting } from '../harness/writer.ts'
-import { apachePeer, oldApachePeer } from '../peers/apache.ts'
+import { writeAwkwardData } from '../storage/awkward-data.ts'
 import { type Pod, START_MS, withPods } from './pod.ts'
 
 const AUTH = { ZOO_ENABLE_AUTH: 'yes', ZOO_SERVER_USERS: 'ann,bob', ZOO_SERVER_PASSWORDS: 'a,b' }
@@ -55,10 +55,10 @@ void describe('a stand-in', { concurrency: 2 }, () => {
   for (const version of (process.env['ZKCLUSTER_SWAP'] ?? '3.7.1').split(',')) {
     test(`a rolling change from Apache ${version} and back keeps all writes and the session`, () =>
       withPods(async pods => {
-        const { classPath } = await (version === '3.9.6' ? apachePeer() : oldApachePeer(version))
-        const toApache = (pod: Pod): Promise<void> => pod.runApache(pods, classPath)
+        const toApache = (pod: Pod): Promise<void> => pod.runApache(pods, version)
         await Promise.all(pods.map(toApache))
         await withClient(pods, async client => {
+          await writeAwkwardData(pods[0].port, '/awkward')
           await client.create('/alive', '', { mode: 'ephemeral' })
           const create = (i: number): Promise<string> =>
             client.create(`/${i}`, '').then(() => `/${i}`)
@@ -71,13 +71,14 @@ void describe('a stand-in', { concurrency: 2 }, () => {
             }
           })
         })
+        for (const pod of pods) doesNotMatch(pod.log, /tree digest differs/)
       }))
   }
 
   test('from one replica to three, all get the data, and new SASL users close no tree in use', () =>
     withPods(async pods => {
       const [first, ...added] = pods
-      await first.runApache([], (await apachePeer()).classPath)
+      await first.runApache([])
       await withClient([first], client => client.create('/before', ''))
       await Promise.all(added.map(pod => pod.runOurs(pods, AUTH)))
       // Empty members that may vote elect a leader after 10 s.
@@ -125,7 +126,7 @@ void describe('a stand-in', { concurrency: 2 }, () => {
           rejects(client.getData('/zookeeper/quota'), { code: 'noAuth' }),
         )
         await withClient(pods, client => client.create('/bob', ''), BOB)
-        await first.runApache(pods, (await apachePeer()).classPath)
+        await first.runApache(pods)
         await withClient([first], isClosed)
         ok(!/digests? (are not matching|mismatch)/i.test(first.log))
       }))

@@ -4,6 +4,7 @@ import { azuriteEntry } from './azurite.ts'
 import { cClient } from './c-client.ts'
 import { curatorClassPath } from './curator.ts'
 import { fakeGcsProgram } from './fake-gcs.ts'
+import { java11Programs } from './java.ts'
 import { kafkaClassPath } from './kafka.ts'
 import { kazooPython } from './kazoo.ts'
 import { saslCClient } from './kerberos.ts'
@@ -12,6 +13,7 @@ import { s3Programs } from './s3.ts'
 
 const peers: readonly (readonly [string, () => Promise<unknown>])[] = [
   ['Apache ZooKeeper', apachePeer],
+  ['Java 11', java11Programs],
   ['Curator', curatorClassPath],
   ['Kafka', kafkaClassPath],
   ['kazoo', kazooPython],
