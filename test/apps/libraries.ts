@@ -4,7 +4,13 @@ import { installOnce } from '../interop/peers/cache.ts'
 import { needJavaCompiler } from '../interop/peers/curator.ts'
 import { copyLibraries } from '../interop/peers/maven.ts'
 
-export const VERSIONS = { solr: '9.10.1', hbase: '2.6.4', hadoop: '3.4.2', helix: '1.4.3' } as const
+export const VERSIONS = {
+  solr: '9.10.1',
+  hbase: '2.6.4',
+  hadoop: '3.4.2',
+  helix: '1.4.3',
+  spark: '4.0.1',
+} as const
 
 export type ApplicationName = keyof typeof VERSIONS
 
@@ -24,6 +30,7 @@ const WANTED: Readonly<Record<ApplicationName, readonly string[]>> = {
     'yarn-server-timelineservice',
   ].map(jar => `org.apache.hadoop:hadoop-${jar}:${VERSIONS.hadoop}`),
   helix: [`org.apache.helix:helix-core:${VERSIONS.helix}`],
+  spark: [`org.apache.spark:spark-core_2.13:${VERSIONS.spark}`],
 }
 
 /** The class path of an application. Installs it on first use. */

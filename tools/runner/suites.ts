@@ -32,7 +32,7 @@ const PROVEN_ON_APACHE = `test/interop/{${[
   'behaviours/*',
   'clients/{c-client,go-shape,java-cli,java-client,java-tls,kazoo,node-client}',
   'ensemble/{behaviours,modes}',
-  'faults/tolerated-config',
+  'faults/{known-outages,tolerated-config}',
   'storage/crash',
 ].join()}}.test.ts`
 
