@@ -11,9 +11,11 @@ import type { FileFindings } from '../../member/self-check/examination.ts'
 import type { Server } from '../../server.ts'
 import { dataDirs, listSnapshots } from '../../storage/file-names.ts'
 import { EPOCH_FILES, judgeEpochs, readEpoch } from '../../storage/metadata/epoch-files.ts'
+import { FileVerifier } from '../../storage/recovery/verify.ts'
 import { dataAccessProblems, lostLogProblem } from '../check/data-access.ts'
 import { isForeign, overlap, portsOf } from '../check/ports.ts'
 import { FileDisk } from '../disk/file-disk.ts'
+import { zlibCompression } from '../disk/gzip.ts'
 import { SHELL_FILE_NAMES } from '../image/shell-files.ts'
 import { bindHost } from '../net/bind-host.ts'
 import { environmentAsMap, type MemberSettings } from '../process/member-config.ts'
@@ -29,6 +31,8 @@ export interface NextStartFindings extends Pick<FileFindings, 'startProblem' | '
 
 /** A start reads the newest snapshot and the logs after it, so older files are rarely needed. */
 const NEWEST_FILES = 5
+/** Reading all data is too costly for each periodic self-check. */
+const VERIFY_EVERY_MS = 3_600_000
 
 export class NextStart {
   readonly #running: Config
@@ -37,6 +41,8 @@ export class NextStart {
   readonly #keys: NextKeys
   readonly #disk = new FileDisk()
   readonly #isPod: boolean
+  readonly #verifier: FileVerifier
+  #verifyAtMs = performance.now() + VERIFY_EVERY_MS
 
   constructor(settings: MemberSettings, server: Server, keys: MemberKeys) {
     this.#running = settings.config
@@ -44,6 +50,12 @@ export class NextStart {
     this.#server = server
     this.#config = new NextConfig(settings)
     this.#keys = new NextKeys(settings.config, keys)
+    this.#verifier = new FileVerifier({
+      disk: this.#disk,
+      dirs: dataDirs(settings.config.dataDir, settings.config.dataLogDir),
+      compression: zlibCompression,
+      stateOf: async path => String(await changedAtMs(path)),
+    })
   }
 
   async check(isRequested: boolean): Promise<NextStartFindings> {
@@ -64,6 +76,7 @@ export class NextStart {
       this.#identityProblem(config) ??
       (await dataAccessProblems(config, NEWEST_FILES))[0] ??
       (await this.#dataProblem(config)) ??
+      (await this.#damage(isRequested)) ??
       (await this.#portProblem(config)) ??
       this.#clientCertificateProblem(keys)
     if (startProblem !== undefined) return { startProblem, next }
@@ -98,6 +111,20 @@ export class NextStart {
       return await lostLogProblem(config, SILENT_LOG)
     }
     return `dataDir is now ${dataDir}, which has no snapshot, so it would start without its data`
+  }
+
+  /** A member with other voters sets damaged files aside at its start, and fetches the data. */
+  async #damage(isRequested: boolean): Promise<string | undefined> {
+    const { pipeline, view } = this.#server
+    const isDue = isRequested || performance.now() >= this.#verifyAtMs
+    if (!isDue || this.#hasOtherVoters || !view.isServing()) return undefined
+    if (view.lostFiles !== undefined) return undefined
+    const damage = await this.#verifier.findDamage(pipeline.database.lastZxid)
+    this.#verifyAtMs = damage === undefined ? performance.now() + VERIFY_EVERY_MS : 0
+    return (
+      damage &&
+      `its data is damaged (${damage}), so write a new snapshot with the AdminServer's command snapshot`
+    )
   }
 
   async #epochProblem(folder: string): Promise<string | undefined> {

@@ -1,0 +1,70 @@
+/** Checks, beside a running member, that a start could load its snapshot and transaction logs. */
+import { counterOf, hex, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import type { Compression, Disk } from '../disk.ts'
+import { type DataDirs, listSnapshots, type SnapshotFile } from '../file-names.ts'
+import { scanLogs } from '../log/txn-log.ts'
+import { checkSnapshot } from '../snapshots/snapshot.ts'
+import { StorageError } from '../storage-error.ts'
+
+interface VerifyOptions {
+  readonly disk: Disk
+  readonly dirs: DataDirs
+  readonly compression: Compression
+  /** Returns a text that changes whenever the file does, so that it isn't read twice. */
+  readonly stateOf: (path: string) => Promise<string>
+}
+
+export class FileVerifier {
+  readonly #options: VerifyOptions
+  /** The state of the last snapshot that was intact. */
+  #intact = ''
+
+  constructor(options: VerifyOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Describes the damage that would keep a start from reaching the durable transaction `upTo`.
+   * Rejects if a file can't be read, for example because it has just been purged.
+   */
+  async findDamage(upTo: Zxid): Promise<string | undefined> {
+    const { disk, dirs } = this.#options
+    let newestDamage: string | undefined
+    for (const file of await listSnapshots(disk, dirs.snapshots)) {
+      const damage = await damageOf(this.#checkSnapshot(file))
+      // A start falls back to an older snapshot too.
+      if (damage === undefined) return await this.#logDamage(file.zxid, upTo)
+      newestDamage ??= damage
+    }
+    return newestDamage
+  }
+
+  async #checkSnapshot(file: SnapshotFile): Promise<void> {
+    const { compression, disk, stateOf } = this.#options
+    const state = `${file.path} ${await stateOf(file.path)}`
+    if (state !== this.#intact) await checkSnapshot(disk, compression, file)
+    this.#intact = state
+  }
+
+  async #logDamage(after: Zxid, upTo: Zxid): Promise<string | undefined> {
+    // The beginning of an epoch has a zxid, but no record.
+    if (upTo <= after || counterOf(upTo) === 0) return undefined
+    const { disk, dirs } = this.#options
+    let last = after
+    // Stop at `upTo`, because later records may be in the middle of being written.
+    const visit = (record: { readonly zxid: Zxid }): boolean => (last = record.zxid) < upTo
+    const damage = await damageOf(scanLogs({ disk, dir: dirs.logs, from: zxid(after + 1n), visit }))
+    if (damage !== undefined || last >= upTo) return damage
+    return `the transaction log in ${dirs.logs} can be read only up to ${hex(last)}, not to ${hex(upTo)}`
+  }
+}
+
+async function damageOf(reading: Promise<unknown>): Promise<string | undefined> {
+  try {
+    await reading
+    return undefined
+  } catch (error) {
+    if (error instanceof StorageError && error.kind !== 'io') return error.message
+    throw error
+  }
+}
