@@ -51,6 +51,8 @@ export interface MemoryShortage extends ReportedProblem {
 export interface SkippedCheck {
   readonly admin: string
   readonly what: string
+  /** Set if the AdminServer accepts only HTTPS, and that has failed. */
+  readonly httpsFailure?: string
 }
 
 /** What a member reports about its disk. It does so even while it is serving. */
@@ -406,10 +408,19 @@ export function stopGaps({ members }: StopVerdicts): readonly string[] {
   return [...new Set(members.flatMap(({ unchecked }) => unchecked))].map(gap => `${gap}.`)
 }
 
+const HTTPS_ADVICE =
+  'The stores of -client-configuration must fit the ssl.quorum stores, which the AdminServer uses.'
+
 function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
   const all = members.flatMap(({ unchecked }) => unchecked ?? [])
   return [...new Set(all.map(({ what }) => what))].map(what => {
     const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
+    const failure = all.find(each => each.what === what)?.httpsFailure
+    if (failure !== undefined) {
+      return escapeName(
+        `Not checked: ${what}. HTTPS to ${[...admins].join(', ')} has failed (${failure}). ${HTTPS_ADVICE}`,
+      )
+    }
     return `Not checked: ${what}. No AdminServer answered in time at ${escapeName([...admins].join(', '))}. It may be disabled, listen only on localhost, or need --admin-port.`
   })
 }

@@ -2,6 +2,7 @@
  * Executes commands one after the other, and holds the ZooKeeper session that they use. A command
  * such as `connect` may replace that session.
  */
+
 import { readFileSync } from 'node:fs'
 import { ZkError } from '../../client/errors.ts'
 import {
@@ -11,6 +12,7 @@ import {
   type ZkClient,
 } from '../../client/io/index.ts'
 import { escapedJson, escapeName } from '../../lib/base/escape-text.ts'
+import { HTTPS_FALLBACK } from '../../lib/base/io/https-fallback.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { readChoiceOption } from '../argument-values.ts'
 import type { CommandContext, CommandResult } from '../command.ts'
@@ -225,6 +227,7 @@ export class CliSession {
       const given = parseCommand(name, tool, words, this.#here)
       const wantsJson = given.isJson || this.#options.isJson
       const { settings: started } = this.#options
+      HTTPS_FALLBACK.settings = started.httpsOptions
       const isNamed = started.isNamed === true || this.#server !== started.server
       const settings = { ...started, server: this.#server, isNamed }
       const opened: Opened[] = []

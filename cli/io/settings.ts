@@ -44,6 +44,8 @@ export interface ConnectionSettings {
    */
   readonly isNamed?: boolean
   readonly options: ConnectOptions
+  /** Loads the same key store and trust store for HTTPS, even if sessions use no TLS. */
+  readonly httpsOptions?: () => Promise<TlsOptions>
 }
 
 type Environment = Readonly<Record<string, string | undefined>>
@@ -65,9 +67,11 @@ export async function readConnectionSettings(
   const timeoutMs = parseIntegerArgument('-timeout', values.get('timeout') ?? TIMEOUT_MS, 1)
   const connectMs = flags.has('waitforconnection') ? timeoutMs : Math.min(timeoutMs, CONNECT_MS)
   const maxBytes = properties.get('jute.maxbuffer')
+  let https: Promise<TlsOptions> | undefined
   return {
     server: values.get('server') ?? env['ZK_SERVER'] ?? DEFAULT_SERVER,
     isNamed: values.has('server'),
+    httpsOptions: () => (https ??= storesOf(properties)),
     options: {
       sessionTimeoutMs: timeoutMs,
       connectTimeoutMs: connectMs,
@@ -122,7 +126,10 @@ function propertiesOf(file: string | undefined, env: Environment): ReadonlyMap<s
 }
 
 async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOptions | false> {
-  if (properties.get('zookeeper.client.secure') !== 'true') return false
+  return properties.get('zookeeper.client.secure') === 'true' && (await storesOf(properties))
+}
+
+async function storesOf(properties: ReadonlyMap<string, string>): Promise<TlsOptions> {
   const store = (kind: string): StoreConfig | undefined => {
     const valueOf = (name: string): string | undefined => {
       return properties.get(`zookeeper.ssl.${kind}.${name}`)

@@ -1,11 +1,13 @@
 /** Parses the answer to `srvr`. Servers allow this four-letter word by default. */
 
 /**
- * A four-letter word that only zkcluster has. Like `srvr`, it is always allowed. Its answer is one
+ * A four-letter word that only zkcluster has. Like `srvr`, it is always allowed. Its answer is a
  * line in the format of `srvr`, with the port of the member's AdminServer.
  */
 export const ADMIN_PORT_WORD = 'admp'
 export const ADMIN_PORT_FIELD = 'Admin port'
+/** A second line, which is there if the AdminServer accepts only HTTPS. */
+export const ADMIN_HTTPS_LINE = 'Admin scheme: https\n'
 
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type SrvrMode = (typeof MODES)[number]

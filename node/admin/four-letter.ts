@@ -8,7 +8,7 @@ import {
 } from '../../lib/base/java-format.ts'
 import { sortInSlices, type TextPieces } from '../../lib/base/time-slicer.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
-import { ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
+import { ADMIN_HTTPS_LINE, ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
 import { ANSWER_PIECE_LENGTH, AsciiLines } from './ascii-lines.ts'
@@ -98,7 +98,10 @@ export function handleFourLetterWord(
   whitelist: Whitelist,
   argument?: bigint,
 ): TextPieces | typeof ARGUMENT_MISSING {
-  if (word === ADMIN_PORT_WORD) return [`${ADMIN_PORT_FIELD}: ${view.adminPort ?? 'none'}\n`]
+  if (word === ADMIN_PORT_WORD) {
+    const scheme = view.isAdminHttpsOnly === true ? ADMIN_HTTPS_LINE : ''
+    return [`${ADMIN_PORT_FIELD}: ${view.adminPort ?? 'none'}\n${scheme}`]
+  }
   const known = WORDS.get(word)
   if (known === undefined || !whitelist.has(word)) {
     return [`${word} is not executed because it is not in the whitelist.\n`]

@@ -171,6 +171,10 @@ export class MemberView implements AdminView {
     return this.#lostFiles.problem
   }
 
+  get isAdminHttpsOnly(): boolean {
+    return this.#config.admin.forceHttps
+  }
+
   isServing(): boolean {
     return this.#pipeline.isServing && this.#ensemble?.isWithoutLease !== true
   }

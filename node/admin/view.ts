@@ -32,6 +32,7 @@ export interface AdminView {
   readonly prometheus: PrometheusView | undefined
   /** The port on which the AdminServer listens, if it runs. */
   readonly adminPort?: number | undefined
+  readonly isAdminHttpsOnly?: boolean
   /**
    * Set while this member's disk no longer holds what the member has acknowledged, so that a
    * restart would lose its copy of the data. The text names the cause and the remedy.

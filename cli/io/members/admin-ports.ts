@@ -1,7 +1,9 @@
 /** Asks members for the ports of their AdminServers, so that users needn't list them. */
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import {
+  ADMIN_HTTPS_LINE,
   ADMIN_PORT_FIELD,
   ADMIN_PORT_WORD,
   saysNotServing,
@@ -30,5 +32,8 @@ export async function askAdminPort(
   )
   if (text === '') withoutWord.add(name)
   const port = Number(srvrField(text, ADMIN_PORT_FIELD))
-  return Number.isInteger(port) && port > 0 && port <= 0xffff ? port : undefined
+  if (!Number.isInteger(port) || port <= 0 || port > 0xffff) return undefined
+  // Trying plain HTTP first would make the member log a warning.
+  if (text.includes(ADMIN_HTTPS_LINE)) HTTPS_FALLBACK.expectHttps(printHostPort({ ...place, port }))
+  return port
 }

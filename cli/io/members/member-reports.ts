@@ -4,7 +4,9 @@
  */
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
+import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
@@ -99,7 +101,11 @@ async function reportsOfMntr(
   )
   const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
   const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
-  const unchecked = { admin, what: max > 0 ? 'disk and memory for clients' : 'disk and memory' }
+  const unchecked = {
+    admin,
+    what: max > 0 ? 'disk and memory for clients' : 'disk and memory',
+    ...omitUndefined({ httpsFailure: HTTPS_FALLBACK.failureAt(admin) }),
+  }
   if (!(max > 0 && used >= max)) return { unchecked }
   const reason = `the tree needs ${formatBytes(used)} of ${formatBytes(max)}: writes that add data are refused`
   return { unchecked, memory: { admin, server, reason } }

@@ -4,7 +4,9 @@
  */
 
 import type { IncomingMessage } from 'node:http'
+import type { RequestOptions } from 'node:https'
 import { connect, type Socket } from 'node:net'
+import { HTTPS_FALLBACK } from './https-fallback.ts'
 
 export const ADMIN_TIMEOUT_MS = 2000
 const ANSWER_MAX_BYTES = 4 << 20
@@ -64,7 +66,22 @@ export async function askHttp(
   limitMs: number,
   auth?: string,
   json?: object,
-): Promise<{ readonly status: number; readonly text: string }> {
+): Promise<HttpAnswer> {
+  return await HTTPS_FALLBACK.request(url, (at, tls) => sendHttp(at, tls, limitMs, auth, json))
+}
+
+interface HttpAnswer {
+  readonly status: number
+  readonly text: string
+}
+
+async function sendHttp(
+  url: string,
+  tls: RequestOptions,
+  limitMs: number,
+  auth: string | undefined,
+  json: object | undefined,
+): Promise<HttpAnswer> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
   // Load the module without an import, because an import would also load the fetch client, which
   // takes 16 MB. Fall back to an import only on Node.js before 20.16, which lacks
@@ -75,7 +92,7 @@ export async function askHttp(
   const how =
     auth === undefined ? {} : { method: 'POST', headers: { authorization: auth, ...type } }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
+    request(url, { ...tls, ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
       .on('error', reject)
       .end(json && JSON.stringify(json))
   })
