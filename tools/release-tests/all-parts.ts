@@ -48,6 +48,7 @@ export const ALL_PARTS: readonly Part[] = [
     ...script(`faults/${kind}`, 'faults', `--${kind}`, '--seed', SEED),
     findObstacle: checkNamespaceSupport,
   })),
+  { ...script('restarts', 'restarts'), findObstacle: checkNamespaceSupport },
   ...PROCEDURES.map(({ name }) =>
     script(`procedures/${name}`, 'procedures', '--only', name, '--seed', SEED),
   ),

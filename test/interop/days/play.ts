@@ -153,6 +153,7 @@ class Shift {
       const report = await this.#settle()
       const failedReaders = (await readers?.ask('stop')) ?? 0
       const failedProbes = (await Promise.all(probes)).reduce((sum, each) => sum + each, 0)
+      await site.awaitSafeRestarts()
       this.steps.push({ ...report, name: this.doing, failedReaders, failedProbes })
     } finally {
       clearInterval(prober)

@@ -5,8 +5,9 @@ import { hostOf } from '../faults/cables.ts'
 import { SmallDisks } from '../faults/disks.ts'
 import { limitCpu } from '../harness/cpu-limit.ts'
 import { fourLetter } from '../harness/four-letter.ts'
+import { http } from '../harness/http.ts'
 import type { ServerKind } from '../harness/server.ts'
-import { poll } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
 import { earlierRelease, PREVIOUS_RELEASE } from '../procedures/earlier-release.ts'
 import { PATIENCE_MS } from './clients.ts'
 import type { Day, Program, Role } from './day.ts'
@@ -21,6 +22,7 @@ export interface Side {
 const DISK_BYTES = 2 ** 31
 /** The timeout of the liveness probe in Bitnami's chart. */
 const PROBE_MS = 5000
+const REFUSAL_MAX_MS = 20_000
 const STARTING_CORES = 1
 
 export function addressOf({ id, port }: Member): string {
@@ -58,6 +60,7 @@ export class Site {
       maxClientCnxns: 0,
       reconfigEnabled: true,
       standaloneEnabled: false,
+      'admin.enableServer': side.kind === 'ours',
     }
     const options = { route: machines, disks, cfg, jvm: KNOWS_SUPER, hasClientPortKey: true }
     const ensemble = await Ensemble.prepare(plans, options)
@@ -132,6 +135,21 @@ export class Site {
     const fails = async (member: Member): Promise<boolean> =>
       (await answerOf(member, 'ruok')) !== 'imok' && this.#inService.has(member)
     return (await Promise.all(members.map(fails))).filter(Boolean).length
+  }
+
+  /** Nothing is broken on an ordinary day, so no refusal to stop a member may last. */
+  async awaitSafeRestarts(): Promise<void> {
+    const members = [...this.#inService.keys()].filter(({ kind }) => kind === 'ours')
+    let answers: string[] = []
+    const isSafe = async (): Promise<boolean> => {
+      const path = '/commands/ok_to_stop'
+      const ask = async ({ ports }: Member): Promise<string> => (await http(ports.admin, path)).text
+      answers = await Promise.all(members.map(ask))
+      return answers.every(answer => !/"answer" ?: ?"no"/.test(answer))
+    }
+    await until('every member may stop', isSafe, REFUSAL_MAX_MS, 500).catch((error: unknown) => {
+      throw new Error(`${String(error)}\n${answers.join('\n')}`)
+    })
   }
 
   get crashed(): readonly Member[] {
