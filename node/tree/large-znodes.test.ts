@@ -53,6 +53,34 @@ test('the largest value and list are right after every create, write and delete'
   )
 })
 
+test('a write costs no more if the number of children hovers around the threshold', t => {
+  const readsWith = (count: number): number => {
+    const tree = new DataTree(TREE_OPTIONS)
+    create(tree, '/p')
+    for (let i = 1; i < count; i++) create(tree, `/p/${i}`)
+    const { mock } = t.mock.method(tree.columns, 'get')
+    for (let i = 0; i < 100; i++) tree.delete(create(tree, '/p/last'))
+    return mock.callCount()
+  }
+  const usual = readsWith(2 * MANY_CHILDREN)
+  for (const count of [MANY_CHILDREN / 2, MANY_CHILDREN / 2 + 1, MANY_CHILDREN]) {
+    ok(readsWith(count) < 1.2 * usual, `with ${count} children`)
+  }
+})
+
+test('the size of a list is right while it shrinks and grows again', () => {
+  const tree = new DataTree(TREE_OPTIONS)
+  const ids: number[] = []
+  create(tree, '/p')
+  for (const wanted of [70, 40, 65, 32, 64, 31, 66, 0, 64]) {
+    while (ids.length !== wanted) {
+      if (ids.length > wanted) tree.delete(ids.shift()!)
+      else ids.push(create(tree, `/p/${wanted}-${'x'.repeat(ids.length)}`))
+      deepEqual(tracked(tree), measured(tree))
+    }
+  }
+})
+
 test('large znodes are still known after compaction has moved them', () => {
   const tree = new DataTree(TREE_OPTIONS)
   const filler = Array.from({ length: 30_000 }, (_, i) => create(tree, `/filler${i}`))

@@ -12,6 +12,11 @@ export const LARGE_VALUE_BYTES: number = 16 << 10
  * more than 10 kB.
  */
 export const MANY_CHILDREN = 64
+/**
+ * A list stays tracked until it has shrunk below this. Measuring a list visits all children, which
+ * must not happen at every other write if their number hovers around `MANY_CHILDREN`.
+ */
+const FEW_CHILDREN = MANY_CHILDREN / 2
 /** The fixed parts of a getChildren2 reply: the header, the number of names, and the stat. */
 const LIST_HEAD_BYTES: number = 16 + 4 + 68
 
@@ -23,7 +28,7 @@ export interface LargestZnode {
 export class LargeZnodes {
   readonly #columns: Columns
   readonly #values = new Set<number>()
-  /** The size of the getChildren2 reply for each znode that has at least `MANY_CHILDREN`. */
+  /** The size of the getChildren2 reply for each znode whose list is tracked. */
   readonly #lists = new Map<number, number>()
 
   constructor(columns: Columns) {
@@ -43,7 +48,8 @@ export class LargeZnodes {
   largestChildList(): LargestZnode | undefined {
     let largest: LargestZnode | undefined
     for (const [id, bytes] of this.#lists) {
-      if (bytes > (largest?.bytes ?? 0)) largest = { id, bytes }
+      if (bytes <= (largest?.bytes ?? 0)) continue
+      if (this.#columns.get(id, Field.childCount) >= MANY_CHILDREN) largest = { id, bytes }
     }
     return largest
   }
@@ -57,19 +63,18 @@ export class LargeZnodes {
 
   /** Call this after the child is linked. `count` includes that child. */
   childAdded(parent: number, child: number, count: number): void {
-    if (count < MANY_CHILDREN) return
-    const bytes =
-      count === MANY_CHILDREN
-        ? this.#measureList(parent)
-        : this.#lists.get(parent)! + this.#nameBytes(parent, child)
-    this.#lists.set(parent, bytes)
+    if (count <= FEW_CHILDREN) return
+    const bytes = this.#lists.get(parent)
+    if (bytes !== undefined) this.#lists.set(parent, bytes + this.#nameBytes(parent, child))
+    else if (count >= MANY_CHILDREN) this.#lists.set(parent, this.#measureList(parent))
   }
 
   /** Call this before the child's record is freed. `count` still includes that child. */
   childRemoved(parent: number, child: number, count: number): void {
-    if (count < MANY_CHILDREN) return
-    if (count === MANY_CHILDREN) this.#lists.delete(parent)
-    else this.#lists.set(parent, this.#lists.get(parent)! - this.#nameBytes(parent, child))
+    const bytes = count < FEW_CHILDREN ? undefined : this.#lists.get(parent)
+    if (bytes === undefined) return
+    if (count === FEW_CHILDREN) this.#lists.delete(parent)
+    else this.#lists.set(parent, bytes - this.#nameBytes(parent, child))
   }
 
   /** Follows a znode to which compaction has given a new id. */
