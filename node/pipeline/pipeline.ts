@@ -26,7 +26,7 @@ import {
 } from './connections/connection.ts'
 import { PauseReason } from './connections/pause-reason.ts'
 import { SentToLeader } from './forwarding/sent-to-leader.ts'
-import { EventLag } from './limits/event-lag.ts'
+import { EventPace } from './limits/event-pace.ts'
 import { PipelineLimits } from './limits/limits.ts'
 import { hasTooMuchUnreadOutput, limitUnreadReplies } from './limits/unread-replies.ts'
 import { MemoryBudget } from './memory/budget.ts'
@@ -185,7 +185,7 @@ export class Pipeline implements ConnectionOwner {
   readonly queue: FairQueue<Connection>
   /** The limits that provide back-pressure. */
   readonly limits: PipelineLimits
-  readonly eventLag: EventLag
+  readonly eventPace: EventPace
   readonly memory: MemoryBudget
   /** Decides when sessions end. It exists only while this member leads or runs standalone. */
   closer: SessionCloserPort | undefined = undefined
@@ -263,7 +263,7 @@ export class Pipeline implements ConnectionOwner {
     const commit = (entry: TxnEntry): void => stages.commit(this, entry)
     this.commits = new CommitBacklog(loop, this.#runPiece, commit)
     this.gate = new SendGate(this)
-    this.eventLag = new EventLag(this)
+    this.eventPace = new EventPace(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new OutputBuffers(this.memory.shares.bufferBytes)
     const onFreed = (): void => this.turn(() => {})
@@ -304,8 +304,8 @@ export class Pipeline implements ConnectionOwner {
     this.checks = new WriteChecks(tree, schemes, sessions.global, config, traffic, limits, state)
     this.limits.sessions.startOver()
     traffic.follow(database)
-    database.watches.onShared = (feed, frame, bytes) => {
-      this.eventLag.stored(feed, bytes)
+    database.watches.onShared = (feed, frame) => {
+      this.eventPace.stored(feed, frame.length)
       this.ranking.counts?.eventsOfPath(frame, frame.length, feed.subscriberCount)
     }
   }
@@ -434,7 +434,7 @@ export class Pipeline implements ConnectionOwner {
     const { limits } = this
     for (;;) {
       this.proposals.flush()
-      this.eventLag.checkIfDue()
+      this.eventPace.checkIfDue()
       const flushed = this.#flushConnections()
       const isReviewed = this.#isReviewed
       this.#isReviewed = false
@@ -484,6 +484,7 @@ export class Pipeline implements ConnectionOwner {
       limitUnreadReplies(connection)
       this.onFlushed?.(connection)
     }
+    this.memory.followFeeds()
     this.memory.endDropped()
     return connections
   }

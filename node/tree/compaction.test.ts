@@ -132,7 +132,7 @@ test('a watch needs less than 150 bytes, and those that remain survive a compact
   const [many, few] = [0, 1].map(() => ({
     notify: () => {},
     follow: () => false,
-    takeEvents: () => {},
+    cursorIn: () => undefined,
     mayRead: () => true,
   }))
   const pathOf = (i: number): string => `/service/instances/host-${String(i).padStart(8, '0')}`

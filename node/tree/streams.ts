@@ -73,13 +73,14 @@ export class ByteStream implements Stream {
   /** The position in the first chunk. */
   #at = 0
   #leftBytes = 0
+  #capacityBytes = 0
 
   get leftBytes(): number {
     return this.#leftBytes
   }
 
   get heldBytes(): number {
-    return this.#at + this.#leftBytes
+    return this.#capacityBytes
   }
 
   append(bytes: Uint8Array, start: number, count: number): void {
@@ -87,9 +88,10 @@ export class ByteStream implements Stream {
       const length = Math.min(CHUNK_BYTES, count - at)
       let chunk = this.#chunks.at(this.#chunks.length - 1)
       if (chunk === undefined || chunk.length + length > CHUNK_BYTES) {
-        this.#chunks.push((chunk = new Writer(length)))
-      }
-      chunk.raw(bytes, start + at, length)
+        // A chunk that grows may end up half empty, so only the first one starts small.
+        this.#chunks.push((chunk = new Writer(chunk === undefined ? length : CHUNK_BYTES)))
+      } else this.#capacityBytes -= chunk.bytes.length
+      this.#capacityBytes += chunk.raw(bytes, start + at, length).bytes.length
     }
     this.#leftBytes += count
   }
@@ -110,7 +112,9 @@ export class ByteStream implements Stream {
   }
 
   #freeFirst(): void {
-    freeArrayNow(this.#chunks.shift()!.bytes)
+    const { bytes } = this.#chunks.shift()!
+    this.#capacityBytes -= bytes.length
+    freeArrayNow(bytes)
     this.#at = 0
   }
 }

@@ -11,7 +11,7 @@ import { decodeUtf8 } from '../../lib/wire/utf8.ts'
 import { Columns } from './columns.ts'
 import { compactSlabs } from './compaction.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
-import { EventFeed, type FeedSubscriber } from './event-feed.ts'
+import { EventFeed, type FeedAccount, type FeedSubscriber } from './event-feed.ts'
 import { firstSlot, mixBits, nextSlot, PathIndex } from './path-index.ts'
 import { blockBytes, Slabs } from './slabs.ts'
 
@@ -129,6 +129,7 @@ export class WatchTable {
   readonly #freeSlots: number[] = []
   /** The feeds in which some watcher is behind, by `feedKey`. */
   readonly #feeds = new Map<number, EventFeed>()
+  readonly #account: FeedAccount
   readonly #hashSeed: number
   readonly #encoded = new EncodedPath()
   readonly #ancestor = new EncodedPath()
@@ -151,7 +152,8 @@ export class WatchTable {
   #allBytes = 0
   #leavingBytes = 0
 
-  constructor(hashSeed: number) {
+  constructor(hashSeed: number, account: FeedAccount) {
+    this.#account = account
     this.#hashSeed = hashSeed
   }
 
@@ -306,7 +308,7 @@ export class WatchTable {
       if ((watches.get(id, Watch.modes) & mode) !== 0) subscribers.push(this.#holder(id).watcher)
       id = watches.get(id, Watch.nextOfPath)
     }
-    feed = new EventFeed(this.#text(pathId), subscribers, ended => {
+    feed = new EventFeed(this.#text(pathId), subscribers, this.#account, ended => {
       if (this.#feeds.get(key) === ended) this.#feeds.delete(key)
     })
     this.#feeds.set(key, feed)
@@ -506,6 +508,10 @@ export class WatchTable {
     this.#pathIndex.remove(path[pathAt + Path.hash]!, pathId)
     this.#slabs.free(path[pathAt + Path.ref]!, length)
     this.#paths.free(pathId)
+    // A feed outlives its watches while a client is still behind, but another path may get this id.
+    if (this.#feeds.size === 0) return
+    this.#feeds.delete(feedKey(pathId, WatchMode.persistent))
+    this.#feeds.delete(feedKey(pathId, WatchMode.recursive))
   }
 
   /** Records that a connection has gained or lost these modes on a path. */

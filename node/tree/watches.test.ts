@@ -35,7 +35,7 @@ class Client implements Watcher {
   follow(): boolean {
     return assert.fail('so few watchers share no feed')
   }
-  takeEvents(): void {}
+  cursorIn(): undefined {}
   mayRead(acl: readonly Acl[]): boolean {
     return acl === OPEN_ACL || this.mayReadClosed
   }

@@ -2,7 +2,7 @@ import { EventType, SYNC_CONNECTED, Xid } from '../../lib/wire/opcodes.ts'
 import type { Acl } from '../../lib/wire/records/data.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import type { AnyPath } from './encoded-path.ts'
-import type { EventFeed } from './event-feed.ts'
+import { type EventFeed, FeedAccount } from './event-feed.ts'
 import { type EventRecipients, type Watcher, WatchTable } from './watch-table.ts'
 
 /**
@@ -18,17 +18,18 @@ type WatchFired = (type: EventType, notified: number, sizeBytes: number, shared:
 export class Watches {
   readonly data: WatchTable
   readonly child: WatchTable
+  readonly feeds: FeedAccount = new FeedAccount()
   readonly #frame = new Writer(256)
-  /** Called when a notification was added to a feed, and has taken `bytes` of memory there. */
-  onShared: (feed: EventFeed, frame: Uint8Array, bytes: number) => void = () => {}
+  /** Called when a notification was added to a feed. */
+  onShared: (feed: EventFeed, frame: Uint8Array) => void = () => {}
   readonly #reached: EventRecipients = { watchers: [], feeds: [] }
   /** The number of the last event. */
   #number = 0
   #onFired: WatchFired | undefined
 
   constructor(hashSeed: number) {
-    this.data = new WatchTable(hashSeed)
-    this.child = new WatchTable(hashSeed)
+    this.data = new WatchTable(hashSeed, this.feeds)
+    this.child = new WatchTable(hashSeed, this.feeds)
   }
 
   get size(): number {
@@ -130,7 +131,8 @@ export class Watches {
     }
     let shared = 0
     for (const feed of feeds) {
-      this.onShared(feed, bytes, feed.append(bytes, acl, number))
+      feed.append(bytes, acl, number)
+      this.onShared(feed, bytes)
       shared += feed.subscriberCount
     }
     if (watchers.length > 0) this.#reached.watchers = []

@@ -100,8 +100,9 @@ export class LimitKeys {
   enforceQuota: Key<boolean> = property('enforceQuota', booleanValue(false))
   /**
    * Maximum total size of the replies and notifications that clients haven't read yet. Near this
-   * limit, large reads have to wait. Above it, the member disconnects clients that aren't reading.
-   * The default of 0 stands for an eighth of the memory limit.
+   * limit, large reads have to wait. Above it, the member disconnects clients that aren't reading,
+   * and the watchers that are furthest behind. The default of 0 stands for an eighth of the memory
+   * limit.
    */
   unreadMaxBytes: Key<number> = property('client.unreadMaxBytes', integerValue(0, 'bytes'))
   /**

@@ -1,3 +1,4 @@
+import type { Timers } from '../../../lib/base/ports.ts'
 import { RingQueue } from '../../../lib/base/ring.ts'
 import type { SaslSide } from '../../../lib/wire/digest-md5.ts'
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
@@ -13,12 +14,12 @@ import type { AllowedSubtrees } from '../../auth/subtrees.ts'
 import type { Config } from '../../config/config.ts'
 import type { Session } from '../../sessions/tracker.ts'
 import type { AnyPath } from '../../tree/encoded-path.ts'
-import type { FeedCursor } from '../../tree/event-feed.ts'
+import { bytesFrom, type EventFeed, type FeedCursor } from '../../tree/event-feed.ts'
 import type { Watcher } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import { ReadAhead } from '../limits/read-ahead.ts'
 import type { MemoryHolder } from '../memory/held-memory.ts'
-import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
+import { SMALL_OUTPUT_BYTES, UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy.ts'
 import type { NamespaceTraffic } from '../observe/namespace-traffic.ts'
 import type { LoadRanker } from '../observe/ranking.ts'
 import type { WaitingRequest } from '../requests/request.ts'
@@ -138,8 +139,11 @@ const CHUNK_BYTES = 256
  * are sent when the member has finished handling the current I/O event.
  */
 const EVENTS_LEAVE_BYTES = 64 << 10
-/** A connection that is behind in this many feeds takes its events, to bound their cursors. */
-const FEEDS_MAX = 256
+/**
+ * A connection that falls behind in this many feeds takes its events if it can, because a few
+ * events need less memory than their cursors.
+ */
+const MANY_FEEDS = 96
 
 /** The memory of a connection and its socket, in the process and in the kernel. */
 const PLAIN_BYTES: number = 10 << 10
@@ -235,6 +239,8 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
   weight = 0
   /** A set of `PauseReason` bits. */
   #pauses = 0
+  /** The number of `delay` calls whose time isn't over. */
+  #delays = 0
   #isSocketPaused = false
   /**
    * Chunks that were read from the socket and are waiting for the connection's turn in the
@@ -297,7 +303,7 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
   addId(id: Id): void {
     if (this.ids.some(own => own.scheme === id.scheme && own.id === id.id)) return
     // Earlier events are judged by the identities that the client had when they happened.
-    this.takeEvents()
+    this.output.takeEvents()
     this.ids.push(id)
     this.idBytes += ID_BYTES + id.id.length
   }
@@ -417,6 +423,19 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
     this.clearPause(reason)
     this.#owner.wake(this)
     this.adjustReading()
+  }
+
+  /**
+   * Takes no requests for a while, because the client has exceeded a rate. `onEnd` is called just
+   * before the connection resumes. If several delays overlap, it resumes after the last one.
+   */
+  delay(ms: number, timers: Pick<Timers, 'after'>, onEnd?: () => void): void {
+    this.#delays++
+    this.pause(PauseReason.rate)
+    timers.after(Math.ceil(ms), () => {
+      onEnd?.()
+      if (--this.#delays === 0) this.resume(PauseReason.rate)
+    })
   }
 
   /** Like `resume`, but the caller must then call `takeFrames` and `adjustReading` itself. */
@@ -556,15 +575,28 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
   }
 
   follow(cursor: FeedCursor): boolean {
-    if ((this.output.events?.feedCount ?? 0) >= FEEDS_MAX) {
-      this.takeEvents()
+    const { output } = this
+    if (output.events?.cursors.length === MANY_FEEDS) {
+      output.takeEventsIfSendable()
       this.#flushIfManyEvents()
     }
-    return this.output.follow(cursor)
+    return output.follow(cursor)
   }
 
-  takeEvents(): void {
-    this.output.takeEvents()
+  cursorIn(feed: EventFeed): FeedCursor | undefined {
+    return this.output.events?.cursorIn(feed)
+  }
+
+  eventBytes(): number {
+    return this.output.events?.lagBytes() ?? 0
+  }
+
+  busiestWatch(): string | undefined {
+    let most: FeedCursor | undefined
+    for (const cursor of this.output.events?.cursors ?? []) {
+      if (most === undefined || bytesFrom(cursor) > bytesFrom(most)) most = cursor
+    }
+    return most?.feed.shownPath
   }
 
   countEvents(count: number, bytes: number): void {
@@ -587,8 +619,8 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
     this.notify(frame, length, 0)
   }
 
-  mayRead(acl: readonly Acl[]): boolean {
-    return this.isOpen && (acl === OPEN_ACL || mayAccess(this.schemes, acl, Perms.read, this.ids))
+  mayRead(acl: readonly Acl[], ids: readonly Id[] = this.ids): boolean {
+    return this.isOpen && (acl === OPEN_ACL || mayAccess(this.schemes, acl, Perms.read, ids))
   }
 
   /**
@@ -673,7 +705,8 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
   /** Reads nothing more, sends the pending output, then ends the connection. */
   endAfterFlush(reason: string): void {
     if (!this.isOpen) return
-    this.output.end(this.#owner.config.limits.maxBufferBytes)
+    const { maxBufferBytes } = this.#owner.config.limits
+    this.output.end(Math.max(maxBufferBytes, UNREAD_REPLIES_PAUSE_BYTES))
     this.phase = ConnectionPhase.ending
     this.#closeInput()
     this.transport.end()

@@ -203,7 +203,7 @@ const UNFINISHED: Record<string, (client: TestClient) => void> = {
     client.read(OpCode.getData, '/big')
   },
   'a request in its socket': client => Object.assign(client, { unreadBytes: () => 20 }),
-  'a pause for its rate': client => client.connection.pause(PauseReason.requestRate),
+  'a pause for its rate': client => client.connection.pause(PauseReason.rate),
 }
 
 for (const [name, begin] of Object.entries(UNFINISHED)) {

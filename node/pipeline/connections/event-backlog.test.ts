@@ -23,6 +23,9 @@ const SECRET_ACL = [
 /** A few events of the long path are enough to be streamed instead of copied. */
 const PATHS = ['/a', '/a/b', '/a/b/c', `/a/${'long'.repeat(1500)}`, '/d']
 
+/** Its value is streamed from the tree, between the events. */
+const LARGE = '/large'
+
 function createSecret(client: TestClient, path: string): void {
   const { type, write } = requestOf('create', { path, data: null, acl: SECRET_ACL, flags: 0 })
   client.ask(type, write)
@@ -68,8 +71,16 @@ function playAtRandom(seed: number): void {
   const member = new TimedMember()
   const { pipeline } = member
   const writer = member.connect()
+  writer.create(LARGE, new Uint8Array(40_000))
   const clients = watchersOf(member, 4 * SHARED_WATCHERS_MIN, '/')
   for (const client of clients) {
+    if (random.oneIn(2)) {
+      const sendParts = (parts: Uint8Array[]) => {
+        const bytes = new Uint8Array(Buffer.concat(parts))
+        return client.send(bytes, bytes.length)
+      }
+      Object.assign(client, { sendParts })
+    }
     for (const path of ['/a', '/a/b']) {
       for (const mode of [persistent, persistentRecursive]) {
         if (random.int(3) === 0) addWatch(client, path, mode)
@@ -86,6 +97,8 @@ function playAtRandom(seed: number): void {
       client.ask(OpCode.removeWatches, out => out.string(path).int(WatcherType.any))
     },
     (client, path) => client.setData(path, null),
+    client => client.read(OpCode.getData, LARGE),
+    client => client.ping(),
     client => pipeline.turn(() => client.connection.addId(SECRET)),
     client => (client.isReading = false),
     client => client.drain(random.int(30_000)),
@@ -122,6 +135,7 @@ function playAtRandom(seed: number): void {
     }
   }
   member.checkQuiet()
+  assert.equal(member.database.watches.feeds.bytes, 0)
 }
 
 test('each watcher gets its events once, in order, and before the replies that show them', () => {
@@ -140,14 +154,49 @@ function burst(count: number, paths = ['/a']) {
   return { member, waiting: watchers.filter(({ events }) => events.length === 0), writer }
 }
 
-test('a watcher that waits for its turn needs no memory, and then gets all events in one write', () => {
+test('a watcher that waits for its turn needs only a cursor, and then gets all events in one write', () => {
   const { member, waiting } = burst(900)
   assert.ok(waiting.length > 20)
   const writes = waiting.map(client => test.mock.method(client, 'send').mock)
-  for (const { connection } of waiting) assert.equal(connection.queuedBytes(), 0)
+  for (const { connection } of waiting) assert.ok(connection.queuedBytes() < 100)
   member.finish()
   for (const { events } of waiting) assert.equal(events.length, 900)
   for (const each of writes) assert.equal(each.callCount(), 1)
+})
+
+test('a direct event costs the same however far its watcher is behind', t => {
+  const member = new TimedMember()
+  const { watches } = member.database
+  const writer = member.connect()
+  for (const path of ['/a', '/b']) createSecret(writer, path)
+  writer.create('/b/open')
+  const watchers = watchersOf(member, 40, '/a')
+  for (const client of watchers) {
+    member.pipeline.turn(() => client.connection.addId(SECRET))
+    addWatch(client, '/b', persistentRecursive)
+    client.read(OpCode.exists, '/end', true)
+  }
+  for (let i = 0; i < 900; i++) writer.setData(i % 2 === 0 ? '/a' : '/b/open', null)
+  writer.create('/end')
+  member.loop.runUntilIdle()
+  member.useUpSlice()
+  // The ACL alternates, so each event that is looked at costs one check.
+  const checks = watchers.map(({ connection }) => t.mock.method(connection, 'mayRead').mock)
+  const checkCount = (): number => checks.reduce((sum, each) => sum + each.callCount(), 0)
+  let inCommit = 0
+  const created = watches.created.bind(watches)
+  watches.created = (...change) => {
+    created(...change)
+    inCommit = checkCount()
+  }
+  member.settle()
+  assert.equal(inCommit, watchers.length)
+  assert.ok(checkCount() < (900 * watchers.length) / 2, 'most watchers wait for their turn')
+  member.finish()
+  for (const { events } of watchers) {
+    assert.equal(events.length, 901)
+    assert.match(events.at(-1)!, /^1 \/end /)
+  }
 })
 
 test('the statistics count shared events like others', () => {

@@ -4,7 +4,7 @@ import { CreateMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { readStat } from '../../../lib/wire/records/data.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
-import { UNREAD_REPLIES_PAUSE_BYTES } from '../limits/unread-replies.ts'
+import { UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
 

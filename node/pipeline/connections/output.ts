@@ -5,8 +5,8 @@
  *
  *   buffer -> withheld by the `SendGate` -> waiting for room in the socket -> socket
  *
- * Events that many connections share stay in their feeds (`EventBacklog`) until they can be sent,
- * or until other output must follow them.
+ * Events that many connections share stay in their feeds until they can be sent. The `EventBacklog`
+ * marks the places in the other output where they belong.
  */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { RingQueue } from '../../../lib/base/ring.ts'
@@ -14,12 +14,11 @@ import type { Writer } from '../../../lib/wire/writer.ts'
 import type { FeedCursor } from '../../tree/event-feed.ts'
 import { type SharedBytes, SharedStream } from '../../tree/shared-bytes.ts'
 import { ByteStream, type Stream } from '../../tree/streams.ts'
-import type { Watcher } from '../../tree/watch-table.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { MemoryHolder } from '../memory/held-memory.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
-import { type OutputBuffers, outputMemoryBytes } from '../scheduling/turn.ts'
-import { EventBacklog, EventStream } from './event-backlog.ts'
+import { type OutputBuffers, outputMemoryBytes, slackBytes } from '../scheduling/turn.ts'
+import { EventBacklog, type EventReader } from './event-backlog.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
 export const OUTPUT_PIECE_BYTES: number = 63 << 10
@@ -34,15 +33,19 @@ const PLAIN_PIECE_BYTES: number = 256 << 10
  * A value that is no larger than this overhead is copied into the reply instead of streamed.
  */
 export const STREAM_OVERHEAD_BYTES = 1024
+/**
+ * Up to this many bytes of events are copied in front of a reply or a direct event, which is
+ * cheaper than queueing it. The limit is low, because one commit may do this for thousands of
+ * connections.
+ */
+const FEW_EVENTS_BYTES = 1024
 
 interface Sink {
   send(bytes: Uint8Array, length: number): boolean
   readonly sendParts?: ((parts: readonly Uint8Array[]) => boolean) | undefined
 }
 
-interface Receiver extends MemoryHolder, Watcher {
-  /** Called with the number and the size of the notifications that were taken from feeds. */
-  countEvents(count: number, bytes: number): void
+interface Receiver extends MemoryHolder, EventReader {
   /**
    * Returns true if this connection must wait so that other clients can be served. The connection
    * then joins the `FairQueue` of waiting connections. When its turn comes, `sendQueued` or
@@ -78,8 +81,10 @@ export class ConnectionOutput<Client extends Receiver> {
   #lastEventNumber = 0
   /** Undefined until the connection's first event in a feed. */
   #events: EventBacklog | undefined = undefined
-  /** True while `#events` has events that weren't taken yet. */
+  /** True while `#events` isn't empty. */
   #isBehind = false
+  /** True if the `SendGate` was closed at the last attempt to send events. */
+  #withholdsEvents = false
   #inserts: Insert[] | undefined = undefined
   #queue: RingQueue<Stream> | undefined = undefined
   /**
@@ -91,6 +96,12 @@ export class ConnectionOutput<Client extends Receiver> {
   #withholdsReply = false
   /** How many bytes in the queue were copied from buffers. The rest of the queue is streamed. */
   #copiedBytes = 0
+  /** The total bytes that have ever left the queue. Marks of events are offsets on this scale. */
+  #dequeuedBytes = 0
+  /** The offset at which the last queued reply ends. */
+  #replyEnd = 0
+  /** The largest unused capacity of a buffer that the socket is still sending. */
+  #slackBytes = 0
   #sentBytes = 0
   #longestBytes = 0
   /**
@@ -147,8 +158,14 @@ export class ConnectionOutput<Client extends Receiver> {
   /** Whether some output is produced only as fast as the client reads it. */
   get isStreaming(): boolean {
     if (this.#inserts !== undefined || this.#passedBytes > 0) return true
+    if (this.#hasMark && !this.#withholdsEvents) return true
     // Withheld notifications don't count, because they may be waiting for the client's next request.
     return this.#withholdsReply && this.#withheldBytes > this.#copiedBytes
+  }
+
+  /** The size of the unsent output that is still in the tree, or shared with other connections. */
+  get streamedBytes(): number {
+    return this.#passedBytes + this.#withheldBytes - this.#copiedBytes + this.insertedBytes
   }
 
   /**
@@ -167,7 +184,9 @@ export class ConnectionOutput<Client extends Receiver> {
   /** The memory that the queued or postponed output uses. */
   get heldBytes(): number {
     let bytes = this.#isPostponed ? this.length : 0
-    if (this.#abandonedBytes > 0 && this.#client.socketBytes() > 0) bytes += this.#abandonedBytes
+    if (this.#isBehind) bytes += this.#events!.heldBytes
+    const pinnedBytes = this.#abandonedBytes + this.#slackBytes
+    if (pinnedBytes > 0 && this.#client.socketBytes() > 0) bytes += pinnedBytes
     for (let i = 0; i < (this.#queue?.length ?? 0); i++) {
       const stream = this.#queue!.at(i)!
       bytes += stream.heldBytes + (stream instanceof ByteStream ? 0 : STREAM_OVERHEAD_BYTES)
@@ -189,12 +208,13 @@ export class ConnectionOutput<Client extends Receiver> {
   /** Adds an event that doesn't come from a feed. */
   addEvent(frame: Uint8Array, length: number, number: number): void {
     if (this.#isBehind) this.takeEvents()
+    if (number > 0) this.#events?.sentDirectly(number)
     if (number > 0) this.#lastEventNumber = number
     this.#borrow().raw(frame, 0, length)
     this.#eventBytes += length
   }
 
-  get events(): Pick<EventBacklog, 'cursors' | 'feedCount'> | undefined {
+  get events(): Pick<EventBacklog, 'cursorIn' | 'cursors' | 'lagBytes'> | undefined {
     return this.#events
   }
 
@@ -206,7 +226,7 @@ export class ConnectionOutput<Client extends Receiver> {
   /** Notes that a feed has events for this connection. Returns false if the output is closed. */
   follow(cursor: FeedCursor): boolean {
     if (this.#isClosed) return false
-    this.#events ??= new EventBacklog()
+    this.#events ??= new EventBacklog(this.#client, this.#lastEventNumber)
     this.#events.add(cursor)
     if (!this.#isBehind && this.#buffer === undefined && !this.#isPostponed) {
       this.#owner.outputs.flushAtEndOfTurn(this.#client)
@@ -215,26 +235,46 @@ export class ConnectionOutput<Client extends Receiver> {
     return true
   }
 
-  /** Puts the events from feeds in front of all later output. Call this only between two frames. */
-  takeEvents(): void {
-    const events = this.#events
-    if (events === undefined || !this.#isBehind) return
-    this.#isBehind = false
-    events.markSent(this.#lastEventNumber)
-    const stream = events.take(this.#client)
-    const { count, leftBytes } = stream
-    this.#client.countEvents(count, leftBytes)
+  get #hasMark(): boolean {
+    return this.#isBehind && this.#events!.nextMarkAt !== undefined
+  }
+
+  /** Whether later output has to queue behind something. */
+  get #isQueueing(): boolean {
+    return this.#queue !== undefined || this.#hasMark
+  }
+
+  /** Whether events from feeds come before the next byte of the queue. */
+  get #areEventsNext(): boolean {
+    return this.#isBehind && this.#events!.nextMarkAt === this.#dequeuedBytes
+  }
+
+  /**
+   * Puts the events from feeds in front of all later output. It copies them if the socket has room
+   * and they are at most `copiedMaxBytes`. Otherwise it marks their place. Call this only between
+   * two frames.
+   */
+  takeEvents(copiedMaxBytes: number = FEW_EVENTS_BYTES): void {
+    if (!this.#isBehind) return
+    const events = this.#events!
     const buffer = this.#borrow()
-    if (leftBytes <= SMALL_OUTPUT_BYTES) {
-      stream.writeTo(buffer, leftBytes)
-      this.#eventBytes += leftBytes
-      return
-    }
-    events.keep(stream)
-    this.#inserts ??= []
-    this.#inserts.push({ at: buffer.length, stream })
-    // Flush now, so that `insertedBytes` doesn't count the events as a part of the next reply.
-    this.flush()
+    const mayCopy = !this.#isQueueing && this.#client.socketBytes() < SMALL_OUTPUT_BYTES
+    if (mayCopy && events.lagBytes(copiedMaxBytes) <= copiedMaxBytes) {
+      const { length } = buffer
+      this.#writeEvents(buffer, Number.POSITIVE_INFINITY)
+      this.#eventBytes += buffer.length - length
+    } else events.mark(this.#queueEnd + buffer.length + this.insertedBytes)
+  }
+
+  get #queueEnd(): number {
+    return this.#dequeuedBytes + this.#passedBytes + this.#withheldBytes
+  }
+
+  #writeEvents(out: Writer, maxBytes: number): number {
+    const events = this.#events!
+    const usedBytes = events.writeTo(out, maxBytes)
+    this.#isBehind = !events.isEmpty
+    return usedBytes
   }
 
   /**
@@ -242,11 +282,11 @@ export class ConnectionOutput<Client extends Receiver> {
    * tries again when the socket has room, or when the `SendGate` opens.
    */
   takeEventsIfSendable(): void {
-    if (!this.#isBehind || this.#queue !== undefined) return
+    if (!this.#isBehind || (this.#isQueueing && !this.#withholdsEvents)) return
     const { gate, memory } = this.#owner
     const client = this.#client
     if (memory.socketBytesOf(client) >= SMALL_OUTPUT_BYTES) return
-    if (gate.isOpen(client) || gate.tryOpen(client, false)) this.takeEvents()
+    if (gate.isOpen(client) || gate.tryOpen(client, false)) this.takeEvents(SMALL_OUTPUT_BYTES)
   }
 
   get hasOnlyEvents(): boolean {
@@ -318,7 +358,7 @@ export class ConnectionOutput<Client extends Receiver> {
     this.#isPostponed = false
     if (buffer.length > this.#longestBytes) this.#longestBytes = buffer.length
     if (buffer.length > SMALL_OUTPUT_BYTES) memory.beforeLargeOutput(this.#client, buffer.length)
-    const isDirect = this.#queue === undefined && this.#inserts === undefined
+    const isDirect = !this.#isQueueing && this.#inserts === undefined
     if (this.#isClosed) {
       this.close()
       outputs.giveBack(buffer)
@@ -334,18 +374,22 @@ export class ConnectionOutput<Client extends Receiver> {
    */
   sendQueued(): void {
     const { memory, outputs } = this.#owner
-    while (this.#passedBytes > 0) {
+    while (this.#mayHaveMore) {
       if (memory.socketBytesOf(this.#client) >= SMALL_OUTPUT_BYTES) break
-      if (this.#queue!.peek() instanceof EventStream && !this.#passGateAgain()) break
+      if (this.#hasMark && !this.#passGateAgain()) break
       if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
-      if (this.#passedBytes > 0 && this.#client.yieldIfBusy()) break
+      if (this.#mayHaveMore && this.#client.yieldIfBusy()) break
     }
-    if (this.#isBehind && this.#queue === undefined) outputs.flushAtEndOfTurn(this.#client)
+    if (this.#isBehind && !this.#isQueueing) outputs.flushAtEndOfTurn(this.#client)
+  }
+
+  get #mayHaveMore(): boolean {
+    return this.#passedBytes > 0 || this.#areEventsNext
   }
 
   /**
    * Hands the queue to the socket before the connection ends. It sends only about
-   * `streamedMaxBytes` of the data that would be streamed from the tree.
+   * `streamedMaxBytes` of the data that would be streamed from the tree or from feeds.
    *
    * Output that the `SendGate` has withheld is sent too. The gate withholds output that could make
    * the client wrongly believe that its session is alive. That risk doesn't apply here, because the
@@ -356,7 +400,7 @@ export class ConnectionOutput<Client extends Receiver> {
     this.flush()
     this.#passGate()
     const lastByte = this.#sentBytes + this.#copiedBytes + streamedMaxBytes
-    while (this.#passedBytes > 0 && this.#sentBytes < lastByte) this.#sendPiece(OUTPUT_PIECE_BYTES)
+    while (this.#mayHaveMore && this.#sentBytes < lastByte) this.#sendPiece(OUTPUT_PIECE_BYTES)
     this.close()
   }
 
@@ -391,7 +435,7 @@ export class ConnectionOutput<Client extends Receiver> {
    */
   #sendWithShared(buffer: Writer): boolean {
     const { gate, memory, outputs } = this.#owner
-    if (this.#queue !== undefined || this.#inserts?.length !== 1 || outputs.isCrowded) return false
+    if (this.#isQueueing || this.#inserts?.length !== 1 || outputs.isCrowded) return false
     const { at, stream } = this.#inserts[0]!
     const { leftBytes } = stream
     if (!(stream instanceof SharedStream) || !this.#canLend()) return false
@@ -410,7 +454,7 @@ export class ConnectionOutput<Client extends Receiver> {
     // A long reply, such as a list of children, may have its first part in the buffer and the rest
     // in a stream. If the first part is large and nothing holds it back, hand it to the socket
     // directly instead of copying it into the queue.
-    const headBytes = this.#queue === undefined ? (this.#inserts?.[0]?.at ?? 0) : 0
+    const headBytes = this.#isQueueing ? 0 : (this.#inserts?.[0]?.at ?? 0)
     let from = headBytes > OUTPUT_PIECE_BYTES && gate.isOpen(this.#client) ? headBytes : 0
     const isFree = from === 0 || this.#send(buffer, from)
     let streamsBytes = 0
@@ -423,10 +467,13 @@ export class ConnectionOutput<Client extends Receiver> {
     this.#inserts = undefined
     this.#copy(buffer, from, buffer.length)
     if (isFree) outputs.giveBack(buffer)
+    if (hasReply) this.#replyEnd = this.#queueEnd
     this.#withholdsReply ||= hasReply
     if (gate.tryOpen(this.#client, this.#withholdsReply)) this.#passGate()
+    else this.#withholdsEvents = this.#hasMark
     memory.charge(streamsBytes)
-    const mayWait = streamsBytes > 0 && outputs.isCrowded && this.#client.socketBytes() === 0
+    const isLong = streamsBytes > 0 || this.#hasMark
+    const mayWait = isLong && outputs.isCrowded && this.#client.socketBytes() === 0
     if (!mayWait || !this.#client.yieldIfBusy()) this.sendQueued()
   }
 
@@ -454,6 +501,7 @@ export class ConnectionOutput<Client extends Receiver> {
     this.#passedBytes += this.#withheldBytes
     this.#withheldBytes = 0
     this.#withholdsReply = false
+    this.#withholdsEvents = false
   }
 
   /**
@@ -462,28 +510,44 @@ export class ConnectionOutput<Client extends Receiver> {
    */
   #passGateAgain(): boolean {
     const { gate } = this.#owner
-    if (gate.isOpen(this.#client)) return true
-    const mayHaveReply = this.#queue!.length > 1
-    if (gate.tryOpen(this.#client, mayHaveReply)) return true
+    const hasReply = this.#replyEnd > this.#dequeuedBytes
+    if (gate.isOpen(this.#client) || gate.tryOpen(this.#client, hasReply)) {
+      this.#passGate()
+      return true
+    }
     this.#withheldBytes += this.#passedBytes
     this.#passedBytes = 0
-    this.#withholdsReply ||= mayHaveReply
+    this.#withholdsReply ||= hasReply
+    this.#withholdsEvents = true
     return false
   }
 
   #sendPiece(maxBytes: number): void {
     const { memory, outputs } = this.#owner
-    const length = Math.min(maxBytes, this.#passedBytes)
+    const eventBytes = this.#hasMark ? this.#events!.lagBytes(maxBytes) : 0
+    const length = Math.min(maxBytes, this.#passedBytes + eventBytes)
     if (this.#lentPiece !== undefined && this.#client.socketBytes() === 0) {
       outputs.keepPiece(this.#lentPiece)
     }
     this.#lentPiece = undefined
     const piece = outputs.takePiece(length)
-    this.#fill(piece, length)
-    const isFree = this.#send(piece)
-    if (isFree) outputs.keepPiece(piece)
-    else if (this.#passedBytes > 0) this.#lentPiece = piece
-    memory.charge(length)
+    for (let leftBytes = length; leftBytes > 0 && this.#mayHaveMore; ) {
+      const count = Math.min(leftBytes, this.#bytesBeforeEvents)
+      this.#fill(piece, count)
+      leftBytes -= count > 0 ? count : this.#writeEvents(piece, leftBytes)
+    }
+    const sizeBytes = piece.length
+    if (sizeBytes === 0 || this.#send(piece)) outputs.keepPiece(piece)
+    else if (this.#mayHaveMore) this.#lentPiece = piece
+    memory.charge(sizeBytes)
+  }
+
+  /** How many bytes of the queue may be sent before it is the turn of events from feeds. */
+  get #bytesBeforeEvents(): number {
+    const markAt = this.#isBehind ? this.#events!.nextMarkAt : undefined
+    return markAt === undefined
+      ? this.#passedBytes
+      : Math.min(this.#passedBytes, markAt - this.#dequeuedBytes)
   }
 
   /**
@@ -493,11 +557,12 @@ export class ConnectionOutput<Client extends Receiver> {
    */
   #sendShared(): boolean {
     const { memory, outputs } = this.#owner
-    const queue = this.#queue!
+    const queue = this.#queue
+    if (queue === undefined) return false
     const first = queue.peek()!
     const stream = first instanceof SharedStream ? first : queue.at(1)
     if (!(stream instanceof SharedStream) || !this.#canLend()) return false
-    const maxBytes = Math.min(this.#pieceMaxBytes(), this.#passedBytes)
+    const maxBytes = Math.min(this.#pieceMaxBytes(), this.#bytesBeforeEvents)
     const headBytes = stream === first ? 0 : first.leftBytes
     if (headBytes >= Math.min(OUTPUT_PIECE_BYTES, maxBytes)) return false
     const bodyBytes = Math.min(stream.leftBytes, maxBytes - headBytes)
@@ -560,6 +625,7 @@ export class ConnectionOutput<Client extends Receiver> {
   #taken(stream: Stream, count: number): void {
     const queue = this.#queue!
     this.#passedBytes -= count
+    this.#dequeuedBytes += count
     if (stream instanceof ByteStream) this.#copiedBytes -= count
     if (stream.leftBytes === 0) queue.shift()!.close()
     if (queue.length > 0) return
@@ -570,6 +636,9 @@ export class ConnectionOutput<Client extends Receiver> {
 
   #send(buffer: Writer, length: number = buffer.length): boolean {
     this.#sentBytes += length
-    return this.#sink.send(buffer.bytes, length)
+    if (this.#slackBytes > 0 && this.#client.socketBytes() === 0) this.#slackBytes = 0
+    const isFree = this.#sink.send(buffer.bytes, length)
+    if (!isFree) this.#slackBytes = Math.max(this.#slackBytes, slackBytes(buffer, length))
+    return isFree
   }
 }

@@ -8,20 +8,16 @@ export const PauseReason = {
   backPressure: 1,
   /** The connection is waiting for its turn in the `FairQueue`. */
   turn: 2,
-  /** The connection's session is above `session.maxRequestsPerSecond`. */
-  requestRate: 4,
   /**
-   * The client is being slowed down, so that a voter that is catching up isn't overwhelmed by new
-   * writes.
+   * The client has exceeded a rate, and waits for a timer (`Connection.delay`). The rates are those
+   * of `session.maxRequestsPerSecond`, `WritePace` and `EventPace`.
    */
-  writePace: 8,
+  rate: 4,
   /** The connection's SASL token is waiting to be checked. */
-  login: 16,
+  login: 8,
   /** The member has no role at the moment. */
-  noRole: 32,
+  noRole: 16,
   /** The member is about to close the connection. */
-  drain: 64,
-  /** The client's writes cause events faster than their watchers take them (`EventLag`). */
-  watchers: 128,
+  drain: 32,
 } as const
 export type PauseReason = (typeof PauseReason)[keyof typeof PauseReason]

@@ -8,6 +8,7 @@ import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
+import { UNREAD_REPLIES_MAX_BYTES, UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy.ts'
 import { fixedMemory } from '../memory/system-memory.ts'
 import { AUTH_IDS_MAX } from '../security/auth-requests.ts'
 import type { TestClient } from '../testing/client.ts'
@@ -15,7 +16,6 @@ import { TestEnsemble } from '../testing/ensemble.ts'
 import { type Keys, NO_LOG, TestMember } from '../testing/member.ts'
 import { addWatch } from '../testing/watchers.ts'
 import { FORWARDED_FULL_BYTES, UNREAD_REQUESTS_PAUSE_BYTES } from './limits.ts'
-import { UNREAD_REPLIES_MAX_BYTES, UNREAD_REPLIES_PAUSE_BYTES } from './unread-replies.ts'
 
 /** `count` requests in one chunk, as a client that pipelines sends them. */
 function pushAll(client: TestClient, frames: readonly Uint8Array[]): void {

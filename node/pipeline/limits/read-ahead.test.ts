@@ -4,11 +4,11 @@ import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { ByteStream } from '../../tree/streams.ts'
 import { PauseReason } from '../connections/pause-reason.ts'
+import { UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy.ts'
 import { fixedMemory } from '../memory/system-memory.ts'
 import type { TestClient } from '../testing/client.ts'
 import { TestMember } from '../testing/member.ts'
 import { READ_AHEAD_MAX_BYTES, ReadAhead } from './read-ahead.ts'
-import { UNREAD_REPLIES_PAUSE_BYTES } from './unread-replies.ts'
 
 const MIB = 1 << 20
 const VALUE = new Uint8Array(200_000).fill(7)
@@ -115,12 +115,12 @@ test('the limit starts again whenever the client takes some output', t => {
 
 test('a member that drains or has no role stops reading ahead of a backlog', t => {
   t.mock.getter(ReadAhead.prototype, 'hasCredit', () => true)
-  for (const reason of [PauseReason.drain, PauseReason.noRole, PauseReason.requestRate]) {
+  for (const reason of [PauseReason.drain, PauseReason.noRole, PauseReason.rate]) {
     const client = new TestMember().connect()
     client.otherQueuedBytes = 2 * UNREAD_REPLIES_PAUSE_BYTES
     client.ping()
     client.ping()
     client.connection.pause(reason)
-    equal(client.isPaused, reason !== PauseReason.requestRate)
+    equal(client.isPaused, reason !== PauseReason.rate)
   }
 })

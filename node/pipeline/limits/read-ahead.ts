@@ -19,7 +19,7 @@ const CHUNK_BYTES: number = 64 << 10
 export class ReadAhead {
   readonly #stream = new ByteStream()
   /**
-   * `#outputMemoryBytes` is how much output the client had read in total when `add` was last
+   * `#takenBytes` is how much output the client had read in total when `add` was last
    * called. `#addedBytes` is how many bytes the client has sent since it last read any output.
    */
   #takenBytes = 0
@@ -41,7 +41,7 @@ export class ReadAhead {
   }
 
   /**
-   * Checks whether `READ_AHEAD_MAX_BYTES` has been reached. `outputMemoryBytes` is the total output
+   * Checks whether `READ_AHEAD_MAX_BYTES` has been reached. `takenBytes` is the total output
    * that has left the member's socket for this client so far.
    */
   isFull(takenBytes: number): boolean {

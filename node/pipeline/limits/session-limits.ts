@@ -11,7 +11,6 @@ import type { AnyPath } from '../../tree/encoded-path.ts'
 import { WATCH_BYTES } from '../../tree/watch-table.ts'
 import type { Watches } from '../../tree/watches.ts'
 import type { Connection, WantedWatch } from '../connections/connection.ts'
-import { PauseReason } from '../connections/pause-reason.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { WriteChecks } from '../writes/write-checks.ts'
 import { BURST_MS, RateLimiter } from './rate-limiter.ts'
@@ -158,8 +157,7 @@ export class SessionLimits {
       this.#metrics.throttled_ops.value++
       return ErrorCode.throttledOp
     }
-    connection.pause(PauseReason.requestRate)
-    this.#ports.timers.after(Math.ceil(waitMs), () => this.#wake(connection, limit))
+    connection.delay(waitMs, this.#ports.timers, () => this.#afterDelay(connection, limit))
     return ErrorCode.ok
   }
 
@@ -182,7 +180,7 @@ export class SessionLimits {
     return this.#keys.oldErrorCodes || !hasReadOnlyByte
   }
 
-  #wake(connection: Connection, limit: string): void {
+  #afterDelay(connection: Connection, limit: string): void {
     const nowMs = this.#ports.clock.monotonicMs()
     // The connection was paused because its client exceeded the rate limit. Reset the arrival time,
     // so that the pause doesn't count towards the member's latency.
@@ -193,7 +191,6 @@ export class SessionLimits {
       connection.refuse(`its requests have waited longer than its session timeout for ${limit}`)
       this.#onClosed()
     }
-    connection.resume(PauseReason.requestRate)
   }
 
   #warn(limit: string, session: SessionId, connection: Connection | undefined): void {

@@ -1,26 +1,23 @@
 /** The limits for clients that do not read their replies and notifications. */
 import type { Connection } from '../connections/connection.ts'
-import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
-
-/**
- * The member stops executing a client's requests while the client has more than this many bytes of
- * unread replies.
- */
-export const UNREAD_REPLIES_PAUSE_BYTES: number = 1 << 20
-/** A client with this many bytes of unread output (mostly notifications) is disconnected. */
-export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
+import {
+  SMALL_OUTPUT_BYTES,
+  UNREAD_REPLIES_MAX_BYTES,
+  UNREAD_REPLIES_PAUSE_BYTES,
+} from '../memory/policy.ts'
 
 /**
  * Checks whether the client has so much unread output that its next requests must wait.
  * Notifications that the member is holding back (`SendGate`) don't count as unread. The member
- * sends them only after the client's next request, so that request must not wait for them.
+ * sends them only after the client's next request, so that request must not wait for them. Events
+ * that are still in feeds don't count either, because the client's requests don't add to them.
  */
 export function hasTooMuchUnreadOutput({ output }: Connection): boolean {
-  if (output.isStreaming) return true
   const eventBytes = output.withholdsReply ? 0 : output.withheldBytes
-  const bytes = output.unsentBytes - eventBytes
+  const { streamedBytes } = output
+  const bytes = output.unsentBytes + streamedBytes - eventBytes
   if (bytes <= SMALL_OUTPUT_BYTES) return false
-  return bytes > UNREAD_REPLIES_PAUSE_BYTES || output.roomBytes + eventBytes < 0
+  return bytes > UNREAD_REPLIES_PAUSE_BYTES || output.roomBytes + eventBytes < streamedBytes
 }
 
 /**

@@ -5,7 +5,6 @@
  */
 import type { Clock, Timers } from '../../../lib/base/ports.ts'
 import type { Connection } from '../connections/connection.ts'
-import { PauseReason } from '../connections/pause-reason.ts'
 import { RateLimiter } from './rate-limiter.ts'
 
 /**
@@ -75,8 +74,6 @@ export class WritePace {
       (connection.session?.timeoutMs ?? 0) / 4,
     )
     this.#rate.take(connection, waitMs, nowMs)
-    if (waitMs <= 0) return
-    connection.pause(PauseReason.writePace)
-    this.#timers.after(Math.ceil(waitMs), () => connection.resume(PauseReason.writePace))
+    if (waitMs > 0) connection.delay(waitMs, this.#timers)
   }
 }

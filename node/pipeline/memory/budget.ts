@@ -15,10 +15,16 @@ import type { Database } from '../../tree/database.ts'
 import { HeldMemory, type MemoryHolder } from './held-memory.ts'
 import { KernelChecks } from './kernel-checks.ts'
 import { MemoryOffenders } from './offenders.ts'
-import { type ClientToDrop, decideOnMemory, type MemoryDecision } from './policy.ts'
+import {
+  type ClientToDrop,
+  decideOnMemory,
+  type MemoryDecision,
+  UNREAD_REPLIES_MAX_BYTES,
+} from './policy.ts'
 import { SessionCount } from './session-count.ts'
 import type { SocketQueues, SystemMemory } from './system-memory.ts'
 import { TreeLimit } from './tree-limit.ts'
+import { watchersToDrop } from './waiting-events.ts'
 
 /** The default of `client.unreadMaxBytes`, as a fraction of the member's memory limit. */
 const UNREAD_PART: number = 1 / 8
@@ -40,6 +46,12 @@ const REPLY_LEAST_BYTES: number = 3 << 19
 const RETRY_MS = 50
 /** With 10,000 connections, the regular review may wait for five seconds. */
 const REVIEW_WAITS_MS_PER_HOLDER = 0.5
+/** The feeds may use this fraction of the memory beside the tree, even if more may be unread. */
+const FEEDS_PART: number = 1 / 4
+/** The budget is reviewed whenever the feeds have grown by this fraction of their limit. */
+const FEEDS_STEP_PART: number = 1 / 16
+/** Closing a connection is slow, so thousands of watchers are spread over several turns. */
+const WATCHERS_DROPPED_AT_ONCE = 64
 const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
 interface Ports {
@@ -53,7 +65,6 @@ interface Owner {
   readonly config: Config
   readonly database: Database
   readonly sessionCount: number
-  readonly eventLag: { measureBytes(): number }
   turn(work: () => void): void
   /** Called after each review, because the limits for clients may have changed. */
   onReview(): void
@@ -75,6 +86,8 @@ export class MemoryBudget {
    */
   #pinnedBytes = 0
   #creditBytes = 0
+  /** The size of the feeds above which the next review is due. */
+  #feedsDueBytes = 0
   #decision: MemoryDecision<HeldMemory>
   /**
    * How far the memory use of the process, including its socket buffers, is above the level that it
@@ -91,7 +104,7 @@ export class MemoryBudget {
     this.#owner = owner
     this.#ports = ports
     this.#shares = memoryShares(owner.config, ports.memory.limitBytes())
-    this.#decision = this.#decide(0)
+    this.#decision = this.#decide(0, 0)
     this.offenders = new MemoryOffenders(ports)
     this.tree = new TreeLimit(this, owner, ports.memory.heapLimitBytes)
     this.#sessions = new SessionCount(this, owner)
@@ -129,6 +142,11 @@ export class MemoryBudget {
 
   get unreadMaxBytes(): number {
     return this.#owner.config.limits.unreadMaxBytes || this.#shares.limitBytes * UNREAD_PART
+  }
+
+  /** The limit for the events that wait in feeds. */
+  get feedsMaxBytes(): number {
+    return Math.min(this.unreadMaxBytes, this.besideTreeBytes * FEEDS_PART)
   }
 
   /** The longest reply that may be put together in memory. */
@@ -226,6 +244,14 @@ export class MemoryBudget {
     if (this.#creditBytes < 0) this.review()
   }
 
+  /**
+   * Reviews the budget if the feeds have grown much. Call this at the end of a `Pipeline.turn`, when
+   * the watchers that keep up have got their events.
+   */
+  followFeeds(): void {
+    if (this.#owner.database.watches.feeds.bytes > this.#feedsDueBytes) this.review()
+  }
+
   /** Checks whether the connection `holder` may set a new watch that needs `bytes` of memory. */
   admitsWatch(holder: MemoryHolder, bytes: number): boolean {
     if (this.#owner.database.watches.holdLessThan(this.watchesMaxBytes)) return true
@@ -268,8 +294,10 @@ export class MemoryBudget {
     const nowMs = this.#ports.clock.monotonicMs()
     this.#reviewedAtMs = nowMs
     this.#measure(nowMs)
-    const sharedBytes = replies.heldBytes + this.#owner.eventLag.measureBytes()
-    const decision = this.#decide(footprintBytes + sharedBytes + this.#sessions.bytes)
+    this.#limitFeeds()
+    const feedBytes = this.#owner.database.watches.feeds.bytes
+    const dataBytes = footprintBytes + this.#sessions.bytes + replies.heldBytes + feedBytes
+    const decision = this.#decide(dataBytes, feedBytes)
     const freeBytes = decision.isCritical ? 0 : Math.max(0, decision.maxBytes - decision.usedBytes)
     replies.limit(Math.min(SHARED_MAX_BYTES, freeBytes * SHARED_PART), nowMs)
     this.#decision = decision
@@ -306,11 +334,12 @@ export class MemoryBudget {
     for (const { holder, reason } of dropped) holder.refuse(reason)
   }
 
-  #decide(dataBytes: number): MemoryDecision<HeldMemory> {
+  #decide(dataBytes: number, feedBytes: number): MemoryDecision<HeldMemory> {
     return decideOnMemory({
       shares: this.#shares,
       unreadMaxBytes: this.unreadMaxBytes,
       dataBytes,
+      feedBytes,
       excessBytes: this.#excessBytes,
       pinnedBytes: this.#pinnedBytes,
       clients: [...this.#holdings.values()],
@@ -341,9 +370,26 @@ export class MemoryBudget {
     this.#excessBytes = memory.usedBytes(processMaxBytes) - processMaxBytes
   }
 
+  #limitFeeds(): void {
+    const { feeds } = this.#owner.database.watches
+    const { feedsMaxBytes } = this
+    let count = 0
+    for (const drop of watchersToDrop(this.#holdings.values(), feeds, this)) {
+      this.#disconnect(drop.client, this.offenders.fellBehind(drop))
+      if (++count < WATCHERS_DROPPED_AT_ONCE) continue
+      this.#feedsDueBytes = 0
+      return
+    }
+    const stepBytes = Math.min(feedsMaxBytes, UNREAD_REPLIES_MAX_BYTES) * FEEDS_STEP_PART
+    this.#feedsDueBytes = feeds.bytes + stepBytes
+  }
+
   #drop({ client, allBytes, maxBytes }: ClientToDrop<HeldMemory>): void {
-    const { holder, replyBytes } = client
-    this.#dropped.push({ holder, reason: this.offenders.disconnected(client, allBytes, maxBytes) })
+    this.#disconnect(client, this.offenders.disconnected(client, allBytes, maxBytes))
+  }
+
+  #disconnect({ holder, replyBytes }: HeldMemory, reason: string): void {
+    this.#dropped.push({ holder, reason })
     this.forget(holder)
     holder.drop()
     if (this.#pinnedBytes === 0 && replyBytes > 0) {

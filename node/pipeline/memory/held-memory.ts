@@ -19,6 +19,10 @@ export interface MemoryHolder {
   requestBytes(): number
   /** The memory of the output that the kernel has not taken yet. */
   queuedBytes(): number
+  /** The memory of the events that wait for the client in feeds. Other clients may share it. */
+  eventBytes?(): number
+  /** The watched path that accounts for most of `eventBytes`. */
+  busiestWatch?(): string | undefined
   /**
    * `sentBytes` is the total that has been written to the socket. `socketBytes` is the part of that
    * total that the kernel hasn't accepted yet.
@@ -55,7 +59,7 @@ export class HeldMemory implements MemoryUsage {
   stillMs = 0
   reader: MemoryUsage['reader'] = 'unknown'
   /**
-   * `#outputMemoryBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is the
+   * `#takenBytes` is the total output that the kernel has accepted. `#sendQueueBytes` is the
    * part of that output that was still in the kernel's send queue when the queue was last read.
    */
   #takenBytes = 0

@@ -7,6 +7,7 @@ import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { HeldMemory, MemoryHolder } from './held-memory.ts'
+import type { WatcherToDrop } from './waiting-events.ts'
 
 /**
  * After a client was refused or disconnected, the member's status reports that client for this
@@ -70,6 +71,20 @@ export class MemoryOffenders {
       `all clients held ${formatBytes(allBytes)}, and the limit is ${formatBytes(maxBytes)}`
     this.#latest = { text, atMs: this.#clock.monotonicMs() }
     return text
+  }
+
+  /** Like `disconnected`, for a watcher that has fallen behind. */
+  fellBehind({ client, eventBytes, maxBytes, isAlone }: WatcherToDrop): string {
+    this.#disconnections++
+    const { holder, replyBytes } = client
+    const lag =
+      eventBytes >= replyBytes
+        ? `is ${formatBytes(eventBytes)} of watch events behind, mostly of ${holder.busiestWatch?.()}`
+        : `has ${formatBytes(replyBytes + eventBytes)} of unread replies and notifications`
+    const limit = `${formatBytes(maxBytes)} for ${isAlone ? 'one client' : 'all clients together'}`
+    const text = `${nameOf(holder)} ${lag}, and was disconnected: the limit is ${limit}`
+    this.#latest = { text, atMs: this.#clock.monotonicMs() }
+    return `it ${lag}, and the limit is ${limit}`
   }
 
   #refused(text: string, cause: string): void {

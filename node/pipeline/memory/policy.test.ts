@@ -59,6 +59,7 @@ function anyMeasurements(random: TestRandom): MemoryMeasurements<MemoryUsage> {
     shares,
     unreadMaxBytes: shares.limitBytes / 8,
     dataBytes: random.pick([0, random.int(shares.dataBytes), shares.dataBytes]),
+    feedBytes: 0,
     excessBytes: random.oneIn(4) ? random.int(96 * MIB) - 48 * MIB : -shares.safeBytes,
     pinnedBytes: random.oneIn(5) ? size() : 0,
     clients: Object.freeze(clients.map(each => Object.freeze(each))),
@@ -169,10 +170,18 @@ function decided(
     dataBytes: 8 * MIB,
     excessBytes: -48 * MIB,
     pinnedBytes: 0,
+    feedBytes: 0,
     ...more,
     clients: clients.map((each, i) => ({ ...none, address: `${i}`, ...each, i })),
   })
 }
+
+test('events in feeds count towards the limit for unread output', () => {
+  const clients = [{ replyBytes: 0.9 * MIB }, { replyBytes: 0.8 * MIB }]
+  const dropped = (feedBytes: number) =>
+    decided(clients, { feedBytes, unreadMaxBytes: 2 * MIB }).drops.map(({ client }) => client.i)
+  assert.deepEqual([dropped(0), dropped(MIB / 2)], [[], [0]])
+})
 
 test('clients get what the tree and the process leave, and at least half of their share', () => {
   const maxMib = (more: Partial<MemoryMeasurements<MemoryUsage>>) =>

@@ -6,9 +6,10 @@
  * requests that have already arrived.
  *
  * In `decideOnMemory`, each call of `clients.limit` enforces one limit by disconnecting clients.
- * Two more limits are enforced elsewhere, because they can't wait for the next call of
- * `decideOnMemory`:
- * - `limitUnreadReplies` limits the output of a single client.
+ * Three more limits are enforced elsewhere:
+ * - `watchersToDrop` adds the events in feeds to the unread output. Clients share those events, so
+ *   only disconnecting a client shows how much memory that frees.
+ * - `limitUnreadReplies` limits the output of a single client, which can't wait for the next call.
  * - `MemoryBudget.beforeLargeOutput` disconnects a client that is about to get a large output, if
  *   disconnecting other clients wouldn't free memory soon enough.
  */
@@ -19,8 +20,20 @@ import type { MemoryShares } from '../../config/memory.ts'
  * never have to wait for memory.
  */
 export const SMALL_OUTPUT_BYTES: number = 16 << 10
+/**
+ * The member stops executing a client's requests while the client has more than this many bytes of
+ * unread replies.
+ */
+export const UNREAD_REPLIES_PAUSE_BYTES: number = 1 << 20
+/** A client for which this much output is waiting (mostly notifications) is disconnected. */
+export const UNREAD_REPLIES_MAX_BYTES: number = 64 << 20
 /** A client that has taken none of its output for this long has stopped reading. */
 export const CLIENT_STALLED_MS = 5000
+/**
+ * The feeds may always use this share of their limit. Up to that size, they aren't the cause of a
+ * shortage, and the clients with the most output of their own are disconnected instead.
+ */
+export const FEEDS_LEAST_PART: number = 1 / 4
 
 /**
  * When replies fill this share of the memory available to them, further large replies are streamed
@@ -119,8 +132,10 @@ export interface MemoryUsage {
 export interface MemoryMeasurements<Client extends MemoryUsage> {
   readonly shares: MemoryShares
   readonly unreadMaxBytes: number
-  /** The memory of the tree and the sessions. */
+  /** The memory of the tree, the sessions, and the replies and events that clients share. */
   readonly dataBytes: number
+  /** The part of `dataBytes` that is events in feeds. */
+  readonly feedBytes: number
   /**
    * How far the memory of the process and its sockets exceeds `MemoryShares.safeBytes`. The value
    * is usually negative.
@@ -234,7 +249,8 @@ export function decideOnMemory<Client extends MemoryUsage>(
   // `slice` spares the last client in the order, so this limit never disconnects the only client
   // with unread output. A separate limit covers the output of a single client
   // (`unread-replies.ts`).
-  clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1))
+  const feedBytes = Math.min(measured.feedBytes, unreadMaxBytes * FEEDS_LEAST_PART)
+  clients.limit('unread', unreadMaxBytes, all => byBuffers(all, 'unread').slice(0, -1), feedBytes)
   clients.limit('all', allMaxBytes, all => byBuffers(all, 'buffers', maxBytes * CAUSE_PART))
 
   const { all, output, retained, unread } = clients.sums
@@ -264,6 +280,11 @@ export function decideOnMemory<Client extends MemoryUsage>(
 
 export function hasBuffers(client: MemoryUsage): boolean {
   return BYTES.buffers(client) > TRIVIAL_BYTES
+}
+
+/** The part of a client's own output that counts towards `client.unreadMaxBytes`. */
+export function unreadBytesOf(client: MemoryUsage): number {
+  return BYTES.unread(client)
 }
 
 type Kind = 'retained' | 'output' | 'buffers' | 'unread' | 'stalled' | 'all'
@@ -302,21 +323,22 @@ class Clients<Client extends MemoryUsage> {
   /**
    * Enforces a limit on one kind of memory, summed over all clients. If the sum exceeds `maxBytes`,
    * this method picks clients to disconnect until the sum is somewhat below `maxBytes`. The
-   * function `order` decides which clients go first.
+   * function `order` decides which clients go first. `sharedBytes` counts towards the limit too.
    */
   limit(
     kind: Exclude<Kind, 'buffers'>,
     maxBytes: number,
     order: (all: readonly Client[]) => readonly Client[],
+    sharedBytes = 0,
   ): void {
-    const allBytes = this.sums[kind]
+    const allBytes = this.sums[kind] + sharedBytes
     if (allBytes <= maxBytes) return
     const left = new Set(this.left)
     for (const client of order(this.left)) {
       this.drops.push({ client, allBytes, maxBytes })
       this.#count(client, -1)
       left.delete(client)
-      if (this.sums[kind] <= maxBytes * (1 - HYSTERESIS_PART)) break
+      if (this.sums[kind] + sharedBytes <= maxBytes * (1 - HYSTERESIS_PART)) break
     }
     this.left = [...left]
   }

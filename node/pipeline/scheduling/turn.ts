@@ -65,6 +65,14 @@ export function outputMemoryBytes({ bytes, length }: Writer): number {
 }
 
 /**
+ * Returns how much memory a buffer keeps beyond its first `length` bytes. A large buffer is always
+ * new, so the pages after its content were never touched, and take no memory.
+ */
+export function slackBytes({ bytes }: Writer, length: number): number {
+  return bytes.length > REUSED_MAX_BYTES ? 0 : bytes.length - length
+}
+
+/**
  * The output buffers for one `Pipeline.turn`, which handles one I/O event. A connection borrows a
  * buffer while it has something to send. The buffer is flushed when the turn ends.
  */

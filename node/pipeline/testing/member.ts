@@ -262,6 +262,13 @@ export class TestMember {
     while (this.undelivered > 0) this.durable()
   }
 
+  /** Drops the durable log, for a test that measures memory. */
+  forgetLog(): void {
+    this.log.entries.splice(0, this.durableCount)
+    this.log.flushedCount -= this.durableCount
+    this.durableCount = 0
+  }
+
   /** Advances the clock, and expires the sessions that have timed out. */
   advance(ms: number): void {
     this.clock.nowMs += ms

@@ -91,7 +91,7 @@ function commitOwn(pipeline: Pipeline, request: WriteRequest): void {
   if (connection !== undefined) answerSyncsBefore(pipeline, connection, request)
   const answers = connection !== undefined && connection.isOpen
   apply(pipeline, txn, answers, true)
-  pipeline.eventLag.applied(connection)
+  pipeline.eventPace.applied(connection)
   pipeline.checks.changes.applied(txn.zxid)
   pipeline.checks.growth.applied(request.growthBytes)
   if (pipeline.audit.isEnabled && connection !== undefined) auditCommit(pipeline, request, txn)
@@ -115,7 +115,7 @@ function commitOfOthers(pipeline: Pipeline, txn: Txn, isCommitted: boolean): voi
   else if (found !== undefined) answerSyncsBefore(pipeline, found.connection, found.request)
   const asked = found?.connection.isOpen === true ? found : undefined
   apply(pipeline, txn, asked !== undefined, false)
-  pipeline.eventLag.applied(asked?.connection)
+  pipeline.eventPace.applied(asked?.connection)
   const { body } = txn
   const isRefused = body.type === OpCode.error && body.err === ErrorCode.notReadOnly
   // If the leader has refused a write because its disk is full, this member refuses writes itself

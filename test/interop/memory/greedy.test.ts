@@ -3,14 +3,13 @@
  * ZKCLUSTER_SEED chooses the acts, and GREEDY_ACTS their number.
  */
 import assert from 'node:assert/strict'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { type Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { ok, op } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
-import { run } from '../peers/command.ts'
+import { builtMember } from './built-member.ts'
 import { Bystanders } from './bystanders.ts'
 import { anonymousMib, MemoryGroups, WITH_GROUPS } from './control-groups.ts'
 import { figures, isTreeFull, SLOW_MS } from './figures.ts'
@@ -41,13 +40,6 @@ function* actsOf(random: TestRandom, ports: readonly number[]): Generator<[strin
       yield [`${name} (${connections} connections, ${manner})`, act]
     }
   }
-}
-
-/** The promise is for the build that users get. From its sources a member needs 15 MiB more. */
-async function builtMember(): Promise<string> {
-  const root = join(import.meta.dirname, '..', '..', '..')
-  await run('npm', ['--prefix', root, 'run', '-s', 'build'])
-  return join(root, 'dist', 'node', 'main.js')
 }
 
 async function deleteGreedyZnodes(ensemble: Ensemble): Promise<void> {
