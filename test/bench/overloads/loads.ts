@@ -120,6 +120,33 @@ async function events(stage: Stage): Promise<Running> {
   }
 }
 
+/** The watchers have to merge several feeds, and their one-shot watches fire in between. */
+async function mixedWatches(stage: Stage): Promise<Running> {
+  const subtrees = times(2, i => `${stage.root}/subtree-${i}`)
+  const services = times(100, i => `${stage.root}/service-${i}`)
+  const end = `${stage.root}/end`
+  await stage.write([...subtrees, ...services, end].map(path => create(path)))
+  const watches = [
+    ...subtrees.map(path => addWatchFrame(path, AddWatchMode.persistentRecursive)),
+    ...services.map(path => addWatchFrame(path, AddWatchMode.persistent)),
+  ]
+  const watchers = await stage.sessions(1000)
+  for (const watch of watches) await Promise.all(watchers.map(session => session.call(watch)))
+  const readEnd = getFrame(end, true)
+  const watchEnd = (session: Session): Promise<unknown> =>
+    Promise.all([session.event(end), session.call(readEnd)])
+  const paths = [...times(900, i => subtrees[i % 2]!), ...services, end]
+  const burst = paths.map(path => setFrame(path, value(100)))
+  const writer = await oneSession(stage)
+  return {
+    loops: [
+      ...watchers.map(session => () => watchEnd(session)),
+      () => Promise.all(burst.map(write => writer.call(write))),
+    ],
+    timed: await smallWrite(stage),
+  }
+}
+
 export const OVERLOADS: readonly Overload[] = [
   {
     name: 'multi-reads',
@@ -156,5 +183,12 @@ export const OVERLOADS: readonly Overload[] = [
     title: '10 clients each pipeline 100 writes to a znode with 1,000 persistent watchers',
     step: 'a small write',
     setUp: events,
+  },
+  {
+    name: 'mixed-watches',
+    title:
+      'A client pipelines bursts of 1,000 writes to 1,000 watchers, each with 2 recursive, 100 persistent and a one-shot watch',
+    step: 'a small write',
+    setUp: mixedWatches,
   },
 ]
