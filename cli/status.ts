@@ -485,9 +485,12 @@ function quorumText({
   if (!hasQuorum) {
     const missing = margin === undefined ? 'others' : `${-margin} more`
     const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
+    const hasSickDisks = members.some(({ isVoter, disk }) => isVoter && disk?.trouble !== undefined)
     const remedy = areWaiting
       ? 'The members are waiting for you to recover the ensemble'
-      : 'Start the members that are missing. If a majority of the disks is lost, run `zk recover` first'
+      : hasSickDisks
+        ? 'Solve the disk problems above before you restart any member'
+        : 'Start the members that are missing. If a majority of the disks is lost, run `zk recover` first'
     return `No quorum: ${count}; writes need ${missing}. ${remedy}.`
   }
   if (margin === undefined) return `Quorum: ${count}.`

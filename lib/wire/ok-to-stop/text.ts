@@ -3,7 +3,7 @@ import { type StopReason, stopSubject } from './reasons.ts'
 import { isRefusedByFault, type StopVerdict, type StopVerdicts } from './verdict.ts'
 
 const COSTS: Readonly<Record<StopVerdict['costs'][number], string>> = {
-  data: 'data would be lost',
+  data: 'data could be lost',
   writes: 'the others could not commit writes without it',
   member: 'it would not come back',
 }
