@@ -8,12 +8,13 @@ import { promisify } from 'node:util'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
-import { OURS, withEnsemble } from '../ensemble/ensemble.ts'
+import { type Member, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { Client, ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { Server } from '../harness/server.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
-import { until } from '../harness/wait.ts'
+import { poll, until } from '../harness/wait.ts'
+import { needProgram, run } from '../peers/command.ts'
 
 void test('a standalone server is refused for its size, and later for a damaged log and a typo', async t => {
   const [port = 0, adminPort = 0, metricsPort = 0] = await freePorts(3)
@@ -125,4 +126,43 @@ void test('zk gets its answer from AdminServers that demand HTTPS and a client c
       /Not checked: .* HTTPS to .* has failed \(.*certificate.*\)/,
     )
   })
+})
+
+void test('self-checks replace no connection between the members, and log nothing', async () => {
+  await withEnsemble(
+    [OURS, OURS, OURS],
+    { cfg: { 'admin.enableServer': true, syncLimit: 20 } },
+    async ({ members }) => {
+      const [first] = members as [Member]
+      assert.equal((await typed(`127.0.0.1:${first.port}`, ['ok-to-stop --wait 30'])).exitCode, 0)
+      const ports = members.flatMap(({ ports }) => [
+        `sport = :${ports.election}`,
+        `sport = :${ports.quorum}`,
+      ])
+      const links = async (): Promise<string[]> => {
+        const table = await run('ss', ['-Htn', 'state', 'established', `( ${ports.join(' or ')} )`])
+        return table
+          .trim()
+          .split('\n')
+          .map(line => line.trim().split(/\s+/).slice(2).join(' '))
+          .sort()
+      }
+      await needProgram('ss', ['iproute2'])
+      // Three election links and two quorum links, without a test connection that is just open.
+      const before = await poll('only the lasting links are open', async () => {
+        const open = await links()
+        return open.length === 5 ? open : undefined
+      })
+      const logged = (): number[] =>
+        members.map(member => member.countLogged(/link|connection|vote/))
+      const lines = logged()
+      for (let i = 0; i < 10; i++) await http(first.ports.admin, '/commands/ok_to_stop')
+      const after = await links()
+      assert.deepEqual(
+        before.filter(link => !after.includes(link)),
+        [],
+      )
+      assert.deepEqual(logged(), lines)
+    },
+  )
 })

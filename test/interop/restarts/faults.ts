@@ -178,7 +178,7 @@ export const HIDDEN_FAULTS: Readonly<Record<string, HiddenFault>> = {
     plant: async site => {
       site.disks.of(site.sick).slowDown(site.sick.server.pid, { bytes: 200_000 })
       const client = await site.leader.connect()
-      for (let i = 0; i < 60; i++) ok(await client.setData('/', new Uint8Array(100_000)))
+      for (let i = 0; i < 250; i++) ok(await client.setData('/', new Uint8Array(100_000)))
       await client.close()
     },
     answers: { other: 'no' },

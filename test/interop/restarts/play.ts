@@ -38,7 +38,7 @@ export async function play(name: string, target: Target): Promise<string> {
   assert.equal(answer, haveWritten && isBack !== false ? 'yes' : 'no', told)
   assert.equal(answer, fault.answers[target], told)
   if (waited !== undefined) {
-    assert.equal(/could not commit|data would be lost/.test(out), !haveWritten, told)
+    assert.equal(/could not commit|data could be lost/.test(out), !haveWritten, told)
     assert.match(out, fault.names ?? /^$/)
     assert.equal(waited.exitCode, 1, waited.out)
   }

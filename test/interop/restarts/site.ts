@@ -118,6 +118,8 @@ export class Site {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // A process can't end while it waits for its disk.
+    for (const member of this.ensemble?.members ?? []) this.disks.of(member).speedUp()
     await this.ensemble?.stop()
     rmSync(this.#folder, { recursive: true, force: true })
   }
