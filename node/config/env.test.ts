@@ -237,6 +237,15 @@ test("the warning about a flag for Java omits the flag's value, which may be a p
   ])
 })
 
+test('a blank before or inside a password puts no part of the password into a warning', () => {
+  for (const password of [' hush', ' -hush', ' @hush', 'very hush']) {
+    deepEqual(
+      setup({ JVMFLAGS: `-Dzookeeper.ssl.keyStore.password=${password}` }).config.warnings,
+      ['JVMFLAGS: word 2 is ignored; is there a blank in a value?'],
+    )
+  }
+})
+
 test('a server keeps its given id and client port, and otherwise gets its position and ZOO_PORT', () => {
   const { files } = setup({ ZOO_SERVERS: 'a:1:2,b:1:2;5::7', ZOO_PORT: '4' })
   ok(files[0]?.text.endsWith('\nserver.1=a:1:2;4\nserver.7=b:1:2;5\n'))

@@ -74,9 +74,13 @@ function takeFlags(
     )
     return
   }
-  for (const word of words) {
+  for (const [i, word] of words.entries()) {
     const match = /^-D([^=]+)(?:=(.*))?$/s.exec(word)
+    // A blank after `password=`, or inside a password, turns the password into a word of its own.
+    const mayBeSecret = !/^[-@]/.test(word) || words[i - 1]?.endsWith('=') === true
     if (match !== null) properties.set(match[1]!, match[2] ?? '')
+    else if (mayBeSecret)
+      findings.warn(`${variable}: word ${i + 1} is ignored; is there a blank in a value?`)
     else if (word.startsWith('@')) findings.warn(`${variable}: the file ${word} is not read`)
     else findings.warn(`${variable}: ${word.split(/[=:]/)[0]} is meant for Java and ignored`)
   }

@@ -22,6 +22,11 @@ interface Gathered {
   readonly propertyOf: SystemPropertyLookup
   /** Whether the value of a key must not be shown. */
   readonly isSecret: (name: string) => boolean
+  /**
+   * The keys in zoo.cfg that resemble no known key. They must not be shown, because a password that
+   * has slipped onto its own line is read as such a key.
+   */
+  readonly strays: ReadonlySet<string>
 }
 
 /** Prefix of the properties for the key and trust store of a whole Java process. */
@@ -30,16 +35,18 @@ const JAVA_STORES = 'javax.net.ssl.'
 /**
  * Merges zoo.cfg and the system properties. If both set a key, zoo.cfg wins. An unknown key causes
  * a warning that suggests the most similar known key. The value of an unknown key is never shown,
- * because it may be a secret.
+ * because it may be a secret. `lineOf` finds a key in zoo.cfg.
  */
 export function mergeConfigSources(
   entries: ReadonlyMap<string, string>,
   systemProperties: ReadonlyMap<string, string>,
   findings: ConfigFindings,
+  lineOf: (name: string) => number | undefined = () => undefined,
 ): Gathered {
   const given = new Map<string, string>()
   const properties = new Map(systemProperties)
   const unread = new UnreadKeys()
+  const strays = new Set<string>()
   for (const [name, value] of systemProperties) {
     const own = nameOfProperty(name, unread, findings)
     if (own !== undefined) given.set(own, value)
@@ -48,6 +55,13 @@ export function mergeConfigSources(
     const key = findKey(name)
     if (key === undefined || key.source === 'property') {
       properties.set(PROPERTY_PREFIX + name, value)
+    }
+    if (key === undefined && !resemblesAKey(name, unread)) {
+      strays.add(name)
+      if (unread.takes(name)) {
+        findings.warn(`line ${lineOf(name)} of zoo.cfg has no effect; it begins with no known key`)
+      }
+      continue
     }
     if (key === undefined || key.source === 'jvm') {
       if (unread.takes(name)) findings.warn(unreadKeysInZooCfg(name, unread))
@@ -66,11 +80,20 @@ export function mergeConfigSources(
   return {
     given,
     properties: new Map(
-      [...properties].map(([name, value]) => [name, isSecret(name) ? REDACTED_TEXT : value]),
+      [...properties]
+        .filter(
+          ([name]) => systemProperties.has(name) || !strays.has(name.slice(PROPERTY_PREFIX.length)),
+        )
+        .map(([name, value]) => [name, isSecret(name) ? REDACTED_TEXT : value]),
     ),
     propertyOf: name => properties.get(name),
     isSecret,
+    strays,
   }
+}
+
+function resemblesAKey(name: string, unread: UnreadKeys): boolean {
+  return name.startsWith(PROPERTY_PREFIX) || unread.nearest(name) !== undefined
 }
 
 /**

@@ -104,18 +104,29 @@ function unescape(text: string, number: number, problems: string[]): string {
   })
 }
 
-/** Returns the text with the value of each secret key replaced by `hidden`. */
+/** The numbers of the lines on which the keys begin, counting from 1. */
+export function keyLineNumbers(text: string): ReadonlyMap<string, number> {
+  return new Map(
+    logicalLines(text).map(({ line, number }) => [entryOf(line, number, [])[0], number]),
+  )
+}
+
+/**
+ * Returns the text with the value of each secret key replaced by `hidden`. For a key in `strays`,
+ * the whole line is hidden.
+ */
 export function redactProperties(
   text: string,
   isSecret: (key: string) => boolean,
   hidden: string,
+  strays: ReadonlySet<string> = new Set(),
 ): string {
   const natural = text.split(/\r\n|\r|\n/)
   const gone = new Set<number>()
   for (const { line, number, count } of logicalLines(text)) {
     const [key] = entryOf(line, number, [])
-    if (!isSecret(key)) continue
-    natural[number - 1] = printProperty(key, hidden)
+    if (!strays.has(key) && !isSecret(key)) continue
+    natural[number - 1] = strays.has(key) ? `# ${hidden}` : printProperty(key, hidden)
     for (let i = 1; i < count; i++) gone.add(number - 1 + i)
   }
   return natural.filter((_, i) => !gone.has(i)).join('\n')

@@ -276,8 +276,8 @@ test('the message about an invalid value also mentions a comment behind it', () 
 
 test('messages about a file that is no configuration are short', () => {
   const input = { path: undefined, systemProperties: new Map(), readFile: () => undefined }
-  const { warnings } = parseZooCfg({ ...input, text: `${BASE}${'k'.repeat(100_000)}=1` })
-  match(warnings.join('\n'), /^k{1000}\.\.\.$/)
+  const { warnings } = parseZooCfg({ ...input, text: `${BASE}zookeeper.${'k'.repeat(100_000)}=1` })
+  match(warnings.join('\n'), /^zookeeper\.k{990}\.\.\.$/)
 })
 
 test('the message about a missing key names a similar unknown key', () => {

@@ -149,13 +149,21 @@ test('unknown keys become properties, with the nearest key in a warning', () => 
   )
   equal(config.storage.snapCount, 100000)
   equal(config.properties.get('zookeeper.zookeeper.snapCount'), '5')
-  equal(config.properties.get('zookeeper.myOwn.key'), '7')
+  equal(config.properties.get('zookeeper.snapCont'), '6')
   deepEqual(config.warnings, [
     'zookeeper.snapCount in zoo.cfg has no effect; in zoo.cfg, write it as snapCount',
     'snapCont in zoo.cfg has no effect; the nearest key is snapCount',
-    'myOwn.key in zoo.cfg has no effect',
+    `line ${BASE.split('\n').length + 2} of zoo.cfg has no effect; it begins with no known key`,
     'throttledOpWaitTime in zoo.cfg has no effect; the nearest key is throttled_op_wait_time',
   ])
+})
+
+test('a password that has slipped onto its own line is shown nowhere', () => {
+  for (const password of ['hunter2', 'hunter2=hunter3', 'hunter2 hunter3', 'hunter2\nhunter2']) {
+    const { warnings, properties, configText } = parse(`${BASE}ssl.keyStore.password=\n${password}`)
+    const shown = [...warnings, ...properties, configText].join()
+    ok(!shown.includes('hunter') && /line \d+ of zoo.cfg/.test(shown), shown)
+  }
 })
 
 test('keys without effect and duplicates cause warnings, and values below the minimum are raised', () => {

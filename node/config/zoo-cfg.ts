@@ -15,7 +15,7 @@ import { JaasFileReader } from './jaas-file.ts'
 import { KEY_TABLES } from './keys.ts'
 import { mergeConfigSources } from './merge-sources.ts'
 import { ConfigError, ConfigFindings } from './problems.ts'
-import { parseProperties, redactProperties } from './properties.ts'
+import { keyLineNumbers, parseProperties, redactProperties } from './properties.ts'
 import { SaslSections } from './sasl-users.ts'
 import { REDACTED_TEXT } from './secret.ts'
 import { checkUnusedKeys, SettingsReader } from './settings.ts'
@@ -51,13 +51,16 @@ export function parseZooCfg(
   // If the text couldn't be parsed at all, stop here, so that we don't also report every required
   // key as missing.
   if (file.entries.size === 0) findings.throwIfAny()
-  for (const key of file.duplicates)
-    findings.warn(`${key} occurs more than once; the last value is used`)
-  const { given, properties, propertyOf, isSecret } = mergeConfigSources(
+  let lines: ReadonlyMap<string, number> | undefined
+  const { given, properties, propertyOf, isSecret, strays } = mergeConfigSources(
     file.entries,
     input.systemProperties,
     findings,
+    name => (lines ??= keyLineNumbers(input.text)).get(name),
   )
+  for (const key of file.duplicates) {
+    if (!strays.has(key)) findings.warn(`${key} occurs more than once; the last value is used`)
+  }
   checkUnusedKeys(given, findings)
   const read = new SettingsReader(given, findings).read(KEY_TABLES)
   const ensemble = readEnsemble({ ...input, entries: file.entries, read }, findings)
@@ -70,7 +73,7 @@ export function parseZooCfg(
   const secure = clientAddress('secureClientPort', securePort, secureHost, ensemble, findings)
   const asked: Config = {
     configPath: input.path,
-    configText: redactProperties(input.text, isSecret, REDACTED_TEXT),
+    configText: redactProperties(input.text, isSecret, REDACTED_TEXT, strays),
     dataDir,
     dataLogDir: basic.dataLogDir ?? dataDir,
     tickTimeMs: basic.tickTimeMs,

@@ -60,6 +60,23 @@ test('a session is announced only once its transaction is durable, and only to a
   assert.ok(client.isOpen)
 })
 
+test('a password that is sent in place of the scheme is not logged', () => {
+  const schemes: unknown[] = []
+  const log = {
+    ...NO_LOG,
+    warn: (_: string, facts: { scheme?: unknown } = {}) => schemes.push(facts.scheme),
+  }
+  const member = new TestMember({ ports: { log } })
+  for (const scheme of ['user:password', 'x509']) {
+    const client = member.connect()
+    const request = { type: 0, scheme, auth: utf8Bytes('digest') }
+    client.push(
+      client.requestFrame(-4, OpCode.auth, writer => proto.authRequest.write(writer, request)),
+    )
+  }
+  assert.deepEqual(schemes, ['unknown', 'x509'])
+})
+
 test('requests that follow the ConnectRequest at once are answered in order', () => {
   const member = new TestMember()
   const client = member.open()

@@ -15,6 +15,11 @@ import type { Pipeline } from '../pipeline.ts'
 import { countReply, sendHeader } from '../requests/replies.ts'
 import { makeGlobalAfterAuth } from '../sessions/local-sessions.ts'
 
+/** The schemes of ZooKeeper, including those that this member may have turned off. */
+const SCHEME_NAMES: ReadonlySet<string> = new Set(
+  'auth digest ensemble ip sasl super world x509'.split(' '),
+)
+
 /**
  * The limits for the number and length of the auth ids that one connection may have. Every ACL
  * check compares the ACL with all of these ids, so too many ids would make the checks slow.
@@ -84,9 +89,8 @@ export function handleAuth(
     case 'failed':
       pipeline.stats.authFailedCount++
       pipeline.ports.log.warn('authentication failed', {
-        // Shorten the scheme name, which comes from an unauthenticated client and may be as long as
-        // a whole request.
-        scheme: scheme?.slice(0, 100),
+        // A client that swaps the arguments of `addauth` sends its password as the scheme.
+        scheme: SCHEME_NAMES.has(scheme ?? '') ? scheme : 'unknown',
         client: connection.client,
       })
       sendHeader(pipeline, connection, xid, 0n, ErrorCode.authFailed)
