@@ -87,7 +87,9 @@ export class Administrator {
     const { violations, processes, acknowledged } = this.#world.ensemble
     if (violations.length > 0) this.#fail(violations.join('; '))
     // The disks of a migration's old members are outside of this model of Kubernetes.
-    if (this.#old === undefined && acknowledged > 0n && this.#world.copies().length === 0) {
+    const cluster = this.#world.kube.find('ZkCluster', 'zk')
+    const isMigrating = this.#old !== undefined || 'migrateFrom' in objectAt(cluster, 'spec')
+    if (!isMigrating && acknowledged > 0n && this.#world.copies().length === 0) {
       this.#fail('the last copy of the data is destroyed')
     }
     if (this.acceptsOutages) return
