@@ -133,6 +133,19 @@ const CASES: readonly (readonly [string, EnsembleEvidence, string])[] = [
     'yes behind behind',
   ],
   [
+    'all members apply a backlog, so only the slowest follower may go',
+    ensemble(3, [on([1, 3], { unapplied: 50_000 }), on([2], { unapplied: 20_000 })]),
+    'yes behind behind',
+  ],
+  [
+    'the slowest follower is the only one that logs in time',
+    ensemble(3, [
+      on([1], { unapplied: 100_000 }),
+      on([3], { followers: [1, 2].map(id => ({ id, behind: id === 2 ? 9 : 0, hasSpace: true })) }),
+    ]),
+    'behind behind behind',
+  ],
+  [
     'a follower has not logged a backlog',
     ensemble(3, [
       on([3], {

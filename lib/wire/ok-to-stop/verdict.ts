@@ -167,12 +167,26 @@ function commitsWithout(
   assumed: boolean,
 ): boolean {
   const { leader, rule } = facts
-  const helps = (id: PeerId): boolean =>
-    !gone.has(id) && facts.behind(id) === 0 && (all(facts.serves(id), facts.canLog(id)) ?? assumed)
+  const logs = (id: PeerId): boolean =>
+    !gone.has(id) && (all(facts.serves(id), facts.canLog(id)) ?? assumed)
+  const helps = (id: PeerId): boolean => logs(id) && facts.behind(id) === 0
   if (oraclePartners(facts, gone).some(id => helps(id) && facts.check(id)?.oracle)) return true
   // As long as the leader stays, the connections and files that are open now are enough.
-  if (leader !== undefined && helps(leader)) return isQuorum(rule, helps)
+  if (leader !== undefined && logs(leader)) {
+    return isQuorum(rule, id => logs(id) && (id === leader || keepsPace(facts, id, gone)))
+  }
   return successors(facts, helps, assumed).length > 0
+}
+
+/**
+ * Whether a follower is at least as quick as those that stop. If all followers lag for lack of CPU,
+ * the slowest one can thus restart with more, and writes are no slower without it.
+ */
+function keepsPace(facts: EnsembleFacts, id: PeerId, gone: ReadonlySet<PeerId>): boolean {
+  const unlogged = (each: PeerId): number => facts.follower(each)?.behind ?? 0
+  return [...gone].every(
+    other => facts.behind(id) <= facts.behind(other) && unlogged(id) <= unlogged(other),
+  )
 }
 
 /** The voters that could gather a quorum of new followers. */
