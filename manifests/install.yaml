@@ -847,7 +847,9 @@ spec:
                 default: true
                 description: Creates a PodDisruptionBudget that allows one voter to
                   be down at a time. An ensemble with a single voter gets no budget,
-                  because the budget would block every node drain.
+                  because the budget would block every node drain. The budget also
+                  holds drains while they are unsafe, for example because another
+                  voter's disk is full.
                 type: boolean
               extraServices:
                 description: Additional client Services, for example to keep the Service
@@ -2997,6 +2999,12 @@ spec:
                 description: Connect string for clients outside Kubernetes. It lists
                   the addresses of the Services that `memberServices` creates.
                 maxLength: 8192
+                type: string
+              faultSince:
+                description: Since when the voters have reported a fault that their
+                  readiness does not show, such as a full disk. After a minute, the
+                  operator holds the restarts and drains that are unsafe.
+                format: date-time
                 type: string
               initialized:
                 description: Whether the ensemble has been created. Once this is true,

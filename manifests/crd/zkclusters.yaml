@@ -1556,7 +1556,8 @@ spec:
                   type: boolean
                   description: Creates a PodDisruptionBudget that allows one voter to be down at a time. An ensemble
                     with a single voter gets no budget, because the budget would block every node
-                    drain.
+                    drain. The budget also holds drains while they are unsafe, for example because
+                    another voter's disk is full.
                   default: true
                 networkPolicy:
                   type: object
@@ -2879,6 +2880,12 @@ spec:
                   type: string
                   format: date-time
                   description: Since when a voter has had no pod. It is omitted while all voters' pods exist.
+                faultSince:
+                  type: string
+                  format: date-time
+                  description: Since when the voters have reported a fault that their readiness does not show, such as
+                    a full disk. After a minute, the operator holds the restarts and drains that are
+                    unsafe.
                 setAside:
                   type: array
                   maxItems: 256

@@ -28,6 +28,7 @@ function ports(ensemble: Partial<EnsembleApi> = {}): ActPorts & { readonly kube:
     describe: () => Promise.resolve(undefined),
     describeArchiver: () => Promise.resolve(undefined),
     requestCopy: () => Promise.resolve(undefined),
+    examine: () => Promise.resolve(),
     describeDisk: () => Promise.resolve(undefined),
     recover: () => Promise.resolve(undefined),
     reconfig: () => Promise.resolve({ ok: true }),

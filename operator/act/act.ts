@@ -19,13 +19,7 @@ import { Annotation, selectorText } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { readOldCredentials } from '../migration/credentials.ts'
 import type { OldCredentials, OldEnsembleApi, OldRef } from '../migration/old-ensemble.ts'
-import {
-  type ChangingStep,
-  type GrowingClaim,
-  isChangingStep,
-  type PodRef,
-  type Step,
-} from '../plan/steps.ts'
+import { type ChangingStep, isChangingStep, type PodRef, type Step } from '../plan/steps.ts'
 import type { Credentials, EnsembleApi } from '../ports/ensemble-api.ts'
 import { annotate, type KubeApi, type RemoveOptions } from '../ports/kube-api.ts'
 import type { Pki } from '../ports/pki.ts'
@@ -107,7 +101,7 @@ async function carryOut(ports: ActPorts, step: ChangingStep, cluster: SecretOwne
       }
       return
     case 'restartPod':
-      return restart(ports, step.pod, step.growing, namespace)
+      return restart(ports, step.pod, step, namespace)
     case 'passLead':
       return passLead(ports, step, cluster)
     case 'reconfig':
@@ -199,7 +193,7 @@ function remove(
 async function restart(
   { kube }: ActPorts,
   pod: Omit<PodRef, 'address'>,
-  growing: readonly GrowingClaim[] | undefined,
+  { growing, skipsBudget }: Extract<Step, { step: 'restartPod' | 'passLead' }>,
   namespace: string,
 ): Promise<void> {
   for (const { name, uid, requested } of growing ?? []) {
@@ -212,7 +206,9 @@ async function restart(
   const key = { ...KINDS.pod, namespace, name: pod.name }
   // Delete an unready pod directly. The PodDisruptionBudget would block its eviction for as long as
   // other voters are down.
-  await (pod.isReady ? evict(kube, key, pod.uid) : remove(kube, key, pod.uid))
+  await (pod.isReady && skipsBudget !== true
+    ? evict(kube, key, pod.uid)
+    : remove(kube, key, pod.uid))
 }
 
 /**
@@ -241,7 +237,7 @@ async function passLead(
   const refusal = await ports.ensemble.handOver(step.from.address, as, step.to)
   if (refusal === undefined) return
   if (!step.thenRestart) throw new StepError('LeadNotPassed', `${step.from.name}: ${refusal}`)
-  await restart(ports, step.from, step.growing, cluster.namespace)
+  await restart(ports, step.from, step, cluster.namespace)
 }
 
 async function reconfigure(

@@ -1123,6 +1123,11 @@ export interface ZkClusterStatus {
   /** Since when a voter has had no pod. */
   readonly voterMissingSince?: string
   /**
+   * Since when the voters have reported a fault that their readiness does not show, such as
+   * a full disk.
+   */
+  readonly faultSince?: string
+  /**
    * Members that saved a copy of their old data before they replaced it with the leader's,
    * for example after a recovery.
    */

@@ -289,7 +289,8 @@ const ZK_CLUSTER_SPEC: ObjectSchema = {
       description:
         'Creates a PodDisruptionBudget that allows one voter to be down at a time. An ' +
         'ensemble with a single voter gets no budget, because the budget would block every ' +
-        'node drain.',
+        'node drain. The budget also holds drains while they are unsafe, for example because ' +
+        "another voter's disk is full.",
     },
     networkPolicy: NETWORK_POLICY_SCHEMA,
     tls: TLS_SCHEMA,
@@ -515,6 +516,13 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
       kind: 'string',
       format: 'date-time',
       description: "Since when a voter has had no pod. It is omitted while all voters' pods exist.",
+    },
+    faultSince: {
+      kind: 'string',
+      format: 'date-time',
+      description:
+        'Since when the voters have reported a fault that their readiness does not show, such as ' +
+        'a full disk. After a minute, the operator holds the restarts and drains that are unsafe.',
     },
     setAside: {
       kind: 'list',

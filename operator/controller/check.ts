@@ -66,6 +66,7 @@ export function checkingEnsemble(live: EnsembleApi): EnsembleApi {
     describe: (host, isReady) => live.describe(host, isReady),
     describeArchiver: host => live.describeArchiver(host),
     describeDisk: host => live.describeDisk(host),
+    examine: refuseChange,
     requestCopy: refuseChange,
     recover: refuseChange,
     reconfig: refuseChange,

@@ -42,6 +42,7 @@ import {
 } from './check.ts'
 import { deliverCertificates } from './deliver-certificates.ts'
 import { markEvictable } from './evictable.ts'
+import { examineBefore } from './examine.ts'
 import { stopOrphans } from './orphans.ts'
 import type { ReconcileResult } from './queue.ts'
 import { keepRecords } from './records.ts'
@@ -85,6 +86,8 @@ export interface Controller extends StatusWriter {
 interface Pass extends Controller {
   /** True if the ports read from the cache, and refuse changes (check.ts). */
   readonly isCheck: boolean
+  /** True if the voters have examined themselves just before this pass (examine.ts). */
+  readonly isExamined?: boolean
 }
 
 /** How often all objects are applied again. A manual edit of them lasts at most this long. */
@@ -154,7 +157,9 @@ async function runPass(
   const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings, ports.kube)
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(objectKeyOf)]
   const observed = await observeSameNamedObjects(ports.kube, seen, keys)
-  let { decided, failure, failed } = await decideAndAct(controller, observed, desired, beganMs)
+  const outcome = await decideAndAct(controller, observed, desired, beganMs)
+  if (outcome === 'examined') return runPass({ ...controller, isExamined: true }, namespace, name)
+  let { decided, failure, failed } = outcome
   // Skip the periodic `refresh` if Kubernetes has refused a step. The refresh applies all objects
   // again, so it would be refused too.
   const isIdle = !isChangingStep(decided.step) && failure === undefined
@@ -246,12 +251,16 @@ async function decideAndAct(
   observed: ObservedState,
   desired: DesiredState,
   beganMs: number,
-): Promise<Outcome> {
+): Promise<Outcome | 'examined'> {
   const refused = new Set<string>()
   let refusal: StepFailure | undefined
   for (;;) {
     const decided = planNextStep(observed, desired, refused)
     if (controller.isCheck && isChangingStep(decided.step)) foundWork()
+    const { isExamined = false, ports } = controller
+    if (!isExamined && (await examineBefore(ports.ensemble, observed, decided.step))) {
+      return 'examined'
+    }
     const failure = await tryToAct(controller, decided, observed, beganMs)
     const canBeSkipped = isRefusal(failure) && decided.isSkippable
     if (!canBeSkipped) {

@@ -1,7 +1,7 @@
 /** PodDisruptionBudgets, which limit how many pods a drain may evict. */
 import { KINDS } from '../api/kinds.ts'
 import type { Manifest } from '../api/manifest.ts'
-import { poolSelector, voterSelector } from './labels.ts'
+import { POD_NAME_LABEL, poolSelector, voterSelector } from './labels.ts'
 import { ownedManifest, ownerReferenceTo } from './manifest.ts'
 import { names } from './names.ts'
 import type { DesiredInput, ObserverPool } from './settings.ts'
@@ -14,16 +14,23 @@ import { presentVoters } from './zoo-cfg.ts'
  *
  * If the quorum is lost, no voter is ready. The policy `IfHealthyBudget` keeps a drain from
  * evicting those unready voters.
+ *
+ * While drains are held (plan/stops/budget.ts), the budget allows no eviction.
  */
 export function voterBudget(input: DesiredInput): Manifest | undefined {
   const { meta, spec } = input.cluster
   const voters = Math.max(spec.voters, presentVoters(input.facts).length)
-  if (!spec.disruptionBudget || voters === 1) return undefined
+  const { heldDrains } = input.facts
+  if (!spec.disruptionBudget || (voters === 1 && heldDrains === undefined)) return undefined
+  const except = heldDrains?.except
+  const others = except !== undefined && {
+    matchExpressions: [{ key: POD_NAME_LABEL, operator: 'NotIn', values: [except] }],
+  }
   return ownedManifest(input, KINDS.budget, names.voters(meta.name), {
     spec: {
-      maxUnavailable: 1,
+      maxUnavailable: heldDrains === undefined ? 1 : 0,
       unhealthyPodEvictionPolicy: 'IfHealthyBudget',
-      selector: { matchLabels: voterSelector(meta.name) },
+      selector: { matchLabels: voterSelector(meta.name), ...others },
     },
   })
 }

@@ -29,6 +29,9 @@ export const Label = {
 /** The standard label with a node's zone. */
 export const ZONE_LABEL = 'topology.kubernetes.io/zone'
 
+/** Kubernetes gives this label to each pod of a StatefulSet. */
+export const POD_NAME_LABEL = 'statefulset.kubernetes.io/pod-name'
+
 export const Annotation = {
   /** Marks a PVC that holds data of the ensemble. The value is the uid of the ZkCluster. */
   initialized: 'zkcluster.dev/initialized',
@@ -152,6 +155,11 @@ export const Annotation = {
   disposableVolumes: 'cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes',
   /** On a StatefulSet of observers: the server id of its first member. */
   firstId: 'zkcluster.dev/first-id',
+  /**
+   * On a ZkCluster: lets restarts and drains go ahead despite a fault. It only counts while its
+   * value equals `status.faultSince`.
+   */
+  ignoreFaultsSince: 'zkcluster.dev/ignore-faults-since',
   /**
    * On a ZkCluster: requests a restart. It is the annotation that `kubectl rollout restart` writes
    * on other kinds.

@@ -22,6 +22,11 @@ export interface OperatorSettings {
   readonly givesUsers?: boolean
 }
 
+export interface HeldDrains {
+  /** The name of the one pod that may still be evicted. */
+  readonly except: string | undefined
+}
+
 /** Observations that the manifests depend on. */
 export interface ObservedFacts {
   /**
@@ -88,6 +93,8 @@ export interface ObservedFacts {
    * templates can't be changed. Absent if there is no StatefulSet.
    */
   readonly claimSettings?: ReadonlyMap<string, ClaimSettings> | undefined
+  /** Set while a drain could stop writes or destroy the last copy of the data. */
+  readonly heldDrains?: HeldDrains | undefined
   /** True if spec.stopped is set and no member has a pod. */
   readonly isStopped?: boolean
   /**

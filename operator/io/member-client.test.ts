@@ -31,6 +31,13 @@ test('members report their state, hand over leadership and reconfigure the ensem
   equal(before.members.length, 3)
   ok(before.version > 0n)
 
+  await members[0]?.client.examine(HOST)
+  const { checks = [] } = (await members[0]?.client.describe(HOST)) ?? {}
+  deepEqual(
+    checks.find(check => check.id === 1)?.peers.map(peer => peer.id),
+    [2, 3],
+  )
+
   const leader = members.find(member => answers[member.id - 1]?.role === 'leader')!
   // An autoscaler counts connections, which must not include the operator's own.
   for (let i = 0; i < 20; i++) equal((await leader.client.describe(HOST))?.connections, 0)

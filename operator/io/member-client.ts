@@ -24,6 +24,7 @@ import {
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
+import { readSelfChecks } from '../../lib/wire/ok-to-stop/self-check.ts'
 import type { SrvrMode } from '../../lib/wire/srvr.ts'
 import { objectAt } from '../api/read.ts'
 import type {
@@ -54,6 +55,8 @@ const TIMEOUT_MS = 2000
  */
 const BUSY_TIMEOUT_MS = 7000
 const COMMAND_TIMEOUT_MS = 10_000
+/** With blocked ports, an examination takes 12 seconds, and may have to wait for an earlier one. */
+const EXAMINATION_TIMEOUT_MS = 30_000
 
 export class MemberClient implements EnsembleApi {
   readonly #ports: MemberPorts
@@ -66,21 +69,27 @@ export class MemberClient implements EnsembleApi {
     const endMs = performance.now() + (isReady ? BUSY_TIMEOUT_MS : 0)
     const leftMs = (): number => Math.max(TIMEOUT_MS, Math.round(endMs - performance.now()))
     try {
-      const [pod, zab, monitor] = await Promise.all([
+      const [pod, zab, monitor, stop] = await Promise.all([
         this.#get(host, '/pod', leftMs()),
         this.#get(host, '/commands/zabstate', leftMs()),
         this.#get(host, '/commands/monitor', leftMs()),
+        this.#get(host, '/commands/ok_to_stop?cached=true', leftMs()),
       ])
       // Send `conf` last. Otherwise `monitor` would count the connection that carries `conf` as a
       // client connection.
       const conf = await askPlainFourLetterWord(host, this.#ports.client, 'conf', leftMs())
       // Discard an incomplete answer to `conf`. It would look like a configuration in which some
       // members are missing.
-      return combineMemberAnswers(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
+      const answer = combineMemberAnswers(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
+      return answer && 'checks' in stop ? { ...answer, checks: readSelfChecks(stop) } : answer
     } catch {
       // The state of a member that does not answer is unknown.
       return undefined
     }
+  }
+
+  async examine(host: string): Promise<void> {
+    await askJson(this.#url(host, '/commands/ok_to_stop'), EXAMINATION_TIMEOUT_MS)
   }
 
   #url(host: string, path: string): string {
@@ -193,6 +202,7 @@ export function combineMemberAnswers(
     refusal: zab.refusal?.split(' To decide:')[0],
     split: zab.split?.split('. To ')[0],
     memoryProblem: zab.memoryProblem,
+    ...omitUndefined({ lostFiles: zab.lostFiles }),
     ...(zab.slow.length > 0 && { slow: zab.slow }),
     setAside: zab.setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),

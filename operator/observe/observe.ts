@@ -43,6 +43,7 @@ import {
   readObject,
   readService,
   readStatefulSet,
+  settingsOfRevision,
 } from './stateful-sets.ts'
 import { observeSecrets, withMissingSecretProblem } from './tls.ts'
 import { markUnscheduledVoters } from './unscheduled.ts'
@@ -139,6 +140,10 @@ export async function observeCluster(
     missingClass: await observeStorageClasses(kube, cluster, ownClaims),
     secrets,
     keptConfigMaps: revisions && new Set(revisions.flatMap(configMapsOfRevision)),
+    settingsOf:
+      cluster.status.faultSince === undefined
+        ? undefined
+        : new Map(revisions?.map(settingsOfRevision)),
     credentialsUid:
       secret !== undefined && controllerUid(secret) === cluster.meta.uid
         ? secret.metadata.uid

@@ -45,10 +45,12 @@ const NONE: ReadonlySet<PeerId> = new Set()
 /**
  * Checks whether the ensemble is settled, meaning that it has a stable leader and its voters are in
  * sync. The members in `without` are known to be lost, and are left out of the check.
+ * Those in `lagging` need not have caught up.
  */
 export function checkChangeGate(
   observed: ObservedState,
   without: ReadonlySet<PeerId> = NONE,
+  lagging: ReadonlySet<PeerId> = NONE,
 ): ChangeGate {
   const { committed } = observed
   const split = splitBrainText(observed)
@@ -63,7 +65,7 @@ export function checkChangeGate(
   const voters = votersOf(committed).map(each => each.id)
   for (const id of voters) {
     if (without.has(id)) continue
-    const message = unsettledReason(observed, id, leader, committed)
+    const message = unsettledReason(observed, id, leader, committed, lagging.has(id))
     if (message !== undefined) return closed(message)
   }
   const others = voters.filter(id => id !== leader.id && !without.has(id)).length
@@ -160,6 +162,7 @@ function unsettledReason(
   id: PeerId,
   leader: Leader,
   committed: Membership,
+  mayLag: boolean,
 ): string | undefined {
   const pod = allMembers(observed).find(
     each => (each.old !== undefined || each.isVoter) && each.id === id,
@@ -172,7 +175,9 @@ function unsettledReason(
   if (!answer.isServing) return `${pod.name} is not serving clients yet`
   if (!pod.isReady) return `${pod.name} is not ready`
   if (!answer.isVoting) return `${pod.name} has not committed a configuration in which it votes yet`
-  if (isBehind(answer, leader.answer)) return `${pod.name} is still catching up with ${leader.name}`
+  if (!mayLag && isBehind(answer, leader.answer)) {
+    return `${pod.name} is still catching up with ${leader.name}`
+  }
   if (!hasSame(answer.membership, committed)) {
     return `${pod.name} has not committed the configuration of ${leader.name} yet`
   }

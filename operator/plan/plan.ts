@@ -56,6 +56,10 @@ import { reportOldObservers } from './security/member-tls.ts'
 import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './security/password.ts'
 import { awaitSecrets, secretMissing, whenPodsCanStart } from './security/tls-secrets.ts'
 import { SETTLED_STEP, type Step } from './steps.ts'
+import { pastHeldDrains } from './stops/budget.ts'
+import { despiteSickVoters } from './stops/lagging-voters.ts'
+import { refusalOfStep } from './stops/refusals.ts'
+import { holdingStep } from './stops/report.ts'
 import {
   beginVolumeMove,
   finishVolumeMove,
@@ -66,6 +70,7 @@ import { reportLowDiskSpace } from './storage/disk-space.ts'
 import {
   reportDeletedClaims,
   reportHeldRestart,
+  reportLostFiles,
   sparingLastCopy,
 } from './storage/keep-last-copy.ts'
 import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
@@ -205,10 +210,16 @@ const REPAIR: Rules = {
  * or stopping, and that the check in gate.ts has passed.
  */
 const SETTLE: Rules = {
+  reportLostFiles: always(reportLostFiles),
   passwordNeeded: always(passwordNeeded),
   awaitDecision: always(awaitDecision),
   awaitRoom: always(awaitRoom),
   oneAtATime: always(awaitChangingMember),
+  restartSick: always(
+    despiteSickVoters(
+      afterPendingPodsWithdrawn(whenPodsCanStart(whenStatusWritable(rollingRestart))),
+    ),
+  ),
   waitUntilSettled: always(waitUntilSettled),
   awaitCertificates: always(awaitCertificates),
 }
@@ -284,13 +295,22 @@ export function planNextStep(
   without: ReadonlySet<string>,
 ): Plan {
   const world = { observed, desired, gate: checkChangeGate(observed) }
+  let held: Plan | undefined
   for (const [name, { rule, runsInMigration, skippable }] of RULES) {
+    if (held !== undefined && name in REPORT) return held
     if (without.has(name)) continue
     if (observed.migration !== undefined && !runsInMigration) continue
     const step = sparingLastCopy(observed, sparingFields(observed, rule(world)))
     if (step === undefined) continue
     const isSkippable = skippable?.(observed) === true
-    return { step: withEdits(observed, step), rule: name, isSkippable, desired, gate: world.gate }
+    const plan = { rule: name, isSkippable, desired, gate: world.gate }
+    const refusal = refusalOfStep(observed, step)
+    if (refusal === undefined) {
+      return { ...plan, step: pastHeldDrains(observed, withEdits(observed, step)) }
+    }
+    // After a lasting refusal, the later rules get their turn, because one may have the cure.
+    held ??= { ...plan, step: holdingStep(observed, refusal) }
+    if (held.step.step === 'wait') return held
   }
   return { step: SETTLED_STEP, rule: 'settled', isSkippable: false, desired, gate: world.gate }
 }

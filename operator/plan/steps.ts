@@ -101,6 +101,8 @@ type Action =
       readonly pod: Omit<PodRef, 'address'>
       readonly growing?: readonly GrowingClaim[]
       readonly reason: RestartReason
+      /** True if the pod is deleted instead of evicted, because the operator is holding drains. */
+      readonly skipsBudget?: boolean
     }
   /**
    * Makes the leader `from` hand over its leadership. If the hand-over fails and `thenRestart` is
@@ -111,6 +113,7 @@ type Action =
       readonly from: PodRef
       readonly to: PeerId | undefined
       readonly thenRestart: boolean
+      readonly skipsBudget?: boolean
       readonly growing?: readonly GrowingClaim[]
     }
   | {

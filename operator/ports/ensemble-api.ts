@@ -6,6 +6,7 @@
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
+import type { SelfCheck } from '../../lib/wire/ok-to-stop/self-check.ts'
 import type { DelayFinding } from '../../lib/wire/slow-members.ts'
 
 export type MemberRole = 'leader' | 'follower' | 'observer' | 'looking'
@@ -107,6 +108,13 @@ export interface MemberAnswer {
   readonly split?: string | undefined
   /** The folders into which the member has moved data that it no longer uses. */
   readonly setAside: readonly string[]
+  /** Set while files that the member needs are gone, so that its data is only in its memory. */
+  readonly lostFiles?: string | undefined
+  /**
+   * The member's latest self-check, and those that it has heard from the other voters. Reported
+   * from 0.7.0 on.
+   */
+  readonly checks?: readonly SelfCheck[] | undefined
   /** Describes what the member currently rejects because it is short of memory. */
   readonly memoryProblem?: string | undefined
   /**
@@ -199,6 +207,11 @@ export interface EnsembleApi {
    * gone.
    */
   describe(host: string, isReady?: boolean): Promise<MemberAnswer | undefined>
+  /**
+   * Makes the voters examine themselves now, so that `describe` returns fresh self-checks. Never
+   * rejects.
+   */
+  examine(host: string): Promise<void>
   /**
    * Asks a member what its disk holds. Never rejects. Returns undefined if there is no answer, or
    * if the member's version doesn't support recovery.

@@ -441,6 +441,11 @@ export interface ObservedState {
    * template. Undefined if that isn't known.
    */
   readonly keptConfigMaps: ReadonlySet<string> | undefined
+  /**
+   * For each revision of a StatefulSet, a hash of its pod template without the images and without
+   * the requests for a restart. It is only computed during a fault.
+   */
+  readonly settingsOf?: ReadonlyMap<string, string> | undefined
   /** Uid of the Secret with the operator's password, or undefined if this cluster has none. */
   readonly credentialsUid: string | undefined
   /** The list of servers that members start with, as the ConfigMap currently has it. */

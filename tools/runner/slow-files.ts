@@ -41,6 +41,7 @@ export const SLOW_FILES: readonly string[] = [
   'operator/controller/scenarios/certificates',
   'operator/controller/scenarios/chaos',
   'operator/controller/scenarios/edits',
+  'operator/controller/scenarios/hidden-faults',
   'operator/controller/scenarios/kerberos',
   'operator/controller/scenarios/member-tls',
   'operator/controller/scenarios/move',

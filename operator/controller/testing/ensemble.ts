@@ -28,6 +28,7 @@ import type {
   Reconfiguration,
 } from '../../ports/ensemble-api.ts'
 import type { Certificate } from '../../ports/pki.ts'
+import { HiddenFaults } from './hidden-faults.ts'
 import { type Links, understand } from './links.ts'
 
 /** The content of a member's PVC, or of the pod's own disk if the pod has no PVC. */
@@ -88,6 +89,8 @@ export interface Process {
   /** Whether a migration was under way when the member started. Members don't re-read this. */
   isMigrating?: boolean
   state: 'waiting' | 'looking' | 'serving'
+  /** True if its files were deleted. It then stays out of the ensemble, and keeps its data. */
+  hasLostFiles?: boolean
   connections: number
   /** How many of the connections own ephemeral znodes. */
   owners?: number
@@ -115,6 +118,7 @@ export class TestEnsemble implements EnsembleApi {
   leaderSinceMs: number = 0
   /** Violations that the model found. Each one fails the test. */
   readonly violations: string[] = []
+  readonly faults: HiddenFaults = new HiddenFaults()
   handOverFails: boolean = false
   epoch: bigint = 0n
   /** Pods that were told to recover. */
@@ -172,11 +176,20 @@ export class TestEnsemble implements EnsembleApi {
   stop(podUid: string): void {
     const process = this.processes.get(podUid)
     if (process === this.leader) this.leader = undefined
+    if (process?.hasLostFiles === true) Object.assign(process.disk, emptyDisk())
     this.processes.delete(podUid)
     this.cutCount += process?.connections ?? 0
   }
 
+  /** Simulates a cleanup job that deletes a running member's snapshots and logs. */
+  deleteFiles(pod: string): void {
+    const process = this.#running().find(each => each.pod === pod)!
+    if (process === this.leader) this.#loseLead()
+    Object.assign(process, { hasLostFiles: true, state: 'looking' })
+  }
+
   #begin(process: Process): void {
+    if (this.faults.cannotStart(process)) return
     const { disk } = process
     const mounted = process.mounted()
     const start = planPodStart(
@@ -260,7 +273,7 @@ export class TestEnsemble implements EnsembleApi {
   }
 
   #alive(): Process[] {
-    return this.#running().filter(process => !this.#apart.includes(process))
+    return this.#running().filter(each => !this.#apart.includes(each) && each.hasLostFiles !== true)
   }
 
   /**
@@ -320,7 +333,7 @@ export class TestEnsemble implements EnsembleApi {
     const best = voters.reduce((a, b) =>
       b.disk.zxid > a.disk.zxid || (b.disk.zxid === a.disk.zxid && b.id > a.id) ? b : a,
     )
-    if (!voters.every(voter => understand(voter.links, best.links))) return
+    if (!voters.every(voter => this.faults.canConnect(voter, best))) return
     if (best.disk.zxid < this.acknowledged) {
       this.violations.push(
         `${best.pod} leads with ${best.disk.zxid}, but ${this.acknowledged} was acknowledged`,
@@ -388,7 +401,7 @@ export class TestEnsemble implements EnsembleApi {
     for (const process of this.#alive()) {
       if (process.disk.isDiverged === true) continue
       if (process.state !== 'looking' || this.#random.int(3) === 0) continue
-      if (understand(process.links, this.leader!.links)) this.#follow(process)
+      if (this.faults.canConnect(process, this.leader!)) this.#follow(process)
     }
   }
 
@@ -396,12 +409,12 @@ export class TestEnsemble implements EnsembleApi {
   #write(): void {
     const leader = this.leader!
     const voters = votersOf(leader.disk.config!).length
-    const synced = this.#syncedVoters(leader)
+    const synced = this.#syncedVoters(leader).filter(each => this.faults.countsForWrites(each))
     if (synced.length < quorum(voters)) return
     leader.disk.zxid++
-    let acks = 1
+    let acks = Number(synced.includes(leader))
     for (const other of this.#alive()) {
-      if (other === leader || other.state !== 'serving') continue
+      if (other === leader || other.state !== 'serving' || this.faults.lags(other)) continue
       const isNeeded = synced.includes(other) && acks < quorum(voters)
       if (!isNeeded && (this.slow.has(other.pod) || this.#random.int(2) === 0)) continue
       other.disk.zxid = leader.disk.zxid
@@ -419,11 +432,28 @@ export class TestEnsemble implements EnsembleApi {
     // Simulate replication: right after answering, the member catches up with the leader, unless it
     // is slow or belongs to a second ensemble.
     const { leader } = this
-    const isSlow = this.slow.has(process.pod) || this.#apart.includes(process)
+    const isSlow =
+      this.slow.has(process.pod) || this.#apart.includes(process) || this.faults.lags(process)
     if (leader !== undefined && process.state === 'serving' && !isSlow) {
       process.disk.zxid = leader.disk.zxid
     }
     return Promise.resolve(answer)
+  }
+
+  examine(): Promise<void> {
+    this.faults.examine(this.#running())
+    return Promise.resolve()
+  }
+
+  #checksOf(process: Process): MemberAnswer['checks'] {
+    return this.faults.checksOf(process, {
+      nowMs: this.nowMs,
+      running: this.#running(),
+      roleOf: each => {
+        const role = roleOf(each, each === this.leader || each === this.#apart[0])
+        return role === 'looking' ? 'none' : role
+      },
+    })
   }
 
   #answer(process: Process): MemberAnswer {
@@ -459,6 +489,8 @@ export class TestEnsemble implements EnsembleApi {
       refusal: disk.isDiverged === true ? 'another history' : this.refusals.get(process.pod),
       setAside: disk.setAside ?? [],
       split: this.heardSplit,
+      lostFiles: process.hasLostFiles === true ? 'log.1 has been deleted' : undefined,
+      checks: this.#checksOf(process),
       shadow: process.isMigrating === true ? this.shadow : undefined,
       certificates: process.certificates?.map(each => each.fingerprint),
       ...this.figures(process),
@@ -582,7 +614,10 @@ export class TestEnsemble implements EnsembleApi {
     this.epoch++
     successor.disk.zxid = this.epoch << 32n
     this.#lead(successor)
-    for (const other of this.#syncedVoters(successor)) if (other !== successor) this.#follow(other)
+    for (const other of this.#syncedVoters(successor)) {
+      if (!this.faults.canConnect(other, successor)) other.state = 'looking'
+      else if (other !== successor) this.#follow(other)
+    }
     return Promise.resolve(undefined)
   }
 
@@ -616,6 +651,14 @@ export class TestEnsemble implements EnsembleApi {
     this.shedOwners += movedOwners
     this.shedCount += count
     return Promise.resolve(count)
+  }
+
+  /** Whether a write would be acknowledged now. */
+  get canCommit(): boolean {
+    const { leader, faults } = this
+    if (leader === undefined) return false
+    const able = this.#syncedVoters(leader).filter(each => faults.countsForWrites(each))
+    return able.length >= quorum(votersOf(leader.disk.config!).length)
   }
 
   /**

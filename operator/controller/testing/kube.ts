@@ -9,7 +9,9 @@ import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
 import { canonicalJson, contentHash } from '../../api/manifest.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
+import { selectorMatches } from '../../api/selectors.ts'
 import { formatTime } from '../../api/time.ts'
+import { POD_NAME_LABEL } from '../../desired/labels.ts'
 import type {
   EventRecord,
   KubeApi,
@@ -240,8 +242,10 @@ export class TestKube implements KubeApi {
     const pod = this.#find(key)
     const set = this.find('StatefulSet', pod.metadata.ownerReferences?.[0]?.name ?? '')
     const budget = this.find('PodDisruptionBudget', set?.metadata.name ?? '')
-    if (set !== undefined && budget !== undefined) {
-      const healthy = this.podsOf(set).filter(isHealthy).length
+    const isSelected = ({ metadata }: Mutable): boolean =>
+      selectorMatches(objectAt(budget, 'spec', 'selector'), metadata.labels)
+    if (set !== undefined && budget !== undefined && isSelected(pod)) {
+      const healthy = this.podsOf(set).filter(isSelected).filter(isHealthy).length
       const allowed = numberAt(budget, 'spec', 'maxUnavailable') ?? 0
       const needed = (numberAt(set, 'spec', 'replicas') ?? 1) - allowed
       if (healthy - Number(isHealthy(pod)) < needed)
@@ -491,7 +495,7 @@ export class TestKube implements KubeApi {
       metadata: {
         name: podName,
         namespace,
-        labels: { ...labels, 'controller-revision-hash': revision },
+        labels: { ...labels, 'controller-revision-hash': revision, [POD_NAME_LABEL]: podName },
         annotations,
         ownerReferences: [owner],
       },

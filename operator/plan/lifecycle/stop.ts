@@ -26,7 +26,8 @@ import { problemSuffix } from '../gate.ts'
 import { startArchiver } from '../recovery/backups.ts'
 import type { ConditionFinding } from '../status/finding.ts'
 import type { Step } from '../steps.ts'
-import { deletedClaims } from '../storage/keep-last-copy.ts'
+import { deletedClaims, lostFilesWarning } from '../storage/keep-last-copy.ts'
+import { lastCopiesInMemory } from '../storage/last-copy.ts'
 import { isClaimUnmarked, lostDisksText } from '../voters/repair.ts'
 
 export const STOPPED_TEXT = 'the ensemble is stopped, and keeps its data'
@@ -46,16 +47,20 @@ export const stopCluster: PlanRule = world => {
 }
 
 /**
- * Returns the reason why the cluster must not stop now, if there is one. There are two such
- * reasons:
+ * Returns the reason why the cluster must not stop now, if there is one. There are three
+ * such reasons:
+ * - A voter has lost its files, and its memory holds the last copy of the data.
  * - A PVC has been deleted. Its data would be lost as soon as its pod stops.
  * - A migration is in progress. The ensemble may need the new members for its quorum, so stopping
  *   them could also cut off the clients of the old members.
  */
 function stopBlocker(observed: ObservedState): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
+  const lost = lastCopiesInMemory(observed).length > 0 ? lostFilesWarning(observed) : undefined
   const message =
-    observed.migration === undefined ? deletedClaims(observed) : 'a migration is still in progress'
+    observed.migration === undefined
+      ? (lost ?? deletedClaims(observed))
+      : 'a migration is still in progress'
   return message && `the ensemble cannot be stopped yet: ${message}`
 }
 

@@ -34,6 +34,7 @@ import {
 } from '../context.ts'
 import { podsOfPool } from '../observers/demand.ts'
 import type { Step } from '../steps.ts'
+import { refusalOfStep } from '../stops/refusals.ts'
 import { isUnreadyTooLong } from '../voters/repair.ts'
 import { capacityShortageIn, minimumPoolSize, podStartProblem, waitingForRoom } from './no-room.ts'
 
@@ -128,6 +129,7 @@ export function afterPendingPodsWithdrawn(rule: PlanRule): PlanRule {
     const pod = step?.step === 'passLead' ? step.from : step?.step === 'restartPod' && step.pod
     if (!pod || !pod.isReady || observed.cluster.status.room?.limits !== undefined) return step
     if (workloadsOf(observed).every(each => each.placed === each.replicas)) return step
+    if (step !== undefined && refusalOfStep(observed, step) !== undefined) return step
     const message = `withdrawing pending pods, so that they don't take the place of ${pod.name}`
     return { step: 'wait', reason: 'MakingRoom', message, restarting: pod.name }
   }

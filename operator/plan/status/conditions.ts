@@ -26,7 +26,6 @@ import {
 } from '../context.ts'
 import {
   problemSuffix,
-  quorumSize,
   servingLeader,
   syncedFollowers,
   unknownLeaderReason,
@@ -43,8 +42,10 @@ import { setAsideData } from '../recovery/set-aside.ts'
 import { LOGINS_APPLIED, loginsFinding } from '../security/logins.ts'
 import { secretProblem } from '../security/tls-secrets.ts'
 import { reasonOfStep, SETTLED_STEP } from '../steps.ts'
+import { votersMargin } from '../stops/margin.ts'
+import { lastingRefusal } from '../stops/report.ts'
 import { spaceShortage } from '../storage/disk-space.ts'
-import { deletedClaims, lastCopyWarning } from '../storage/keep-last-copy.ts'
+import { deletedClaims, lastCopyWarning, lostFilesWarning } from '../storage/keep-last-copy.ts'
 import { expansionProblem, isGrowing, undersizedClaims } from '../storage/volumes.ts'
 import { endangeredFieldsText } from '../updates/endangered-fields.ts'
 import { downgradeText } from '../updates/held-values.ts'
@@ -141,9 +142,15 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       )
     }
     const voters = votersOf(committed).length
-    const margin = synced + 1 - quorumSize(voters)
+    const { margin, hiddenFault } = votersMargin(observed, synced + 1)
     const even = voters % 2 === 0 ? `, no more than with ${voters - 1} voters` : ''
     const text = `${synced + 1} of ${voters} voters are synced`
+    if (hiddenFault !== undefined) {
+      return conditionFalse(
+        'HiddenFault',
+        `${text}, but one more failure can stop writes. ${hiddenFault}`,
+      )
+    }
     if (margin <= 0)
       return conditionFalse(
         'NoMargin',
@@ -251,6 +258,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       : conditionTrue('Healthy', 'all PVCs have the requested size and enough space for snapshots')
   },
   DataAtRisk: observed => {
+    const files = lostFilesWarning(observed)
+    if (files !== undefined) return conditionTrue('FilesLost', files)
     const last = lastCopyWarning(observed)
     if (last !== undefined) return conditionTrue('ClaimDeleting', last)
     const lost = lostDisks(observed)
@@ -339,6 +348,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
       )
     }
     return (
+      lastingRefusal(observed) ??
       absentMembers(observed) ??
       (gate.isSettled ? ALL_WELL : conditionFalse('NotSettled', gate.message))
     )

@@ -37,6 +37,7 @@ import { recoveryStatus } from '../recovery/recover.ts'
 import { restoreStatus } from '../recovery/restored-limit.ts'
 import { setAsideData } from '../recovery/set-aside.ts'
 import { reasonOfStep } from '../steps.ts'
+import { faultSince } from '../stops/hidden-faults.ts'
 import { smallestClaimCapacity } from '../storage/volumes.ts'
 import { voterMissingSince } from '../voters/missing-voters.ts'
 import { conditionFindings, type StepFailure, settledText, toConditions } from './conditions.ts'
@@ -93,6 +94,7 @@ export function clusterStatus(
       rebalance: planRebalancing(observed, plan)?.map(each => each.status),
       room: roomStatus(observed, plan.step),
       voterMissingSince: voterMissingSince(observed),
+      faultSince: faultSince(observed),
       setAside: setAside.length === 0 ? undefined : setAside,
       recovery: recoveryStatus(observed),
       backup: backupStatus(observed),

@@ -17,6 +17,7 @@ import {
   voterSetOf,
   waitStep,
 } from '../context.ts'
+import { nextToStop, refusalOfRemoval } from '../stops/refusals.ts'
 import { chooseNextLeader } from '../updates/rolling-restart.ts'
 import { isTemplateOld } from './claim-settings.ts'
 
@@ -36,10 +37,10 @@ export const beginVolumeMove: PlanRule = ({ observed, gate }) => {
   const due = voterPods(observed).filter(pod => oldClaims(observed, pod.ordinal).length > 0)
   if (due.length === 0) return undefined
   const { leader } = gate
-  const follower = due.find(pod => pod.id !== leader.id)
-  if (follower !== undefined) {
-    const message = `${follower.name} moves to new claims: it leaves the configuration first`
-    return reconfigStep(gate, { leaving: [follower.id] }, message)
+  const next = nextToStop(observed, due, leader.id, refusalOfRemoval)
+  if (next !== undefined && next.id !== leader.id) {
+    const message = `${next.name} moves to new claims: it leaves the configuration first`
+    return reconfigStep(gate, { leaving: [next.id] }, message)
   }
   if (leader.old !== undefined) return undefined
   const to = chooseNextLeader(observed, leader)?.id

@@ -13,7 +13,13 @@ import {
 } from '../context.ts'
 import { servingLeader } from '../gate.ts'
 import type { Step } from '../steps.ts'
-import { deletedClaimsOf, holdsLastCopy, SELF_HEALING_VOTERS } from './last-copy.ts'
+import {
+  deletedClaimsOf,
+  hasLostFiles,
+  holdsLastCopy,
+  lastCopiesInMemory,
+  SELF_HEALING_VOTERS,
+} from './last-copy.ts'
 
 const GUIDE = 'docs/troubleshooting/lost-disk.md#the-claim-of-a-running-voter-was-deleted'
 
@@ -103,4 +109,20 @@ export const reportHeldRestart: PlanRule = ({ observed }) => {
     'TooFewVoters',
     `${pod.name} cannot restart, because it would lose its ephemeral storage, and the other voter alone is no quorum. Add a voter: ${growCommand(observed)}`,
   )
+}
+
+/** Names the voters whose files were deleted while they ran. Undefined if there are none. */
+export function lostFilesWarning(observed: ObservedState): string | undefined {
+  const lost = voterPods(observed).filter(hasLostFiles)
+  if (lost.length === 0) return undefined
+  const last = joinWithAnd(lastCopiesInMemory(observed).map(pod => pod.name))
+  const warning =
+    last &&
+    `don't delete, restart or evict ${last}, whose memory may be the last copy of the data; `
+  return `${warning}data files of ${joinWithAnd(lost.map(pod => pod.name))} were deleted. Save the data as described in docs/troubleshooting/deleted-files.md`
+}
+
+export const reportLostFiles: PlanRule = ({ observed }) => {
+  const message = lostFilesWarning(observed)
+  return message === undefined ? undefined : refusedStep('FilesLost', message)
 }

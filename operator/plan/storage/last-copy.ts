@@ -1,7 +1,7 @@
 /** Decides whether the ensemble's data would survive the loss of a voter's pod. */
 import type { ObservedClaim, ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { allMembers } from '../../ports/observed.ts'
-import { claimsOfVoter, hasClaims, isInitialized, knownVoters } from '../context.ts'
+import { claimsOfVoter, hasClaims, isInitialized, knownVoters, voterPods } from '../context.ts'
 import { quorumSize, servingLeader } from '../gate.ts'
 
 /** The fewest voters of which one can lose its data, and copy it back from the others. */
@@ -28,7 +28,7 @@ export function holdsLastCopy(observed: ObservedState, pod: ObservedPod): boolea
 /** Whether the pod takes its copy of the data with it, although the user wants to keep the data. */
 export function losesDataOnStop(observed: ObservedState, pod: ObservedPod): boolean {
   if (!pod.isVoter || !isInitialized(observed)) return false
-  if (hasClaims(observed)) return deletedClaimsOf(observed, pod).length > 0
+  if (hasClaims(observed)) return hasLostFiles(pod) || deletedClaimsOf(observed, pod).length > 0
   // Choosing ephemeral storage for a single voter means accepting that a restart loses the data.
   const voters = knownVoters(observed)
   return voters.length > 1 && voters.some(({ id }) => id === pod.id)
@@ -42,4 +42,13 @@ export function deletedClaimsOf(
   return claimsOfVoter(observed, pod.ordinal).filter(
     claim => claim.isDeleting && claim.initialized !== undefined && claim.leftAt === undefined,
   )
+}
+
+export function hasLostFiles({ answer }: ObservedPod): boolean {
+  return answer?.lostFiles !== undefined
+}
+
+/** The voters whose files were deleted, and whose memory the other voters can't replace. */
+export function lastCopiesInMemory(observed: ObservedState): readonly ObservedPod[] {
+  return voterPods(observed).filter(pod => hasLostFiles(pod) && holdsLastCopy(observed, pod))
 }

@@ -18,6 +18,7 @@ import {
   voterSetOf,
   waitStep,
 } from '../context.ts'
+import { hasDiskFault } from '../stops/evidence.ts'
 import { isTemplateOld } from './claim-settings.ts'
 
 /**
@@ -40,10 +41,10 @@ const STARTS_MS = 60_000
  * voter may be down precisely because its disk is full. An expansion doesn't stop a member, so
  * there is no risk to the quorum.
  *
- * The claims of unready members grow first, all at once. The other claims grow one at a time, so
- * that a failing storage driver affects only one of them. If a claim fails to grow, the operator
- * stops expanding the others. It makes an exception for voters that have been unready for
- * `STARTS_MS`.
+ * The claims of members that are unready or can't write grow first, all at once. The other claims
+ * grow one at a time, so that a failing storage driver affects only one of them. If a claim fails
+ * to grow, the operator stops expanding the others. It makes an exception for voters that can't
+ * write, or have been unready for `STARTS_MS`.
  */
 export const growClaims: PlanRule = ({ observed }) => {
   const { nowMs: atMs } = observed
@@ -53,7 +54,9 @@ export const growClaims: PlanRule = ({ observed }) => {
   const awayMs = hasFailed ? STARTS_MS : 0
   const away = new Set(
     voterPods(observed).flatMap(pod =>
-      !pod.isReady && observed.nowMs - pod.changedMs >= awayMs ? [pod.ordinal] : [],
+      hasDiskFault(pod) || (!pod.isReady && observed.nowMs - pod.changedMs >= awayMs)
+        ? [pod.ordinal]
+        : [],
     ),
   )
   const isAway = (claim: ObservedClaim): boolean => away.has(claim.ordinal)

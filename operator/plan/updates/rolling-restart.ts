@@ -21,6 +21,8 @@ import {
 import { type LeadingPod, problemSuffix } from '../gate.ts'
 import { fitsInPlaceOf, waitingForRoom } from '../placement/no-room.ts'
 import type { Step } from '../steps.ts'
+import { fittestToLead } from '../stops/evidence.ts'
+import { nextToStop } from '../stops/refusals.ts'
 import { growingClaims, growsAtStart, mountProblem } from '../storage/volumes.ts'
 import { isUnreadyTooLong } from '../voters/repair.ts'
 
@@ -39,8 +41,8 @@ export const rollingRestart: PlanRule = ({ observed, gate }) => {
     const message = mountProblem(observed, stuck)
     return refusedStep('VolumeNotGrown', `${stuck.name} could not start again: ${message}`)
   }
-  const follower = able.find(pod => pod.id !== leader.id)
-  if (follower !== undefined) return restart(observed, follower)
+  const next = nextToStop(observed, able, leader.id)
+  if (next !== undefined && next.id !== leader.id) return restart(observed, next)
   return leader.old === undefined ? restartLeader(observed, leader) : undefined
 }
 
@@ -89,16 +91,17 @@ function restart(observed: ObservedState, pod: ObservedPod): Step {
 }
 
 /**
- * Chooses the next leader among the ready followers. It prefers a follower on a node that isn't
- * being drained. Its second preference is a follower that already runs the current pod template.
+ * Chooses the next leader among the ready followers. It prefers a follower without faults, then
+ * one on a node that isn't being drained, and then one that already runs the current pod template.
  */
 export function chooseNextLeader(
   observed: ObservedState,
   leader: LeadingPod,
 ): ObservedPod | undefined {
-  const followers = voterPods(observed).filter(
+  const ready = voterPods(observed).filter(
     pod => pod.id !== leader.id && isCommittedVoter(observed, pod.id) && pod.isReady,
   )
+  const followers = fittestToLead(observed, ready)
   const staying = followers.filter(pod => pod.isNodeClosed !== true)
   return (
     staying.find(pod => !isPodOutdated(observed, pod)) ??

@@ -116,7 +116,7 @@ interface ClusterStatus {
 }
 
 export interface Cluster {
-  readonly metadata: { readonly generation: number }
+  readonly metadata: { readonly generation: number; readonly uid: string }
   readonly status?: ClusterStatus
 }
 
@@ -169,6 +169,15 @@ export async function awaitSettled(name: string, voters: number, timeoutMs: numb
   } catch (error) {
     throw new Error(`${String(error)}: ${JSON.stringify(last?.status, null, 1)}`, { cause: error })
   }
+  if (last !== undefined) await assertNeverHeld(last)
+}
+
+/** Only the scenarios in failures/ have faults for which the operator may hold a restart. */
+async function assertNeverHeld({ metadata }: Cluster): Promise<void> {
+  if (process.argv[1]?.includes('/failures/') === true) return
+  const about = `--field-selector=involvedObject.uid=${metadata.uid},reason=UnsafeToStop`
+  const messages = await kubectl('get', 'events', about, '-o=jsonpath={.items[*].message}')
+  if (messages.trim() !== '') throw new Error(`a healthy ensemble got a lasting "no": ${messages}`)
 }
 
 /** During `work`, deleted pods do not start again. */

@@ -1,0 +1,82 @@
+/**
+ * Faults that running members survive, and the self-checks in which the members report them. The
+ * faults take effect in the model's elections, syncs and writes, whatever the self-checks say.
+ */
+import { votersOf } from '../../../lib/wire/config-string.ts'
+import type { PeerCheck, SelfCheck, ServingRole } from '../../../lib/wire/ok-to-stop/self-check.ts'
+import type { Process } from './ensemble.ts'
+import { understand } from './links.ts'
+
+/** How often a member examines itself while nothing makes a check due. */
+const PERIOD_MS = 30_000
+
+interface Situation {
+  readonly nowMs: number
+  readonly running: readonly Process[]
+  readonly roleOf: (process: Process) => ServingRole
+}
+
+export class HiddenFaults {
+  /** A member with a nearly full disk keeps following, but doesn't count for writes. */
+  isFull: (process: Process) => boolean = () => false
+  /** A member that lags keeps following, but doesn't count for writes. */
+  lags: (process: Process) => boolean = () => false
+  cannotStart: (process: Process) => boolean = () => false
+  /** Whether new connections fail. Those that are open keep working. */
+  blocks: (from: Process, to: Process) => boolean = () => false
+  /** Set this to false for members before 0.7.0. */
+  areReported: boolean = true
+  readonly #latest = new WeakMap<Process, { check: SelfCheck; key: string; dueMs: number }>()
+
+  canConnect(a: Process, b: Process): boolean {
+    return a === b || (understand(a.links, b.links) && !this.blocks(a, b) && !this.blocks(b, a))
+  }
+
+  countsForWrites(process: Process): boolean {
+    return !this.isFull(process) && !this.lags(process)
+  }
+
+  examine(processes: readonly Process[]): void {
+    for (const process of processes) this.#latest.delete(process)
+  }
+
+  /** The member's latest self-check, which may be older than the present faults. */
+  checksOf(process: Process, situation: Situation): readonly SelfCheck[] | undefined {
+    if (!this.areReported) return undefined
+    const { nowMs, running, roleOf } = situation
+    const key =
+      running.map(each => each.podUid + roleOf(each)).join() + process.disk.config?.version
+    const latest = this.#latest.get(process)
+    if (latest?.key === key && nowMs < latest.dueMs) return [latest.check]
+    const check = this.#check(process, situation)
+    this.#latest.set(process, { check, key, dueMs: nowMs + PERIOD_MS })
+    return [check]
+  }
+
+  #check(process: Process, { running, roleOf }: Situation): SelfCheck {
+    const { id, disk } = process
+    const ids = (disk.config === undefined ? [] : votersOf(disk.config)).map(each => each.id)
+    const others = running.filter(each => each !== process && ids.includes(each.id))
+    const role = roleOf(process)
+    const following = role === 'leader' ? others.filter(each => each.state === 'serving') : []
+    return {
+      id,
+      role,
+      zxid: disk.zxid,
+      unapplied: 0,
+      ...(process.hasLostFiles === true && { lostFiles: 'log.1 has been deleted' }),
+      ...(this.isFull(process) && { logProblem: 'the disk is nearly full' }),
+      ...(this.cannotStart(process) && { startProblem: 'a key file is unreadable' }),
+      followers: following.map(each => {
+        return { id: each.id, behind: this.lags(each) ? 100_000 : 0, hasSpace: !this.isFull(each) }
+      }),
+      peers: others.map((each): PeerCheck => {
+        const reach =
+          (understand(process.links, each.links) && !this.blocks(process, each)) || 'timed out'
+        const ports = { election: reach, quorum: reach }
+        const isLinked = process.state === 'serving' && each.state === 'serving'
+        return { id: each.id, isLinked, now: ports, afterRestart: ports }
+      }),
+    }
+  }
+}

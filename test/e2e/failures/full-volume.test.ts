@@ -1,0 +1,84 @@
+/**
+ * A follower's full volume holds a rollout and a drain, and enlarging it lets both finish.
+ *
+ * Add-ons: csi.
+ */
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { poll } from '../../interop/harness/wait.ts'
+import { kubectl } from '../harness/kube.ts'
+import {
+  awaitCondition,
+  kept,
+  outputOf,
+  removeEnsemble,
+  replaced,
+  restartAll,
+  STEP_MS,
+  uids,
+} from '../harness/members.ts'
+import {
+  assertUnnoticed,
+  createEnsemble,
+  installOperator,
+  leader,
+  members,
+  patch,
+  ready,
+  underLoad,
+} from '../harness/scenario-setup.ts'
+
+const CLASS: string = process.env['E2E_EXPANDABLE_CLASS'] ?? 'expandable'
+
+/**
+ * Leaves 45 MiB, which is less than the 1/16 of this volume at which a disk is nearly full. It
+ * writes many files, because XFS would reserve space behind a growing one and release it later.
+ */
+const FILL = `const chunk = Buffer.alloc(2 ** 20)
+const free = () => { const { bavail, bsize } = fs.statfsSync('/data'); return bavail * bsize }
+for (let i = 0; free() > 45 * 2 ** 20; i++) fs.writeFileSync('/data/filler' + i, chunk, { flush: true })`
+
+function drain(node: string, pod: string, seconds: number): Promise<string> {
+  const only = `--pod-selector=statefulset.kubernetes.io/pod-name=${pod}`
+  const how = ['--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${seconds}s`]
+  return outputOf('kubectl', 'drain', node, only, ...how)
+}
+
+after(removeEnsemble)
+
+void test('a full volume holds a rollout and a drain until it is enlarged', async () => {
+  await installOperator()
+  await createEnsemble({ voters: 3, storage: { data: { size: '1Gi', storageClassName: CLASS } } })
+  await ready(3)
+  const [old, leading] = [await uids(), await leader()]
+  const [sick, healthy] = (await members()).filter(pod => pod.metadata.name !== leading)
+  assert.ok(sick !== undefined && healthy?.spec.nodeName !== undefined)
+  const { name, uid } = sick.metadata
+  const node = healthy.spec.nodeName
+  await kubectl('exec', name, '-c', 'zookeeper', '--', 'node', '-e', FILL)
+  const cause = new RegExp(`\\(${name}\\) cannot write.* annotate zkcluster `)
+  const { reason } = await awaitCondition('Degraded', 'True', cause, 4 * STEP_MS)
+  assert.equal(reason, 'UnsafeToStop')
+
+  const report = await underLoad('full-volume', async () => {
+    await restartAll()
+    const hasRestarted = async (): Promise<true | undefined> =>
+      (await members()).some(
+        ({ metadata, status }) =>
+          metadata.name === name && metadata.uid !== uid && status.phase === 'Running',
+      ) || undefined
+    await poll('the sick voter has restarted first', hasRestarted, 2 * STEP_MS, 500)
+    try {
+      await assert.rejects(drain(node, healthy.metadata.name, 45), /disruption budget/)
+      assert.equal(await kept(old), 2)
+      await patch({ storage: { data: { size: '2Gi' } } })
+      await drain(node, healthy.metadata.name, 300)
+    } finally {
+      await kubectl('uncordon', node)
+    }
+    await replaced(old)
+    await ready(3)
+  })
+  assertUnnoticed(report)
+  await awaitCondition('Degraded', 'False', /all members are synchronised/)
+})
