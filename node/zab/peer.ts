@@ -131,6 +131,11 @@ export class Peer {
     )
   }
 
+  /** Whether the process of a zkcluster member seems to have ended. */
+  hasExited(id: PeerId): boolean {
+    return this.#core.contacts.hasExited(id)
+  }
+
   /** Whether the voter has a weight above 0, which a leader needs. */
   mayLead(id: PeerId): boolean {
     return this.#core.members.mayLead(id)
@@ -349,6 +354,7 @@ export class Peer {
     this.#core.hearReport(from, notification.disk)
     this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
     this.#core.contacts.hear(from, notification)
+    this.#core.masters.onHeard(from)
     if (this.#isServing) this.#splitWatch?.hear(from, notification)
     if (this.#core.otherVoters.isIgnored(from)) return
     if (this.#isSettling) {
@@ -569,6 +575,8 @@ export class Peer {
     if (active instanceof Leader || active instanceof Learner) active.stop()
     else if (active !== undefined) this.#core.clearAlarms(AlarmName.notify, AlarmName.finalize)
     else this.#core.clearAlarms(AlarmName.startElection)
+    if (active instanceof Learner && next === undefined)
+      this.#core.masters.onLeaderLost(active.leader)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
     this.#splitWatch = undefined

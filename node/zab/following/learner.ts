@@ -336,9 +336,9 @@ export class Learner {
 
   /** Returns the followers that this observer may connect to instead of the leader. */
   #masters(): readonly PeerId[] {
-    const { isObserver, members, options } = this.#core
+    const { isObserver, masters, members, options } = this.#core
     if (!isObserver || !options.hasObserverMasters) return []
-    return members.rules[0]!.voters.filter(id => id !== this.leader)
+    return masters.mastersAmong(members.rules[0]!.voters, this.leader)
   }
 
   #forward(packets: readonly QuorumPacket[]): void {

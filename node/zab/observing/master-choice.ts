@@ -8,6 +8,8 @@ export class ObserverMasterChoice {
    * The number of attempts to connect to a follower since a follower last accepted this observer.
    */
   #failures = 0
+  /** The leader that this member has lost, until it hears from that voter again. */
+  #lostLeader: PeerId | undefined = undefined
 
   constructor(me: PeerId, failuresMax: number) {
     this.#attempts = me
@@ -27,6 +29,23 @@ export class ObserverMasterChoice {
     if (masters.length === 0 || this.#failures >= this.#failuresMax) return undefined
     this.#failures++
     return masters[this.#attempts++ % masters.length]
+  }
+
+  /**
+   * Returns the voters that may serve this observer. A lost leader's machine may have vanished, and
+   * an attempt to connect to it would then take a whole timeout.
+   */
+  mastersAmong(voters: readonly PeerId[], leader: PeerId): readonly PeerId[] {
+    return voters.filter(id => id !== leader && id !== this.#lostLeader)
+  }
+
+  /** Called when this member leaves `leader`, and no successor has been appointed. */
+  onLeaderLost(leader: PeerId): void {
+    this.#lostLeader = leader
+  }
+
+  onHeard(id: PeerId): void {
+    if (id === this.#lostLeader) this.#lostLeader = undefined
   }
 
   onAccepted(): void {

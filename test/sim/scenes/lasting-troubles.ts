@@ -3,6 +3,7 @@ import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { addRules, troubleDisk } from '../liveness/lasting-faults.ts'
 import { NoFalseAlarms } from '../liveness/no-false-alarms.ts'
+import type { Machine } from '../machine/machine.ts'
 import { pausingSteadily } from '../remedies/troubles.ts'
 import type { Scene } from './scene-definition.ts'
 import {
@@ -112,6 +113,19 @@ async function observerJoinsHungLeader(ensemble: Ensemble): Promise<void> {
   await within(ensemble, 30_000, 'the observer serves', () => observer.serving !== undefined)
 }
 
+/** With three voters, one of any two observers would try the former leader first. */
+async function observersLoseVanishedLeader(ensemble: Ensemble): Promise<void> {
+  const leader = leaderOf(ensemble)
+  const rest = others(ensemble, leader)
+  const before = epoch(leader)
+  const isBack = (machine: Machine): boolean =>
+    machine.serving !== undefined && epoch(machine) > before
+  for (const way of [{ from: leader.id }, { to: leader.id }])
+    ensemble.net.add({ ...way, effect: 'drop' })
+  await within(ensemble, 5000, 'the voters serve', () => rest.slice(0, 2).every(isBack))
+  await within(ensemble, 1000, 'the observers serve', () => rest.every(isBack))
+}
+
 function withVoters(voters: number): Partial<Scene> {
   return { size: { ...members(voters, 0), timeoutsMs: [40_000] }, settings: DEFAULTS, seeds: 2 }
 }
@@ -130,6 +144,11 @@ export const LASTING_TROUBLES: readonly Scene[] = [
       'snapCount=1000',
     ],
     historyCount: 3,
+    seeds: 2,
+  }),
+  scene("the leader vanishes behind the observers' masters", observersLoseVanishedLeader, {
+    size: { ...members(3, 2), timeoutsMs: [40_000] },
+    settings: [...DEFAULTS, 'observerMasterPort=2889'],
     seeds: 2,
   }),
   scene('a starved voter and a vanished leader', starvedVoterAndVanishedLeader, withVoters(5)),
