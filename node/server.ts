@@ -317,10 +317,10 @@ export class Server {
     const { clock } = this.#ports
     const drain = new ConnectionDrain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
-      // A stopping member can be the leader although it accepts no more writes. This happens if its
-      // hand-over of leadership is stuck, or if the others have just elected it. It then blocks the
-      // whole ensemble, so close all connections without waiting for their requests.
-      if (this.ensemble?.isBlockingWrites === true) drain.closeAll()
+      // Don't wait for requests that have no leader. If all members are stopping, none will come.
+      // If this member is the leader but accepts no more writes, it even blocks the whole ensemble.
+      // That happens if its hand-over is stuck, or if the others have just elected it.
+      if (this.ensemble?.lacksLeader === true) drain.closeAll()
       return drain.poll(clock.monotonicMs())
     })
     this.#lostFiles.prepareToStop()

@@ -236,11 +236,18 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     return this.#metrics.roleSinceMs
   }
 
-  /** Whether this leader's synchronised followers form a quorum even without the leader. */
+  /**
+   * Whether the other voters form a quorum. A leader counts its synchronised followers, and any
+   * other member counts the voters that haven't exited.
+   */
   get isQuorumWithoutThis(): boolean {
-    const { committedConfig, learners } = this.#peer.describe()
+    const { committedConfig, id: me, learners, role } = this.#peer.describe()
     const voters = learners.filter(({ isSynced, isObserver }) => isSynced && !isObserver)
-    return isQuorum(quorumRule(committedConfig), id => voters.some(voter => voter.id === id))
+    return isQuorum(quorumRule(committedConfig), id =>
+      role === 'leading'
+        ? voters.some(voter => voter.id === id)
+        : id !== me && !this.#peer.hasExited(id),
+    )
   }
 
   /**
@@ -270,9 +277,14 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'stopping' })
   }
 
-  /** Whether this member holds up the ensemble, because it is the leader but accepts no writes. */
-  get isBlockingWrites(): boolean {
-    return !this.#peer.canPropose && this.#peer.describe().role === 'leading'
+  /**
+   * Whether the requests of this member's clients wait for a leader that isn't in sight. Either an
+   * election is under way, or this member is the leader but accepts no writes.
+   */
+  get lacksLeader(): boolean {
+    const { phase, role } = this.#peer.describe()
+    if (role === 'leading') return !this.#peer.canPropose
+    return phase === 'looking' && this.#pipeline.role !== 'readOnly'
   }
 
   /** Leaves the ensemble. Call this after all client connections have ended. */

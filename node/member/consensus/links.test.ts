@@ -324,11 +324,11 @@ test('only a leader hands over, and it blocks writes until its successor has eve
       new Writer().long(SESSION).int(0).int(OpCode.createSession).int(4000).copy(),
     ),
   )
-  deepEqual([shell.handOver(2), shell.isBlockingWrites], [true, false])
+  deepEqual([shell.handOver(2), shell.lacksLeader], [true, false])
   receive(2, quorumPacket(PacketType.ping))
-  deepEqual([shell.handOver(2), shell.isBlockingWrites], [false, true])
+  deepEqual([shell.handOver(2), shell.lacksLeader], [false, true])
   const other = (await follower()).shell
-  deepEqual([other.handOver(2), other.isBlockingWrites], [false, false])
+  deepEqual([other.handOver(2), other.lacksLeader], [false, false])
 })
 
 test('writers are slowed down only if the link of a voter broke because of its backlog', async () => {

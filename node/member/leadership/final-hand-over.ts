@@ -62,8 +62,7 @@ export class FinalHandOver {
     }
     // This member had joined the new leader, but has lost it again. Don't wait for yet another
     // leader. If all members are shutting down at once, none would come.
-    if (this.#hadSuccessor) return true
-    if (role === 'leading' && !this.#ensemble.isQuorumWithoutThis) return true
+    if (this.#hadSuccessor || !this.#ensemble.isQuorumWithoutThis) return true
     if (tookMs < SUCCESSOR_MAX_MS) return false
     this.#log.warn('no other voter has taken the leadership over', { waitedMs: SUCCESSOR_MAX_MS })
     return true

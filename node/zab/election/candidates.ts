@@ -77,7 +77,7 @@ export class CandidateFilter {
    * changed. `hasJustStarted` is true until the others have had time to hear this process.
    */
   review(takesPart: (id: PeerId) => boolean, hasJustStarted: boolean): boolean {
-    const { contacts, disk, failedLeaders, me, members, options } = this.#core
+    const { contacts, disk, failedLeaders, me, members, options, voting } = this.#core
     const isQuorum = (has: (id: PeerId) => boolean): boolean =>
       isQuorumOfAll(members.rules, id => takesPart(id) && has(id))
     // Also skip a candidate if it can't get a quorum because too many other voters reject it.
@@ -117,7 +117,9 @@ export class CandidateFilter {
     const text = passedOver.join(' ')
     if (text === this.#passedOver.join(' ')) return hasOtherUnheard
     this.#passedOver = passedOver
-    this.#core.note('lets others go first', { failedToLead: text || 'none' })
+    // If all members are stopped together, a successor exits before it leads. That is no failure.
+    if (!voting.isStopping)
+      this.#core.note('lets others go first', { failedToLead: text || 'none' })
     return true
   }
 

@@ -35,6 +35,10 @@ export class VotingState {
     return this.#isResigned && !this.#isStopping
   }
 
+  get isStopping(): boolean {
+    return this.#isStopping
+  }
+
   /** Whether this member votes for itself when an election begins. */
   get isCandidate(): boolean {
     return !this.#isResigned && !this.#isStopping

@@ -1,7 +1,7 @@
 /** A planned stop must not pause writes for longer than a crash does, even on a slow network. */
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
-import type { Machine } from '../machine/machine.ts'
+import type { LogFacts, Machine } from '../machine/machine.ts'
 import type { NetTimes } from '../sim-net.ts'
 import type { Scene } from './scene-definition.ts'
 import {
@@ -152,6 +152,34 @@ async function distantSuccessor(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/** Clients are writing. The signals arrive within a few milliseconds, as from `docker compose stop`. */
+async function allStop(ensemble: Ensemble): Promise<void> {
+  const { machines, workload, world } = ensemble
+  const { everyMs } = workload
+  for (const spreadMs of [1, 3, 3, 10, 30]) {
+    await prepare(ensemble, {})
+    workload.isOn = true
+    workload.everyMs = 5
+    await ensemble.run(200)
+    const blamed: (readonly LogFacts[])[] = []
+    for (const machine of machines) {
+      world.after(world.random.int(spreadMs), () => {
+        blamed.push(listen(machine, 'lets others go first'))
+        machine.stop()
+      })
+    }
+    await within(ensemble, 1500, 'all members have stopped', () => {
+      const stopped = machines.filter(({ isRunning }) => !isRunning)
+      for (const machine of stopped) machine.keepOff(false)
+      return stopped.length === machines.length
+    })
+    workload.everyMs = everyMs
+    const lines = blamed.flat()
+    invariant(lines.length === 0, 'a stopping member blames no other', () => ({ lines }))
+  }
+  await ensemble.rest()
+}
+
 function setting(voters: number, hasApache = false): Partial<Scene> {
   const size = { ...members(voters, 0), hasApache, timeoutsMs: [30_000] }
   return { size, settings: ['tickTime=2000'], seeds: 1 }
@@ -175,4 +203,6 @@ export const PLANNED_STOPS: readonly Scene[] = [
   scene('a successor loses its last voter', lastVoterCrashes, setting(3)),
   scene('a successor is left alone, with read-only mode', majorityStops, setting(3)),
   scene('a hand-over to a distant voter', distantSuccessor, setting(3)),
+  scene('three members are stopped together', allStop, setting(3)),
+  scene('five members are stopped together', allStop, setting(5)),
 ]
