@@ -49,6 +49,17 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
     { isAsked: true, reports: reportsOf(MEMBER_1_IS_FAR) },
     'asked! 2',
   ],
+  'it stops beside a far voter and one that has just restarted': [
+    {
+      isAsked: true,
+      reports: new Map(
+        [...reportsOf(MEMBER_1_IS_FAR)]
+          .filter(([id]) => id !== 2)
+          .map(([id, each]) => [id, { ...each, links: each.links.filter(({ to }) => to !== 2) }]),
+      ),
+    },
+    'asked! 1,2',
+  ],
   'it stops beside a hung disk': [
     { isAsked: true, reports: reportsOf({}, { 2: { diskMs: 9000 } }) },
     'asked! 1',

@@ -54,7 +54,7 @@ export interface LeaderSituation {
   readonly isAsked: boolean
   /** False if slowness is no reason, because of a setting or because not all voters measure it. */
   readonly mindsSlowness: boolean
-  /** Whether a hand-over has brought the leadership back, after this member gave it up as slow. */
+  /** Whether both this member and the leader before it have recently handed over as slow. */
   readonly isReturned: boolean
   readonly disk: LeaderDisk
   /** Whether a learner is waiting to be synchronised, which may need the leader's disk. */
@@ -79,11 +79,15 @@ export interface HandOverChoice {
 
 /** Returns undefined if the leader should stay. */
 export function chooseHandOver(situation: LeaderSituation): HandOverChoice | undefined {
-  const { disk, followers, isQuorum } = situation
+  const { disk, followers, isQuorum, me, reports } = situation
   const eligible = followers.filter(({ isEligible }) => isEligible)
   if (situation.isAsked) {
     const ids = eligible.filter(({ hasSpace }) => hasSpace !== false).map(({ id }) => id)
-    return { reason: 'asked', isUrgent: true, successors: bestOf(situation, ids) }
+    // A voter that has just restarted isn't known to be slow. The successor is the first of these
+    // voters to answer the leader's ping, which measures it.
+    const best = bestOf(situation, ids)
+    const unmeasured = ids.filter(id => linkBetween(reports, me, id) === undefined)
+    return { reason: 'asked', isUrgent: true, successors: [...new Set([...best, ...unmeasured])] }
   }
   // A successor that is known to have space never hands over for that reason itself, so the
   // leadership can't circle between full disks.
@@ -106,14 +110,14 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   if (disk.overtakenMs >= HUNG_FROM_MS && (disk.hasBacklog || situation.hasWaitingLearner)) {
     return to('hungDisk', disk.hasBacklog, able)
   }
-  // If the leadership has come back, the successor was slow too. Then the load is probably the
-  // cause, and the ensemble is where it would have been without any hand-over.
+  // If the leader in between was slow too, the load is probably the cause. The ensemble is then
+  // where it would have been without any hand-over.
   if (!situation.mindsSlowness || situation.isReturned) return undefined
   // The reports of a voter that has just left still look good, but the successor couldn't start
   // without this slow member.
   if (!isQuorum(hasSpace)) return undefined
   // The former leader needs its disk to join the successor, and serves no client until then.
-  if (diskDelayMs(situation.reports, situation.me) >= JOIN_DISK_MOST_MS) return undefined
+  if (diskDelayMs(reports, me) >= JOIN_DISK_MOST_MS) return undefined
   return to('slow', false, fasterOf(situation, able))
 }
 

@@ -142,6 +142,11 @@ export class DelayMeasurements {
     else this.#peers.delete(id)
   }
 
+  /** Records whether this member is synchronising a learner, which may fill its line. */
+  onLearners(isSynchronising: boolean): void {
+    this.#traffic.isTransferring = isSynchronising
+  }
+
   onLogWritten(durationMs: number): void {
     this.#writtenMs += durationMs
     this.#writes++

@@ -117,6 +117,11 @@ export class SimNet {
     this.#uplinks.set(id, { bytesPerMs, freeAtMs: 0 })
   }
 
+  /** How long a message of this host would now wait for its uplink. */
+  backlogMs(id: PeerId): number {
+    return Math.max(0, (this.#uplinks.get(id)?.freeAtMs ?? 0) - this.#world.nowMs)
+  }
+
   /** Draws the time that a message takes between two hosts, one of which may be a client's. */
   transitMs(from: PeerId, to: PeerId): number {
     return transitMs(this.#wires, { from, to, port: undefined, address: 'main' })
@@ -271,7 +276,8 @@ export class SimNet {
     const uplink = this.#uplinks.get(from)
     if (uplink === undefined) return 0
     const { nowMs } = this.#world
-    const bytes = message instanceof Uint8Array ? message.length : 0
+    const { tree = message } = message as { readonly tree?: unknown }
+    const bytes = tree instanceof Uint8Array ? tree.length : 0
     uplink.freeAtMs = Math.max(uplink.freeAtMs, nowMs) + bytes / uplink.bytesPerMs
     return uplink.freeAtMs - nowMs
   }

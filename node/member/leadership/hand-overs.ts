@@ -40,7 +40,10 @@ const REASON_TEXTS = {
 
 interface HandOversOptions {
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
-  readonly measurements: Pick<DelayMeasurements, 'isUnable' | 'reports' | 'roundTripsTo'>
+  readonly measurements: Pick<
+    DelayMeasurements,
+    'isUnable' | 'onLearners' | 'reports' | 'roundTripsTo'
+  >
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly log: Log
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
@@ -62,6 +65,8 @@ export class HandOvers {
   readonly #unanswered = new Map<PeerId, number>()
   #attempt: Attempt | undefined = undefined
   #yieldedAtMs = Number.NEGATIVE_INFINITY
+  /** The last leader that this member has followed. */
+  #predecessor: PeerId | undefined = undefined
 
   constructor(options: HandOversOptions) {
     this.#options = options
@@ -84,10 +89,12 @@ export class HandOvers {
    * Returns true if a hand-over is under way, or may begin as soon as the followers have answered.
    */
   review(disk: LeaderDisk): boolean {
-    const { begin, clock, log, peer } = this.#options
+    const { begin, clock, log, measurements, peer } = this.#options
     const member = peer.describe()
     const nowMs = clock.monotonicMs()
+    measurements.onLearners(hasWaitingLearner(member))
     this.#closeAttempt(member, nowMs)
+    if (member.role === 'following') this.#predecessor = member.leader
     const isLeading = member.role === 'leading' && member.phase === 'established'
     const situation = isLeading ? this.#situation(member, disk, false) : undefined
     const choice = situation && chooseHandOver(situation)
@@ -133,13 +140,15 @@ export class HandOvers {
     const voters = votersOf(member.committedConfig).map(({ id }) => id)
     const hasFailed = (id: PeerId): boolean =>
       nowMs - (this.#failedAtMs.get(id) ?? Number.NEGATIVE_INFINITY) < FAILED_MS
+    const reports = measurements.reports(nowMs)
+    const predecessor = this.#predecessor === undefined ? undefined : reports.get(this.#predecessor)
     return {
       me: member.id,
       isAsked,
       mindsSlowness: mayHandOver && !voters.some(id => measurements.isUnable(id)),
-      isReturned: member.isAppointed && this.hasYielded,
+      isReturned: this.hasYielded && predecessor?.hasYielded === true,
       disk,
-      hasWaitingLearner: member.learners.some(({ isSynced }) => !isSynced),
+      hasWaitingLearner: hasWaitingLearner(member),
       followers: member.learners
         .filter(({ id, isObserver, isSynced }) => isSynced && !isObserver && voters.includes(id))
         .map(({ hasSpace, id }) => ({
@@ -149,8 +158,12 @@ export class HandOvers {
           roundTrips: measurements.roundTripsTo(id, nowMs),
         })),
       unanswered: this.#unanswered,
-      reports: measurements.reports(nowMs),
+      reports,
       isQuorum: has => peer.isQuorum(has),
     }
   }
+}
+
+function hasWaitingLearner({ learners }: PeerDescription): boolean {
+  return learners.some(({ isSynced }) => !isSynced)
 }

@@ -55,6 +55,8 @@ interface Link {
 }
 
 const PIECE_MS_BELOW = 8
+/** Like TCP, a snapshot fills the queue of a limited uplink up to a point, and then waits. */
+const QUEUE_MOST_MS = 300
 const CUT_PERCENT = 5
 const NO_TRAFFIC: LinkTraffic = {
   address: '',
@@ -253,7 +255,10 @@ export class SimulatedNetwork implements Network, Endpoint {
       const piece = tree.next()
       if (piece !== null) {
         link.socket.send({ tree: piece.slice() } satisfies Message)
-        this.#process.after(this.#world.random.int(PIECE_MS_BELOW), next)
+        this.#movedBytes += piece.length
+        const blockedMs = Math.max(0, this.#net.backlogMs(this.id) - QUEUE_MOST_MS)
+        if (blockedMs > 0) this.#events?.onProgress(id, undefined)
+        this.#process.after(blockedMs + this.#world.random.int(PIECE_MS_BELOW), next)
         return
       }
       link.sending = undefined
@@ -367,6 +372,7 @@ export class SimulatedNetwork implements Network, Endpoint {
       const parser = new TreeParser(databaseTarget(database))
       link.receiving = { zxid: zxid(message.begins), database, parser }
     } else if ('tree' in message) {
+      this.#movedBytes += message.tree.length
       link.receiving?.parser.push(message.tree)
       this.#events?.onProgress(id, link.receiving?.database)
     } else if (link.receiving !== undefined) {

@@ -1,11 +1,13 @@
 /** Paired scenes with a name: `npm run sim -- --remedies --scene NAME`. */
 import { invariant } from '../../../lib/base/invariant.ts'
 import { leaderOf } from '../scenes/shared-steps.ts'
+import { NEW_DISK, PLANNED_RESTART, ROLLING_RESTART } from './maintenance.ts'
 import {
   type Episode,
   type Outcome,
   type PairedPlan,
   pairedPlanOf,
+  SLOW_SNAPSHOT,
   TEN_LARGE_WRITES,
 } from './plan.ts'
 import {
@@ -38,6 +40,23 @@ function nothingActs({ remedies }: Outcome): void {
 
 function waitsHalve({ waitedMs }: Outcome): void {
   invariant(2 * waitedMs.with < waitedMs.without, 'the remedy helps', () => waitedMs)
+}
+
+function staysInMainSite(outcome: Outcome): void {
+  const { ensemble } = outcome
+  nothingActs(outcome)
+  const { id } = leaderOf(ensemble)
+  invariant(ensemble.net.environment.hosts.get(id)?.site === 0, 'a near voter leads', () => ({
+    id,
+  }))
+}
+
+function joinsUndisturbed(outcome: Outcome): void {
+  nothingActs(outcome)
+  invariant(
+    outcome.ensemble.machines.every(({ serving }) => serving),
+    'the member has joined',
+  )
 }
 
 export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
@@ -99,13 +118,46 @@ export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
   'a follower keeps pausing': { ...ONE_SITE, episodes: once(STALL, 1, 120_000) },
   'a follower in a far site keeps pausing': {
     ...ONE_FAR_VOTER,
-    episodes: once(STALL, 1, 45_000),
+    episodes: once(STALL, 1, 120_000),
     expect: nothingActs,
   },
   "the leader's disk hangs for a minute": {
     ...ONE_FAR_VOTER,
     episodes: once(HANGING_DISK, 0, 60_000),
     expect: nothingActs,
+  },
+  'a leader stalls again after a planned restart of its successor': {
+    ...ONE_FAR_VOTER,
+    episodes: [
+      ...once(STALL, 0, 25_000),
+      { trouble: PLANNED_RESTART, victim: 2, startMs: 45_000, durationMs: 5000 },
+      { trouble: STALL, victim: 0, startMs: 60_000, durationMs: 40_000 },
+    ],
+    expect: ({ remedies }) => {
+      const own = remedies.filter(remedy => remedy.includes('member 3: the leadership'))
+      invariant(own.length === 2, 'it hands over both times', () => ({ remedies }))
+    },
+  },
+  'a script restarts a far voter and two near ones': {
+    voters: 3,
+    sites: [0, 1, 0],
+    siteRoundTripsMs: [0, 170],
+    episodes: once(ROLLING_RESTART, 0, 20_000),
+    expect: staysInMainSite,
+  },
+  'a script restarts two far voters and three near ones': {
+    voters: 5,
+    sites: [0, 0, 1, 1, 0],
+    siteRoundTripsMs: [0, 170],
+    episodes: once(ROLLING_RESTART, 0, 20_000),
+    expect: staysInMainSite,
+  },
+  "an observer's snapshot fills the leader's uplink": {
+    ...ONE_SITE,
+    ...SLOW_SNAPSHOT,
+    sites: [0, 0, 0, 0],
+    episodes: once(NEW_DISK, 3, 20_000),
+    expect: joinsUndisturbed,
   },
 }
 

@@ -1,6 +1,7 @@
 /** What happens in a paired scene: where the members are, what fails and when, and the load. */
 import type { Ensemble } from '../ensemble.ts'
 import { SeededRandom } from '../event-scheduler.ts'
+import { NEW_DISK, PLANNED_RESTART, ROLLING_RESTART } from './maintenance.ts'
 import { drawTrouble, type Trouble } from './troubles.ts'
 
 export interface Episode {
@@ -40,6 +41,8 @@ export interface PairedPlan {
   readonly siteRoundTripsMs: readonly number[]
   readonly episodes: readonly Episode[]
   readonly bulkWrites?: BulkWrites | undefined
+  /** The size of the znodes that exist before the scene begins. */
+  readonly dataBytes?: number | undefined
   /** The bandwidth from each member to the others, if it is limited. */
   readonly uplinkBytesPerMs?: number | undefined
   /** Throws unless the remedies have done what this particular scene expects. */
@@ -70,7 +73,31 @@ export function pairedPlanOf(seed: number): PairedPlan {
   const farthestMs = random.pick([2, 30, 80, 150])
   const siteRoundTripsMs = [0, random.pick([farthestMs, farthestMs / 3]), farthestMs, farthestMs]
   const episodes = drawEpisodes(random, sites.length)
-  return { voters, sites, siteRoundTripsMs, episodes, ...drawLoad(random, episodes[0]!) }
+  const plan = { voters, sites, siteRoundTripsMs, episodes, ...drawLoad(random, episodes[0]!) }
+  return random.chance(20) ? withMaintenance(plan, random) : plan
+}
+
+/** Adds a restart or a new disk, at any time from before the first fault until after the last. */
+function withMaintenance(plan: PairedPlan, random: SeededRandom): PairedPlan {
+  const { episodes, sites, voters } = plan
+  const trouble = random.pick([PLANNED_RESTART, PLANNED_RESTART, ROLLING_RESTART, NEW_DISK])
+  const endMs = Math.max(...episodes.map(({ durationMs, startMs }) => startMs + durationMs))
+  const isJoin = trouble === NEW_DISK
+  // An observer comes last. The first leader keeps its disk, because that would be a fault.
+  const joiner = sites.length > voters ? voters : 1 + random.int(voters - 1)
+  const victim = isJoin ? joiner : random.int(voters)
+  const episode = { trouble, victim, startMs: random.between(2000, endMs), durationMs: 30_000 }
+  return {
+    ...plan,
+    ...(isJoin && plan.bulkWrites === undefined ? SLOW_SNAPSHOT : {}),
+    episodes: [...episodes, episode],
+  }
+}
+
+/** A snapshot takes half a minute, and fills a line of 2 Mbit/s. */
+export const SLOW_SNAPSHOT: Pick<PairedPlan, 'dataBytes' | 'uplinkBytesPerMs'> = {
+  dataBytes: 7_500_000,
+  uplinkBytesPerMs: 250,
 }
 
 /** A fault comes once, comes back, strikes one member after another, or meets a second fault. */

@@ -1,6 +1,7 @@
 /** Plays one run of a paired scene, with the automatic remedies or without them. */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { DELAY_WINDOW_MS } from '../../../node/delays/link-meter.ts'
+import { Client } from '../clients/client.ts'
 import { Ensemble, type Soon } from '../ensemble.ts'
 import { NoFalseAlarms } from '../liveness/no-false-alarms.ts'
 import type { Machine } from '../machine/machine.ts'
@@ -18,6 +19,9 @@ const FAST_LAN = { delayMs: { low: 0.1, high: 0.5 } }
 const RECOVERY_MS = 20_000
 /** A run in which no remedy has acted leaves this time out, because it has nothing to compare. */
 const AFTERWARDS_MS = 120_000
+const FILLED_VALUE_BYTES = 50_000
+/** The history in this much memory is too short for a new disk, which then needs a snapshot. */
+const SMALL_MEMORY_BYTES = 256 << 20
 const REMEDY = /^the leadership is handed over|^connections shed/
 
 export interface RunOptions {
@@ -73,8 +77,13 @@ export async function playRun(
   soon: Soon,
   see: (ensemble: Ensemble) => void,
 ): Promise<Run> {
-  const { episodes, sites, uplinkBytesPerMs, voters } = plan
-  const settings = hasRemedies ? SETTINGS : [...SETTINGS, ...WITHOUT_REMEDIES]
+  const { dataBytes, episodes, sites, uplinkBytesPerMs, voters } = plan
+  const settings = [
+    ...SETTINGS,
+    ...(hasRemedies ? [] : WITHOUT_REMEDIES),
+    // A member with a new disk would otherwise get the whole transaction log.
+    ...(dataBytes === undefined ? [] : ['snapshotSizeFactor=-1']),
+  ]
   const size = { voters, observers: sites.length - voters, clients: 0 }
   const ensemble = new Ensemble({ seed, isTracing, settings, ...size }, soon)
   const { machines, net, world } = ensemble
@@ -84,7 +93,7 @@ export async function playRun(
   for (const machine of machines) {
     machine.handsOverByItself = hasRemedies
     machine.device.sizeBytes = 1 << 30
-    if (uplinkBytesPerMs !== undefined) net.limitUplink(machine.id, uplinkBytesPerMs)
+    if (dataBytes !== undefined) machine.memory = { limitBytes: SMALL_MEMORY_BYTES, usedBytes: 0 }
   }
   const applications: Application[] = []
   const remedies: string[] = []
@@ -108,6 +117,9 @@ export async function playRun(
   ensemble.properties.splice(0, Number.POSITIVE_INFINITY, alarms, watcher)
   ensemble.start()
   await ensemble.until('all members serve', () => machines.every(({ serving }) => serving))
+  if (dataBytes !== undefined) await fill(ensemble, dataBytes)
+  if (uplinkBytesPerMs !== undefined)
+    for (const { id } of machines) net.limitUplink(id, uplinkBytesPerMs)
   applications.push(...startApplications(ensemble, plan, seed))
   const leader = leaderOf(ensemble)
   const victims: readonly Machine[] = [leader, ...others(ensemble, leader)]
@@ -135,6 +147,19 @@ export async function playRun(
   if (!hasRemedies || remedies.length > 0) await ensemble.run(AFTERWARDS_MS)
   for (const application of applications) application.finish()
   return { ensemble, applications, remedies, handOvers, strikes, recoveredAtMs }
+}
+
+async function fill(ensemble: Ensemble, bytes: number): Promise<void> {
+  const { world } = ensemble
+  let left = Math.ceil(bytes / FILLED_VALUE_BYTES)
+  const witness = { onAnswer: () => void left--, onSessionEnd: () => undefined }
+  const client = new Client(0, world, [leaderOf(ensemble)], witness, () => 0n)
+  const value = 'v'.repeat(FILLED_VALUE_BYTES)
+  await ensemble.until('a client is connected', () => client.isConnected)
+  for (let i = left; i > 0; i--) client.ask({ kind: 'create', path: `/data-${i}`, value })
+  await ensemble.until('the data is written', () => left === 0)
+  // The members must have forgotten this burst of traffic when the scene begins.
+  await ensemble.run(70_000)
 }
 
 function startApplications(ensemble: Ensemble, plan: PairedPlan, seed: number): Application[] {
