@@ -415,11 +415,39 @@ test('the configuration of NEWLEADER comes into force unless it is open or has b
       utf8Bytes(printMembership({ ...config, version: named })),
     )
     learner.persisted()
-    for (const version of [FIRST, SECOND])
+    for (const version of [named, committed].includes(SECOND) ? [FIRST, SECOND] : [FIRST])
       learner.from(LEADER, 'proposal', version, reconfigTxn({ ...config, version }))
     learner.from(LEADER, 'commitAndActivate', committed)
     equal(learner.reach('serving').core.members.committed.version, expected)
   }
+})
+
+test('a second reconfig puts the first into force, even before the learner serves', () => {
+  const first = { ...membership(4, 0), version: FIRST }
+  const second = { ...membership(5, 0), version: SECOND }
+  const named = (config: typeof first) => utf8Bytes(printMembership(config))
+  const syncing = (me: number) => {
+    const learner = new TestLearner(coreOf({ me, isReconfigEnabled: true })).reach('syncing')
+    learner.from(LEADER, 'proposal', FIRST, reconfigTxn(first))
+    return learner
+  }
+
+  const early = syncing(1)
+  early.from(LEADER, 'proposal', SECOND, reconfigTxn(second))
+  match(early.from(LEADER, 'newLeader', EPOCH, named(second)), /^activate, write nextConfig/)
+  equal(early.core.members.proven.version, FIRST)
+
+  const late = syncing(1)
+  doesNotMatch(late.from(LEADER, 'newLeader', EPOCH, named(first)), /activate/)
+  match(late.from(LEADER, 'proposal', SECOND, reconfigTxn(second)), /^activate, write nextConfig/)
+  equal(late.core.members.proven.version, FIRST)
+
+  const promoted = syncing(4)
+  equal(promoted.from(LEADER, 'newLeader', EPOCH, named(second)), 'activate, leave for 2')
+
+  const informed = syncing(1)
+  informed.core.hear(second)
+  doesNotMatch(informed.from(LEADER, 'newLeader', EPOCH, named(second)), /activate/)
 })
 
 test('a learner takes identity, terms and recovered roles from its leader', () => {

@@ -35,12 +35,13 @@ import type { DiskStep } from '../effects.ts'
 import { APPOINTED_ROUND, type ElectionResult } from '../election/vote.ts'
 import { AlarmName, type LinkId, type PeerInput, type RoleInput } from '../inputs.ts'
 import type { LearnerHandle } from '../leading/learner-handle.ts'
-import { parseConfig } from '../membership/membership-tracker.ts'
+import { configOfTxn, parseConfig } from '../membership/membership-tracker.ts'
 import { Observer } from '../observing/observer.ts'
 import { ObserverMaster } from '../observing/observer-master.ts'
 import { SilenceCounter } from '../silence-counter.ts'
 import { BacklogDelivery, isHistoryWhole } from '../synchronisation/backlog-delivery.ts'
 import { answerEpoch } from '../synchronisation/epochs.ts'
+import { activatePreceding, configBeforeNamed } from '../synchronisation/preceding-config.ts'
 import { SyncBuffer } from '../synchronisation/sync-buffer.ts'
 import { Follower } from './follower.ts'
 import { LeaderWatch } from './leader-watch.ts'
@@ -626,6 +627,10 @@ export class Learner {
     const data = received.data
     const text = data === null || data.length < 2 ? undefined : decodeUtf8(data, 0, data.length)
     const config = text === undefined ? undefined : parseConfig(text)
+    if (config !== undefined) {
+      const preceding = configBeforeNamed(this.#core, this.#buffer, config)
+      if (!activatePreceding(this.#core, this.leader, preceding, config)) return
+    }
     this.#config = config
     const steps = this.#buffer.steps(history)
     this.#takeConfig(config, steps)
@@ -692,9 +697,14 @@ export class Learner {
         this.#stream.onPacket(received, this.#link, false)
         this.#buffer.commit(received.zxid, this.#core.history.last)
         return
-      case PacketType.proposal:
-        this.#stream.onPacket(received, this.#link, false)
+      case PacketType.proposal: {
+        const next = received.data === null ? undefined : configOfTxn(received.data)
+        const { proposed } = this.#core.members
+        if (next === undefined || activatePreceding(this.#core, this.leader, proposed, next)) {
+          this.#stream.onPacket(received, this.#link, false)
+        }
         return
+      }
       default:
       // Other packets are of no use before UPTODATE.
     }

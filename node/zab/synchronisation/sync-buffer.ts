@@ -4,12 +4,14 @@
  * interrupted synchronisation leaves no half-applied state (ZOOKEEPER-3642, 5094).
  */
 
+import type { Membership } from '../../../lib/wire/config-string.ts'
 import { hex, type Zxid } from '../../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { isSameTxn } from '../../../lib/wire/records/txn-identity.ts'
 import type { DiskStep } from '../effects.ts'
 import { isSuccessor, type LogHistory } from '../history/history.ts'
 import type { TxnEntry } from '../inputs.ts'
+import { configOfTxn } from '../membership/membership-tracker.ts'
 
 /**
  * How a synchronisation starts. `reset` means that this member must discard its data and the
@@ -43,6 +45,14 @@ export class SyncBuffer {
   /** Proposals whose commit has not come yet. */
   get uncommitted(): Zxid[] {
     return this.#entries.filter(({ zxid }) => zxid > this.#committed).map(({ zxid }) => zxid)
+  }
+
+  /** The configuration of the newest collected reconfig that is older than `version`. */
+  configBefore(version: bigint): Membership | undefined {
+    const isEarlierReconfig = ({ bytes, zxid }: TxnEntry): boolean =>
+      zxid < version && configOfTxn(bytes) !== undefined
+    const entry = this.#entries.findLast(isEarlierReconfig)
+    return entry && configOfTxn(entry.bytes)
   }
 
   /** Collects a packet, and returns what is wrong with it, if anything. */

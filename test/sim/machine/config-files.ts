@@ -72,13 +72,19 @@ export class SimulatedConfig {
   /** The writer of one process. After the process has ended, `pause` never resolves. */
   writer(pause: () => Promise<void>): ConfigFiles {
     if (!this.read().features.reconfigEnabled) return { writeNext: pause, activate: pause }
+    // As in production, each write waits for the one before it.
+    let written = Promise.resolve()
+    const inTurn =
+      (write: (membership: Membership) => Promise<void>) =>
+      (membership: Membership): Promise<void> =>
+        (written = written.then(() => write(membership)))
     return {
-      writeNext: async membership => {
+      writeNext: inTurn(async membership => {
         await pause()
         this.#files.set(NEXT, printMembership(membership))
         this.#nextVersion = membership.version
-      },
-      activate: async membership => {
+      }),
+      activate: inTurn(async membership => {
         await pause()
         const path = dynamicConfigPath(PATH, membership.version)
         this.#files.set(path, printMembershipLines(membership).sort().join('\n'))
@@ -86,7 +92,7 @@ export class SimulatedConfig {
         this.#refer(path, membership)
         await pause()
         if (this.#nextVersion <= membership.version) this.#files.delete(NEXT)
-      },
+      }),
     }
   }
 

@@ -259,12 +259,66 @@ async function diskLostAfterDemotion(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/**
+ * Two voters are demoted while they are down. A third misses that commit, is synchronised while
+ * they are being promoted again, and crashes. The three are a quorum of the first configuration and
+ * of the last, but the other two are a quorum of the one in between, which is in force.
+ */
+async function skippedConfiguration(ensemble: Ensemble): Promise<void> {
+  const { machines, net } = ensemble
+  const leader = leaderOf(ensemble)
+  const [late, near, ...demoted] = others(ensemble, leader) as [Machine, Machine, Machine, Machine]
+  for (const machine of demoted) machine.keepOff(false)
+  await ensemble.run(100)
+  slowLog(near, 50)
+  await propose(ensemble, leader, 'observer', ...demoted)
+  const first = leader.peer!.lastSeenConfig.version
+  await within(ensemble, 500, 'the follower has the reconfig', () => late.lastLogged >= first)
+  const repair = net.add({ from: leader.id, to: late.id, effect: 'drop' })
+  await within(ensemble, 500, 'it is committed', () => versionOf(near) === first)
+  await ensemble.run(50)
+  const before = leader.volume.copy()
+  net.add({ from: leader.id, to: near.id, effect: 'drop' })
+  slowLog(leader, 20_000)
+  await propose(ensemble, leader, 'participant', ...demoted)
+  net.breakLinks(leader.id, late.id)
+  repair()
+  const hasBoth = (): boolean => late.peer?.phase === 'acked' && late.lastLogged > first
+  await within(ensemble, 3000, 'the follower has both reconfigs', hasBoth)
+  for (const machine of machines) machine.keepOff(machine === leader)
+  // A write that is not synced may survive the loss of power, so it is taken back here.
+  for (const [path, file] of before.files) {
+    if (path.includes('/log.')) leader.volume.files.set(path, file)
+  }
+  ensemble.heal()
+  for (const { id: from } of [late, ...demoted]) {
+    for (const { id: to } of [leader, near]) {
+      net.cut(from, to)
+      net.cut(to, from)
+    }
+  }
+  await serve(ensemble, leader, near)
+  await ensemble.run(10_000)
+  invariant(late.serving === undefined, 'only the configuration in force serves')
+  await ensemble.rest()
+}
+
+function skipping(isSnapshot: boolean): Partial<Scene> {
+  return {
+    size: { ...members(5, 0), timeoutsMs: [30_000] },
+    settings: ['tickTime=2000', 'snapCount=1000', `forceSnapshotSync=${isSnapshot}`],
+    seeds: 2,
+  }
+}
+
 const FIVE = { size: members(5, 0) }
 
 export const RECONFIGS: readonly Scene[] = [
   scene('1699: the quorum of a proposed configuration is lost', proposedQuorumLost, FIVE),
   scene('a reconfig that was never logged stays void', voidReconfig, FIVE),
   scene('one of two voters loses its disk after a demotion', diskLostAfterDemotion, { seeds: 6 }),
+  scene('a follower is sent two reconfigs, and crashes', skippedConfiguration, skipping(false)),
+  scene('a snapshot and an open reconfig, then a crash', skippedConfiguration, skipping(true)),
   scene('two reconfigs wait for a new leader', twoWaitingReconfigs),
   scene('an observer is promoted, and its vote is needed', promotedInNeed, {
     size: members(3, 1),
