@@ -95,7 +95,7 @@ void test('the commands of the manual set an ensemble up', async t => {
   await on(3, `${certificates}${enableTls}`, { zk1: 'localhost' })
   for (const id of [1, 2, 3]) {
     await on(id, `${enableSasl}${enableReconfig}`)
-    await shell.run('zk status --wait 30')
+    await shell.run('ZK_AUTH=digest:super:password zk status --wait 30')
     await on(id, `kill \${pids[${id}]}; wait \${pids[${id}]}; ${startCommand(id)}`)
     for (const each of [1, 2, 3]) await serves(each)
   }
