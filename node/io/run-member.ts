@@ -60,6 +60,7 @@ import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberKerberos, memberSecurity } from './process/member-security.ts'
+import { memoryUsage } from './process/memory-usage.ts'
 import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { maxMemoryBytes } from './process/process-memory.ts'
 import { type CurrentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
@@ -114,7 +115,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   // SIGUSR1, Node.js would open its debugger to every user of this machine.
   for (const signal of ['SIGQUIT', 'SIGUSR1']) {
     process.on(signal, () => {
-      log.info('alive', { ...process.memoryUsage() })
+      log.info('alive', { ...memoryUsage() })
       watchdog.logStack()
     })
   }

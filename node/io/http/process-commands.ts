@@ -1,4 +1,5 @@
 /** The AdminServer's commands that look into the member's process, for `zk report`. */
+
 import { cpus, hostname, loadavg, release, type } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
@@ -12,6 +13,7 @@ import { leaderTimeoutMs } from '../../member/options.ts'
 import type { Role } from '../../zab/effects.ts'
 import type { RecentLog } from '../log/recent-log.ts'
 import { cpuTimes } from '../process/cpu-times.ts'
+import { memoryUsage } from '../process/memory-usage.ts'
 import { maxMemoryBytes } from '../process/process-memory.ts'
 
 const PROFILE_MAX_SECONDS = 60
@@ -31,7 +33,7 @@ export function diagnosticsAnswer(view: AdminView, { config }: ProcessSources): 
 }
 
 function processFields(): JsonObject {
-  const { rss, heapUsed, external } = process.memoryUsage()
+  const { rss, heapUsed, external } = memoryUsage()
   const { processMs, threadMs, threadWaitMs, limitCores } = cpuTimes()
   const pressureOf = (name: string): string | null =>
     readSystemFile(`/proc/pressure/${name}`).trim() || null

@@ -1,4 +1,5 @@
 /** The memory of this process and its limit, as the operating system sees them. */
+
 import { totalmem } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { ControlGroup, readSystemFile } from '../../../lib/base/io/control-groups.ts'
@@ -9,6 +10,7 @@ import {
   collectYoungGeneration,
   limitYoungGeneration,
 } from './garbage.ts'
+import { memoryUsage } from './memory-usage.ts'
 import { socketBytesByPeer } from './socket-table.ts'
 
 /**
@@ -111,5 +113,5 @@ function heapBytes(): number {
 /** The process's anonymous memory. Pages of files don't count, because the kernel can drop them. */
 export function anonymousBytes(): number {
   const kibibytes = /^RssAnon:\s*(\d+)/m.exec(readSystemFile('/proc/self/status'))?.[1]
-  return kibibytes === undefined ? process.memoryUsage.rss() : Number(kibibytes) * 1024
+  return kibibytes === undefined ? memoryUsage().rss : Number(kibibytes) * 1024
 }

@@ -2,6 +2,7 @@ import { createReadStream, readdirSync, readFileSync, statSync } from 'node:fs'
 import os from 'node:os'
 import type { LogLevel } from '../../../lib/base/ports.ts'
 import type { SystemInfo } from '../../admin/member-view.ts'
+import { memoryUsage } from './memory-usage.ts'
 import { maxMemoryBytes, ProcessMemory } from './process-memory.ts'
 
 const MEGABYTE: number = 1024 * 1024
@@ -22,7 +23,7 @@ export function systemInfo(version: string, setLogLevel: (level: LogLevel) => vo
 }
 
 function environment(version: string): readonly (readonly [string, string])[] {
-  const { heapUsed, heapTotal } = process.memoryUsage()
+  const { heapUsed, heapTotal } = memoryUsage()
   const megabytes = (bytes: number): string => `${Math.floor(bytes / MEGABYTE)}MB`
   return [
     ['zookeeper.version', version],

@@ -1,10 +1,12 @@
 /** The watchdog's thread. It logs where the main thread is stuck, and never interferes with it. */
+
 import { write } from 'node:fs'
 import type { Server } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parentPort, workerData } from 'node:worker_threads'
 import { LineLog } from '../../../lib/base/line-log.ts'
 import { RecentLog, sortLinesByTime } from '../log/recent-log.ts'
+import { memoryUsage } from '../process/memory-usage.ts'
 import { mainStack } from './main-stack.ts'
 import {
   HEARTBEAT_MS,
@@ -108,7 +110,7 @@ function factsOf({
     waitedForCpuMs: Math.round(spent.queuedMs),
     file: isWaiting ? wait.file : undefined,
     kernelFunction: isWaiting ? wait.kernelFunction : undefined,
-    rssBytes: process.memoryUsage.rss(),
+    rssBytes: memoryUsage().rss,
   }
 }
 
