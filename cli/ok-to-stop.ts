@@ -35,10 +35,16 @@ export function judgeWithSelfChecks(
   })
 }
 
-/** The newest configuration that one of the members has in force. */
+/**
+ * The newest configuration that one of the members has in force. Without reconfig, each member has
+ * the one from its own zoo.cfg, so those of the members that serve come first.
+ */
 export function membershipIn(answers: readonly AdminAnswer[]): Membership | undefined {
-  const all = answers.flatMap(answer => asText(answer['membership']) ?? [])
-  return all
+  const isOut = (answer: AdminAnswer): number =>
+    Number(readSelfChecks(answer).find(({ id }) => id === answer['myid'])?.role === 'none')
+  return answers
+    .toSorted((a, b) => isOut(a) - isOut(b))
+    .flatMap(answer => asText(answer['membership']) ?? [])
     .map(text => parseMembership(text, true))
     .sort((a, b) => Number(b.version - a.version))[0]
 }

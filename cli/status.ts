@@ -485,7 +485,9 @@ function quorumText({
   if (!hasQuorum) {
     const missing = margin === undefined ? 'others' : `${-margin} more`
     const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
-    const hasSickDisks = members.some(({ isVoter, disk }) => isVoter && disk?.trouble !== undefined)
+    const hasSickDisks =
+      members.some(({ isVoter, disk }) => isVoter && disk?.trouble !== undefined) ||
+      stops?.faults.some(({ kind }) => kind === 'disk' || kind === 'lastCopy') === true
     const remedy = areWaiting
       ? 'The members are waiting for you to recover the ensemble'
       : hasSickDisks

@@ -59,6 +59,12 @@ export class StorageError extends Error {
  */
 export function adviceForStorageError(error: StorageError, hasOthers: boolean): string | undefined {
   const { kind, file, offset } = error
+  if (kind === 'misplaced') {
+    return (
+      'While the member is stopped, move the log.* files to version-2 in dataLogDir, and the ' +
+      'snapshot.* files to version-2 in dataDir. No data has been changed'
+    )
+  }
   if (kind === 'abandonedLog') {
     return (
       'Put the line dataLogDir back into zoo.cfg, or move the log files from its version-2 folder ' +

@@ -45,12 +45,12 @@ function sentence(text: string): string {
 }
 
 export function lastCopyReason(facts: EnsembleFacts, member: PeerId): StopReason {
-  const cause = sentence(facts.check(member)?.lostFiles ?? '')
   return {
     kind: 'lastCopy',
     member,
-    text: `${subjectOf(facts, member)} has lost files, and its memory may hold the last copy of the data. ${cause}`,
-    remedy: 'Keep it running until you have saved its data.',
+    text: `${subjectOf(facts, member)} has lost files, and its memory may hold the last copy of the data.`,
+    remedy:
+      'Keep it running, and save its data with POST /commands/save on its AdminServer (docs/troubleshooting/deleted-files.md).',
   }
 }
 
@@ -72,7 +72,7 @@ export function sizeReason(facts: EnsembleFacts, member: PeerId): StopReason {
     kind: 'size',
     member,
     text: member === 0 && voters.length === 1 ? 'It runs standalone.' : shape,
-    remedy: 'Plan for a pause of writes, or run three voters to avoid it.',
+    remedy: `Plan for a pause of writes, or ${isHierarchical ? 'change the weights' : 'run three voters'} to avoid it.`,
   }
 }
 
@@ -91,7 +91,7 @@ export function unfitReason(facts: EnsembleFacts, member: PeerId): StopReason | 
   }
   if (facts.serves(member) === false) {
     const text = `${name} does not ${facts.isSilent(member) ? 'answer' : 'serve'}.`
-    return { kind: 'down', member, text, remedy: 'Start it, or wait until it serves again.' }
+    return { kind: 'down', member, text, remedy: 'Start or repair it, and wait until it serves.' }
   }
   if (createProblem !== undefined) {
     const text = sentence(`${name} could not follow a new leader: ${createProblem}`)

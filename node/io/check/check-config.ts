@@ -10,7 +10,7 @@ import { dataDirs } from '../../storage/file-names.ts'
 import { IP_STACK } from '../net/member-lookup.ts'
 import { memberKerberos, memberSecurity } from '../process/member-security.ts'
 import { userName } from '../process/system-info.ts'
-import { dataAccessProblems, lostLogProblem } from './data-access.ts'
+import { dataAccessProblems, logPlaceProblem } from './data-access.ts'
 import { describePorts } from './ports.ts'
 import { compareWithApache } from './running-apache.ts'
 
@@ -26,8 +26,8 @@ export async function checkConfig(config: Config): Promise<{ text: string; isVal
   }
   warnOfTemporaryFolders(config, findings)
   for (const problem of await dataAccessProblems(config)) findings.problem(problem)
-  const lostLog = findings.problems.length === 0 ? await lostLogProblem(config, log) : undefined
-  if (lostLog !== undefined) findings.problem(lostLog)
+  const logPlace = findings.problems.length === 0 ? await logPlaceProblem(config, log) : undefined
+  if (logPlace !== undefined) findings.problem(logPlace)
   compareWithApache(config, findings)
   const ports = await describePorts(config, findings, log)
   const isValid = findings.problems.length === 0

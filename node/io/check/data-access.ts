@@ -7,7 +7,8 @@ import { dataDirs } from '../../storage/file-names.ts'
 import { readLastLogged } from '../../storage/metadata/last-logged.ts'
 import { RECORD_FILES } from '../../storage/metadata/side-files.ts'
 import { findLostLog, isLossAccepted } from '../../storage/recovery/lost-log.ts'
-import { StorageError } from '../../storage/storage-error.ts'
+import { findMisplaced } from '../../storage/recovery/misplaced.ts'
+import { adviceForStorageError, StorageError } from '../../storage/storage-error.ts'
 import { FileDisk } from '../disk/file-disk.ts'
 import { userName } from '../process/system-info.ts'
 
@@ -27,17 +28,22 @@ export async function dataAccessProblems(
         problems.push(`${folder} does not exist, and datadir.autocreate is false.`)
       }
     } catch (error) {
-      problems.push(`The data directory is not accessible: ${(error as Error).message}`)
+      problems.push(
+        `The data directory ${dirname(folder)} is not accessible: ${(error as Error).message}`,
+      )
     }
   }
   return problems.filter(problem => problem !== undefined)
 }
 
 /** Checks whether the start would refuse because the transaction log isn't in `dataLogDir`. */
-export async function lostLogProblem(config: Config, log: Log): Promise<string | undefined> {
+export async function logPlaceProblem(config: Config, log: Log): Promise<string | undefined> {
   const dirs = dataDirs(config.dataDir, config.dataLogDir)
   const options = { disk: new FileDisk(), dirs, log, createDirs: config.storage.createDataDir }
   try {
+    const misplaced = await findMisplaced(options.disk, dirs)
+    if (misplaced !== undefined)
+      return `${misplaced.message}. ${adviceForStorageError(misplaced, false)}.`
     const loss = await findLostLog(options, await readLastLogged(options))
     // A member of an ensemble starts anyway, and fetches the missing writes from its leader.
     if (loss === undefined || config.quorum !== undefined) return undefined

@@ -194,7 +194,8 @@ test('probes get a status: ready means serving in a quorum', () => {
   const view = (isServing: boolean, mode: 'follower' | 'read-only') => ({
     isServing: () => isServing,
     mode: () => mode,
-    certificate: (use?: 'members' | 'clients') => use && { fromMs: 0, untilMs: 1, fingerprints: ['own', 'ca'] },
+    certificate: (use?: 'members' | 'clients') =>
+      use && { fromMs: 0, untilMs: 1, fingerprints: ['own', 'ca'] },
     isWithdrawn: () => false,
     lastProcessedZxid: () => 0x500000003n as Zxid,
     quorum: () => ({ ...FAKE_QUORUM, lastSeenVersion: 0x500000002n }),

@@ -3,16 +3,17 @@ import { stat } from 'node:fs/promises'
 import { isIP } from 'node:net'
 import { dirname, join } from 'node:path'
 import { ANY_HOST, votersOf } from '../../../lib/wire/config-string.ts'
+import { isQuorum, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import type { Config } from '../../config/config.ts'
 import { confDirOf, imitatedImage } from '../../config/image/layout.ts'
 import { ConfigError } from '../../config/problems.ts'
 import { JAAS_KEY } from '../../config/sasl-users.ts'
 import type { FileFindings } from '../../member/self-check/examination.ts'
 import type { Server } from '../../server.ts'
-import { dataDirs, listSnapshots } from '../../storage/file-names.ts'
+import { dataDirs } from '../../storage/file-names.ts'
 import { EPOCH_FILES, judgeEpochs, readEpoch } from '../../storage/metadata/epoch-files.ts'
 import { FileVerifier } from '../../storage/recovery/verify.ts'
-import { dataAccessProblems, lostLogProblem } from '../check/data-access.ts'
+import { dataAccessProblems, logPlaceProblem } from '../check/data-access.ts'
 import { isForeign, overlap, portsOf } from '../check/ports.ts'
 import { FileDisk } from '../disk/file-disk.ts'
 import { zlibCompression } from '../disk/gzip.ts'
@@ -80,6 +81,9 @@ export class NextStart {
       (await this.#portProblem(config)) ??
       this.#clientCertificateProblem(keys)
     if (startProblem !== undefined) return { startProblem, next }
+    if (this.#needsNewVoters(config)) {
+      return { startUnchecked: 'its zoo.cfg lists new voters, and needs them for a quorum', next }
+    }
     const [, program = ''] = process.argv
     if ((await changedAtMs(program)) !== undefined) return { next }
     return { startUnchecked: `its program ${program} is gone`, next }
@@ -89,6 +93,15 @@ export class NextStart {
     const inForce = this.#server.ensemble?.describe().committedConfig
     const me = this.#running.quorum?.serverId
     return inForce !== undefined && votersOf(inForce).some(({ id }) => id !== me)
+  }
+
+  /** Without reconfig, a member counts the voters of its own zoo.cfg. */
+  #needsNewVoters({ quorum, features }: Config): boolean {
+    const inForce = this.#server.ensemble?.describe().committedConfig
+    if (this.#isPod || features.reconfigEnabled || quorum === undefined) return false
+    const present =
+      inForce === undefined ? [quorum.serverId] : votersOf(inForce).map(({ id }) => id)
+    return !isQuorum(quorumRule(quorum.membership), id => present.includes(id))
   }
 
   #identityProblem({ quorum }: Config): string | undefined {
@@ -101,16 +114,27 @@ export class NextStart {
 
   async #dataProblem(config: Config): Promise<string | undefined> {
     const { dataDir, dataLogDir } = config
-    const { snapshots } = dataDirs(dataDir, dataLogDir)
     if (dataDir === this.#running.dataDir && dataLogDir === this.#running.dataLogDir) {
-      return config.quorum && (await this.#epochProblem(snapshots))
+      return config.quorum && (await this.#epochProblem(dataDirs(dataDir, dataLogDir).snapshots))
     }
+    if (!(await this.#needsFilesMoved(config))) return undefined
+    return (
+      `its zoo.cfg now names other folders than those that hold its data (${this.#running.dataDir}` +
+      `${this.#running.dataLogDir === this.#running.dataDir ? '' : ` and ${this.#running.dataLogDir}`}). ` +
+      'Change them back for now, and move the files and edit zoo.cfg while it is stopped'
+    )
+  }
+
+  async #needsFilesMoved(config: Config): Promise<boolean> {
+    if ((await logPlaceProblem(config, SILENT_LOG)) !== undefined) return true
     // A member of a larger ensemble fetches the data from its leader.
-    if (this.#hasOtherVoters) return undefined
-    if ((await listSnapshots(this.#disk, snapshots)).length > 0) {
-      return await lostLogProblem(config, SILENT_LOG)
-    }
-    return `dataDir is now ${dataDir}, which has no snapshot, so it would start without its data`
+    if (this.#hasOtherVoters) return false
+    // Even a fresh copy lacks the writes that the member acknowledges from now until its stop.
+    const { dataDir, dataLogDir } = this.#running
+    return !(
+      (await isSameFolder(config.dataDir, dataDir)) &&
+      (await isSameFolder(config.dataLogDir, dataLogDir))
+    )
   }
 
   /** A member with other voters sets damaged files aside at its start, and fetches the data. */
@@ -211,6 +235,12 @@ async function changedSettingsFile({ configPath }: Config): Promise<string | und
     if (((await changedAtMs(path)) ?? 0) > performance.timeOrigin) return path
   }
   return undefined
+}
+
+/** A link or a bind mount gives a folder a second name. */
+async function isSameFolder(a: string, b: string): Promise<boolean> {
+  const [first, second] = await Promise.all([a, b].map(path => stat(path).catch(() => undefined)))
+  return first !== undefined && first.dev === second?.dev && first.ino === second.ino
 }
 
 function changedAtMs(path: string): Promise<number | undefined> {

@@ -3,6 +3,7 @@
  * Each snapshot that is tried is loaded into a new database. Apache reuses one database for all
  * attempts, so it keeps the sessions from a snapshot that turned out to be damaged.
  */
+
 import { InvariantError } from '../../../lib/base/invariant.ts'
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
@@ -34,6 +35,7 @@ import {
 import { StorageError } from '../storage-error.ts'
 import { EpochGaps } from './epoch-gaps.ts'
 import { ReplayLookAhead } from './look-ahead.ts'
+import { findMisplaced } from './misplaced.ts'
 
 /** How many snapshots recovery tries before it gives up. */
 const SNAPSHOT_CANDIDATES_MAX = 100
@@ -128,7 +130,8 @@ export interface RecoveredDatabase {
 export async function recoverDatabase(options: RecoveryOptions): Promise<RecoveredDatabase> {
   const { disk, dirs, log } = options
   for (const dir of [dirs.snapshots, dirs.logs]) await prepareDir(options, dir)
-  await checkPlaces(disk, dirs)
+  const misplaced = await findMisplaced(disk, dirs)
+  if (misplaced !== undefined) throw misplaced
   await removeInterrupted(disk, dirs.snapshots)
   for (const dir of new Set([dirs.snapshots, dirs.logs])) {
     for (const name of await listStrayFiles(disk, dir)) {
@@ -399,21 +402,6 @@ async function prepareDir(options: RecoveryOptions, dir: string): Promise<void> 
   else if ((await options.disk.size(dir)) === undefined) {
     throw new StorageError('io', dir, undefined, 'the directory is missing and may not be created')
   }
-}
-
-/**
- * Checks for logs in the snapshot directory and vice versa, which indicate a wrong configuration.
- */
-async function checkPlaces(disk: Disk, dirs: DataDirs): Promise<void> {
-  if (dirs.snapshots === dirs.logs) return
-  const misplaced = [
-    ...(await listLogs(disk, dirs.snapshots)),
-    ...(await listSnapshots(disk, dirs.logs)),
-  ]
-  const first = misplaced[0]
-  if (first === undefined) return
-  const what = `snapshots belong to ${dirs.snapshots}, logs to ${dirs.logs}`
-  throw new StorageError('misplaced', first.path, undefined, what)
 }
 
 /**

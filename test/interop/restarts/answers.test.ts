@@ -1,7 +1,18 @@
 /** What the tools say about a standalone server, and about an ensemble with Apache in it. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { appendFileSync, closeSync, openSync, readdirSync, writeSync } from 'node:fs'
+import {
+  appendFileSync,
+  closeSync,
+  cpSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
@@ -16,7 +27,7 @@ import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { poll, until } from '../harness/wait.ts'
 import { needProgram, run } from '../peers/command.ts'
 
-void test('a standalone server is refused for its size, and later for a damaged log and a typo', async t => {
+void test('a standalone server is refused for its size, and later for a damaged log, a copy and a typo', async t => {
   const [port = 0, adminPort = 0, metricsPort = 0] = await freePorts(3)
   const cfg = {
     'admin.enableServer': true,
@@ -61,6 +72,19 @@ void test('a standalone server is refused for its size, and later for a damaged 
   await http(adminPort, '/commands/snapshot', { headers: { Authorization: 'digest any:one' } })
   assert.equal((await zk('status --wait 0')).exitCode, 0, 'the remedy works')
 
+  const settings = readFileSync(server.configFile, 'utf8')
+  const withDataDir = (path: string): void =>
+    writeFileSync(server.configFile, settings.replace(/^dataDir=.*/m, `dataDir=${path}`))
+  const [copy, link] = [`${server.dataDir}-copy`, `${server.dataDir}-link`]
+  t.after(() => [copy, link].map(path => rmSync(path, { recursive: true, force: true })))
+  cpSync(server.dataDir, copy, { recursive: true })
+  withDataDir(copy)
+  assert.match((await zk('ok-to-stop')).out, /names other folders than those that hold its data/)
+  symlinkSync(server.dataDir, link)
+  withDataDir(link)
+  assert.equal((await zk('status --wait 0')).exitCode, 0, 'a link names the same folder')
+  writeFileSync(server.configFile, settings)
+
   appendFileSync(server.configFile, 'tickTime=soon\n')
   assert.match(
     (await zk('doctor --quick')).out,
@@ -91,6 +115,37 @@ void test('with Apache the answer is unknown, which blocks nothing and disturbs 
     await ensemble.awaitServing()
     assert.equal((await zk('ok-to-stop 1')).exitCode, 1)
   })
+})
+
+void test('a member that would need voters that are not running yet gets no yes', async () => {
+  await withEnsemble(
+    [OURS, OURS, OURS],
+    { cfg: { 'admin.enableServer': true, reconfigEnabled: false }, keepConfig: true },
+    async ensemble => {
+      const zk = (line: string) => typed(`127.0.0.1:${ensemble.member(2).port}`, [line])
+      const { server } = ensemble.member(1)
+      const addVoter = async (id: number): Promise<void> => {
+        const ports = await freePorts(2)
+        appendFileSync(server.configFile, `server.${id}=127.0.0.1:${ports.join(':')}\n`)
+      }
+      for (const id of [4, 5]) await addVoter(id)
+      assert.match((await zk('ok-to-stop --wait 30 1')).out, /^Member 1 may stop/)
+      await addVoter(6)
+      assert.match((await zk('ok-to-stop 1')).out, /^It is unknown.*\n.*lists new voters/)
+      await server.terminate()
+      await server.launch()
+      const report = await poll(
+        'member 1 says why it is out',
+        async () => {
+          const { out } = await zk('status')
+          return /Member 1 cannot join/.test(out) ? out : undefined
+        },
+        60_000,
+        500,
+      )
+      assert.match(report, /^Quorum: 2 of 3 voters serve/m)
+    },
+  )
 })
 
 void test('zk gets its answer from AdminServers that demand HTTPS and a client certificate', async () => {

@@ -154,6 +154,12 @@ export const HIDDEN_FAULTS: Readonly<Record<string, HiddenFault>> = {
     answers: { sick: 'no', leader: 'yes' },
     names: /tickTime=2ooo/,
   },
+  'log-folder-added': {
+    plant: site =>
+      site.editConfig(site.sick, text => `${text}dataLogDir=${site.sick.dataDir}/log\n`),
+    answers: { sick: 'no' },
+    names: /names other folders/,
+  },
   'harmless-edit': {
     plant: site => site.editConfig(site.sick, text => `${text}maxClientCnxns=100\n`),
     answers: { sick: 'yes' },
