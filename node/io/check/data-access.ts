@@ -29,7 +29,7 @@ export async function dataAccessProblems(
       }
     } catch (error) {
       problems.push(
-        `The data directory ${dirname(folder)} is not accessible: ${(error as Error).message}`,
+        `The data directory is not accessible (${dirname(folder)}): ${(error as Error).message}`,
       )
     }
   }
