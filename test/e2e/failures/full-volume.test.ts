@@ -27,7 +27,9 @@ import {
   ready,
   underLoad,
 } from '../harness/scenario-setup.ts'
+import { follow } from '../harness/terminal.ts'
 
+const PAGE = 'kubernetes/maintenance.md'
 const CLASS: string = process.env['E2E_EXPANDABLE_CLASS'] ?? 'expandable'
 
 /**
@@ -38,10 +40,10 @@ const FILL = `const chunk = Buffer.alloc(2 ** 20)
 const free = () => { const { bavail, bsize } = fs.statfsSync('/data'); return bavail * bsize }
 for (let i = 0; free() > 45 * 2 ** 20; i++) fs.writeFileSync('/data/filler' + i, chunk, { flush: true })`
 
-function drain(node: string, pod: string, seconds: number): Promise<string> {
+function drain(node: string, pod: string, seconds: number, ...more: string[]): Promise<string> {
   const only = `--pod-selector=statefulset.kubernetes.io/pod-name=${pod}`
   const how = ['--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${seconds}s`]
-  return outputOf('kubectl', 'drain', node, only, ...how)
+  return outputOf('kubectl', 'drain', node, only, ...how, ...more)
 }
 
 after(removeEnsemble)
@@ -59,6 +61,21 @@ void test('a full volume holds a rollout and a drain until it is enlarged', asyn
   const cause = new RegExp(`\\(${name}\\) cannot write.* annotate zkcluster `)
   const { reason } = await awaitCondition('Degraded', 'True', cause, 4 * STEP_MS)
   assert.equal(reason, 'UnsafeToStop')
+  assert.match(await follow(PAGE, 'When a restart or drain is held'), cause)
+
+  const tryDrain = (): Promise<string> => drain(node, healthy.metadata.name, 12, '--dry-run=server')
+  const isHeld = (): Promise<true | undefined> =>
+    tryDrain().then(
+      () => undefined,
+      (error: Error) => /disruption budget/.test(error.message) || undefined,
+    )
+  await poll('the drain is held', isHeld, STEP_MS, 1000)
+  await patch({ paused: true })
+  await awaitCondition('Paused', 'True', /spec.paused is true/)
+  await follow(PAGE, 'When a restart or drain is held', 1)
+  await tryDrain()
+  await patch({ paused: false })
+  await poll('the operator holds the drain again', isHeld, STEP_MS, 1000)
 
   const report = await underLoad('full-volume', async () => {
     await restartAll()

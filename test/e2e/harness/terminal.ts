@@ -43,5 +43,5 @@ export class Terminal implements Disposable {
 export async function follow(page: string, heading: string, block: number = 0): Promise<string> {
   using terminal = new Terminal()
   const commands = commandBlocks(page, heading)[block]
-  return await terminal.type(commands?.replaceAll(/(?<=\b(?:zk|statefulset)[ /])zk\b/g, NAME))
+  return await terminal.type(commands?.replaceAll(/(?<=\b(?:zk|statefulset|pdb)[ /])zk\b/g, NAME))
 }
