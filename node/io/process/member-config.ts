@@ -46,6 +46,8 @@ export interface MemberSettings {
    * variables. Throws like `readMemberConfig`.
    */
   readonly reread: (source: FileSource) => Config
+  /** The files from which `config` was read, unless it came from the container's variables. */
+  readonly filesAtStart: ReadonlyMap<string, FileContent>
 }
 
 /** The bytes of a file, the error of reading it, or its size if it is too large to read. */
@@ -71,7 +73,14 @@ export function loadMemberConfig(
 ): MemberSettings {
   try {
     const withFlags = withShellFilesFor(args, environment)
-    let config = args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags)
+    const filesAtStart = new Map<string, FileContent>()
+    const readAndKeep = (path: string): FileContent => {
+      const content = readFromDisk(path)
+      filesAtStart.set(path, content)
+      return content
+    }
+    let config =
+      args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags, readAndKeep)
     if (imitatedImage(environment) === undefined) {
       // Warn that the shell scripts next to zoo.cfg are ignored, unless the tarball's zkServer.sh
       // has already run them.
@@ -85,6 +94,7 @@ export function loadMemberConfig(
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),
       reread: source => adaptConfigToOlderNode(readConfig(args, withFlags, source)),
+      filesAtStart,
     }
   } catch (error) {
     if (error instanceof ConfigError) {

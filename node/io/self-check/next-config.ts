@@ -25,9 +25,7 @@ export class NextConfig {
   /** Returns the configuration, or the error with which the start would fail. */
   async read(): Promise<Config | Error> {
     const files = new Map<string, FileContent>()
-    for (const [path, before] of this.#files) {
-      files.set(path, this.#isRewrittenAtStart(path) ? before : await fetchFile(path))
-    }
+    for (const path of this.#files.keys()) files.set(path, await this.#fetch(path))
     const isUnchanged = [...files].every(([path, now]) => isSame(now, this.#files.get(path)))
     if (this.#result !== undefined && isUnchanged) return this.#result
     this.#files = new Map()
@@ -46,14 +44,18 @@ export class NextConfig {
       })
     } catch (error) {
       if (!(error instanceof Unfetched)) return error as Error
-      return await this.#parse(files.set(error.path, await fetchFile(error.path)))
+      return await this.#parse(files.set(error.path, await this.#fetch(error.path)))
     }
   }
 
-  /** A pod writes zoo.cfg and myid anew from its ConfigMap, so later changes to them don't count. */
-  #isRewrittenAtStart(path: string): boolean {
-    const { pod, config } = this.#settings
-    return pod !== undefined && path.startsWith(`${config.dataDir}/`)
+  /**
+   * A pod prepares zoo.cfg, its server list and myid anew at each start, so later changes to them
+   * don't count. A voter that joins, for example, first stores a server list without itself.
+   */
+  async #fetch(path: string): Promise<FileContent> {
+    const { pod, config, filesAtStart } = this.#settings
+    const isPrepared = pod !== undefined && path.startsWith(`${config.dataDir}/`)
+    return (isPrepared ? filesAtStart.get(path) : undefined) ?? (await fetchFile(path))
   }
 }
 
