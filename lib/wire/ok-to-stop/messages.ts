@@ -19,8 +19,9 @@ export const PORT_TEST_ID = -1_000_001
 const PORT_TEST_MARK = 0x7a6b_7074
 const PORT_ANSWER_BYTES = 11
 
+/** A member with optional SASL waits for eight bytes, to see whether they begin a login. */
 export function quorumPortQuestion(): Uint8Array {
-  return new Writer(4).int(PORT_TEST_MARK).written()
+  return new Writer(8).int(PORT_TEST_MARK).int(0).written()
 }
 
 export function isQuorumPortQuestion(firstBytes: Uint8Array): boolean {

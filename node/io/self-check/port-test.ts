@@ -52,7 +52,7 @@ export function testPort(
       }
       const limit = setTimeout(end, connectTimeoutMs, 'it connected, but got no answer in time')
       socket.on('error', ({ message }) => end(message)).once('close', () => end(CLOSED))
-      if (port === 'electionPort') socket.write(electionPortQuestion())
+      if (port === 'electionPort') socket.write(electionPortQuestion(quorum))
       auth.opened(socket, addresses[0]?.host ?? '', () => {
         if (port === 'quorumPort') socket.write(quorumPortQuestion())
         readAnswer(socket, end)
@@ -68,9 +68,14 @@ export function testPort(
   })
 }
 
-function electionPortQuestion(): Uint8Array {
+function electionPortQuestion({ sasl }: QuorumConfig): Uint8Array {
   const { oneAddress: version } = InitialVersion
-  return encodeInitialMessage({ version, serverId: BigInt(PORT_TEST_ID), address: '0.0.0.0:0' })
+  const serverId = BigInt(PORT_TEST_ID)
+  const greeting = encodeInitialMessage({ version, serverId, address: '0.0.0.0:0' })
+  // A member with optional SASL answers only once it has seen that no login follows the greeting.
+  // On a real connection, the first vote shows that.
+  const logsIn = sasl.enabled && sasl.learnerRequired
+  return logsIn ? greeting : Buffer.concat([greeting, quorumPortQuestion()])
 }
 
 function readAnswer(socket: Socket, end: (result: PortAnswer | string) => void): void {
