@@ -8,6 +8,7 @@ import { Site } from './site.ts'
 
 /** Guarantee 11 promises ten seconds, and the rest allows for a busy machine. */
 const WRITES_RESUME_MS = 13_000
+const SETTLES_MS = 2000
 const REJOINS_MS = 20_000
 
 /** Rejects unless the answer is the expected one, and true. Returns what has happened. */
@@ -26,7 +27,7 @@ export async function play(name: string, target: Target): Promise<string> {
   const waited = answer === 'no' ? await site.zk('status', '--wait', '0') : undefined
   await member.server.terminate()
   const others = site.ensemble.members.filter(each => each !== member)
-  const haveWritten = await writes(others, fault.pauseMaxMs ?? WRITES_RESUME_MS)
+  const haveWritten = await keepsWriting(others, fault.pauseMaxMs ?? WRITES_RESUME_MS)
   const mustReturn = haveWritten && !(target === 'sick' && fault.isSickUseless === true)
   const isBack = mustReturn ? await comesBack(member) : undefined
   const story = [
@@ -44,6 +45,13 @@ export async function play(name: string, target: Target): Promise<string> {
   }
   site.ensemble.keep = false
   return story
+}
+
+/** A leader takes half a second to notice that it needs a full disk, so one write proves little. */
+async function keepsWriting(members: readonly Member[], limitMs: number): Promise<boolean> {
+  if (!(await writes(members, limitMs))) return false
+  await pause(SETTLES_MS)
+  return await writes(members, limitMs)
 }
 
 /** Whether a new client can write through one of the members in time. */
