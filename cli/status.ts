@@ -387,7 +387,7 @@ function stopLines({ stops, members, hasQuorum, split }: EnsembleStatus): readon
   return [
     ...reasonLines(hiddenFaults(stops, members)),
     ...(summary === undefined ? [] : [summary]),
-    ...(hasQuorum ? stopGaps(stops).map(gap => `Not checked: ${gap}`) : []),
+    ...(hasQuorum ? stopGaps(stops, members).map(gap => `Not checked: ${gap}`) : []),
   ]
 }
 
@@ -404,8 +404,14 @@ export function hiddenFaults(
 }
 
 /** What keeps `zk` from knowing whether the members that serve may stop. */
-export function stopGaps({ members }: StopVerdicts): readonly string[] {
-  return [...new Set(members.flatMap(({ unchecked }) => unchecked))].map(gap => `${gap}.`)
+export function stopGaps(
+  stops: StopVerdicts,
+  members: readonly Pick<MemberStatus, 'id' | 'unlisted'>[],
+): readonly string[] {
+  // `uncheckedObservers` names these, with a better remedy.
+  const named = members.filter(({ unlisted }) => unlisted?.admin === null).map(({ id }) => id)
+  const gaps = stops.members.flatMap(({ id, unchecked }) => (named.includes(id) ? [] : unchecked))
+  return [...new Set(gaps)].map(gap => `${gap}.`)
 }
 
 const HTTPS_ADVICE =
@@ -498,6 +504,8 @@ function quorumText({
   if (margin === undefined) return `Quorum: ${count}.`
   if (voters === 1) return `Quorum: ${count}; there is no other voter to replace it.`
   if (margin === 0) return `Quorum: ${count}; none of them may fail.`
-  const isCertain = stops?.members.every(({ answer }) => answer !== 'unknown') === true
+  const isObserver = (id: number): boolean => members.some(each => each.id === id && !each.isVoter)
+  const isCertain =
+    stops?.members.every(({ id, answer }) => answer !== 'unknown' || isObserver(id)) === true
   return `Quorum: ${count}; ${margin} of them may fail${isCertain ? '' : ', as far as could be checked'}.`
 }

@@ -21,5 +21,5 @@ export function checkRestarts(
       remedy,
     }
   })
-  return { findings, unchecked: stopGaps(stops) }
+  return { findings, unchecked: stopGaps(stops, members) }
 }
