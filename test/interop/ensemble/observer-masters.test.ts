@@ -68,13 +68,14 @@ async function observe(ensemble: Ensemble, observer: Member): Promise<void> {
   assert.match(await fourLetter(ensemble.member(1).port, 'mntr'), /^zk_synced_observers\t1$/m)
   await write(observer.port)
   await staysAlive(observer)
+  // This comes first, because the next client sends no pings, and would expire on a busy machine.
+  await syncAndWrite(observer)
   const client = await observer.connect()
   ok(await client.create('/by-observer', { flags: CreateMode.ephemeral }))
   for (let i = 0; i < 50; i++) {
     ok(await client.sync('/'))
     ok(await client.setData('/by-observer', `${i}`))
   }
-  await syncAndWrite(observer)
   // The session moves to the leader and back.
   const moved = await ensemble.member(2).connect(client.credentials)
   ok(await moved.setData('/by-observer', 'moved'))
