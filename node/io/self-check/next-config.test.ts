@@ -24,7 +24,7 @@ void test('a server list without the member keeps a server from starting, but no
   const inPod = new NextConfig({ ...settings, pod: { id: 3, configPath, settingsPath: '' } })
 
   writeFileSync(dynamic, serverLines(1, 2))
-  assert.match(String(await onServer.read()), /myid says 3/)
+  assert.match(((await onServer.read()) as Error).message, /myid says 3/)
   assert.ok(!((await inPod.read()) instanceof Error))
 
   writeFileSync(dynamic, serverLines(1, 2, 3))
