@@ -3046,6 +3046,12 @@ spec:
                         if `memberServices` is set.
                       maxLength: 512
                       type: string
+                    filesLostIn:
+                      description: The UID of the pod, if its member's files were
+                        deleted while it was running. The operator remembers this,
+                        so that it also protects a member that doesn't answer.
+                      maxLength: 64
+                      type: string
                     id:
                       description: The member's server ID (myid).
                       format: int64

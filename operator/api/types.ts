@@ -764,6 +764,8 @@ export interface MemberStatus {
   readonly version?: string
   /** The member's address for clients outside Kubernetes, if `memberServices` is set. */
   readonly externalAddress?: string
+  /** The UID of the pod, if its member's files were deleted while it was running. */
+  readonly filesLostIn?: string
 }
 
 /** The last time that the autoscaler added or removed observers. */

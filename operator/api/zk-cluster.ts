@@ -415,6 +415,13 @@ const STATUS_MEMBER: ObjectSchema = {
       description:
         "The member's address for clients outside Kubernetes, if `memberServices` is set.",
     },
+    filesLostIn: {
+      kind: 'string',
+      maxLength: 64,
+      description:
+        "The UID of the pod, if its member's files were deleted while it was running. The " +
+        "operator remembers this, so that it also protects a member that doesn't answer.",
+    },
   },
 }
 

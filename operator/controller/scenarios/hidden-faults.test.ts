@@ -4,13 +4,12 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { BudgetError } from '../../../lib/kubernetes/errors.ts'
 import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { numberAt, objectAt, textAt } from '../../api/read.ts'
 import { Administrator } from '../testing/administrator.ts'
 import type { Process } from '../testing/ensemble.ts'
-import { assertHealthy, SEED, settled, voters } from '../testing/scenario-helpers.ts'
+import { assertHealthy, evicts, SEED, settled, voters } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const RESTART = { restartedAt: '2027-01-01T00:00:00Z' }
@@ -61,17 +60,6 @@ async function assertRepaired(world: TestWorld): Promise<void> {
   assertHealthy(world)
   ok(world.ensemble.canCommit)
   deepEqual([said(world, 'Degraded'), allowedDown(world)], ['AllWell', 1])
-}
-
-async function evicts(world: TestWorld, name: string): Promise<boolean> {
-  const { uid } = world.kube.find('Pod', name)!.metadata
-  try {
-    await world.kube.evict({ ...KINDS.pod, namespace: 'apps', name }, { uid })
-    return true
-  } catch (error) {
-    if (error instanceof BudgetError) return false
-    throw error
-  }
 }
 
 function fill(world: TestWorld, sick: readonly string[]): void {
@@ -320,6 +308,18 @@ for (const count of [1, 3]) {
     deepEqual([uids(world), said(world, 'DataAtRisk')], [before, 'FilesLost'])
     match(said(world, 'Degraded', 'message'), /^don't delete, restart or evict zk-0/)
   })
+
+  test(`the last copy stays protected while it doesn't answer, with voters: ${count}`, async () => {
+    const world = await settled({ voters: count, update: { progressDeadlineSeconds: 30 } })
+    const [before, names] = [uids(world), roles(world)]
+    for (const name of names) world.ensemble.deleteFiles(name)
+    world.edit(NEW_SETTING)
+    await run(world, 20)
+    for (const name of names) world.ensemble.unanswering.add(name)
+    await run(world, LASTING_SECONDS)
+    for (const name of names) ok(!(await evicts(world, name)))
+    deepEqual([uids(world), said(world, 'DataAtRisk')], [before, 'FilesLost'])
+  })
 }
 
 test('a voter that has lost its files may go if the others serve', async () => {
@@ -329,4 +329,17 @@ test('a voter that has lost its files may go if the others serve', async () => {
   await run(world, LASTING_SECONDS)
   match(said(world, 'DataAtRisk', 'message'), /^data files of zk-\d were deleted/)
   ok(await evicts(world, sick))
+})
+
+test("a new pod that doesn't answer isn't taken for the one that has lost its files", async () => {
+  const world = await settled()
+  const [, , sick = ''] = roles(world)
+  world.ensemble.deleteFiles(sick)
+  await run(world, 20)
+  world.ensemble.unanswering.add(sick)
+  ok(await evicts(world, sick))
+  world.tick(STEP_MS)
+  world.tick(STEP_MS)
+  await run(world, 20)
+  equal(said(world, 'DataAtRisk'), 'NoDiskLost')
 })

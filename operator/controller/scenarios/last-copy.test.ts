@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import type { JsonObject } from '../../api/manifest.ts'
 import { textAt } from '../../api/read.ts'
 import { Administrator } from '../testing/administrator.ts'
-import { assertHealthy, settled, voters } from '../testing/scenario-helpers.ts'
+import { assertHealthy, evicts, settled, voters } from '../testing/scenario-helpers.ts'
 import { type TestWorld, WORLD_SETTINGS } from '../testing/simulated-cluster.ts'
 
 const podUids = (world: TestWorld): string[] =>
@@ -33,6 +33,15 @@ for (const count of [1, 2]) {
     match(grow, /"voters":3/)
     match(restart, /rollout restart/)
     equal(world.condition('DataAtRisk')['status'], 'False')
+  })
+
+  test(`a drain waits until the data of a deleted PVC is saved, with voters: ${count}`, async () => {
+    const world = await settled(spec)
+    world.deleteClaim(0)
+    await world.settle(5)
+    ok(!(await evicts(world, 'zk-0')))
+    await followStatus(world)
+    ok(await evicts(world, 'zk-0'))
   })
 
   test(`an upgrade leaves the pod of a deleted PVC alone, with voters: ${count}`, async () => {

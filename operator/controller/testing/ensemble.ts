@@ -139,6 +139,8 @@ export class TestEnsemble implements EnsembleApi {
   isCut: boolean = false
   /** Pods whose members receive writes late. */
   slow: ReadonlySet<string> = new Set<string>()
+  /** The pods whose members run, but don't answer the operator. */
+  readonly unanswering: Set<string> = new Set()
   /** Why members refuse to join the ensemble, by pod name. */
   refusals: ReadonlyMap<string, string> = new Map<string, string>()
   /**
@@ -427,7 +429,9 @@ export class TestEnsemble implements EnsembleApi {
 
   describe(host: string): Promise<MemberAnswer | undefined> {
     const process = this.#running().find(each => each.address === host)
-    if (process === undefined) return Promise.resolve(undefined)
+    if (process === undefined || this.unanswering.has(process.pod)) {
+      return Promise.resolve(undefined)
+    }
     const answer = this.#answer(process)
     // Simulate replication: right after answering, the member catches up with the leader, unless it
     // is slow or belongs to a second ensemble.

@@ -1,4 +1,6 @@
 /** Helpers that set up scenario tests and check their results. */
+import { BudgetError } from '../../../lib/kubernetes/errors.ts'
+import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { TestWorld } from './simulated-cluster.ts'
 
@@ -28,4 +30,16 @@ export function steps(world: TestWorld): string[] {
 export function voters(world: TestWorld): number[] {
   const config = world.ensemble.leader?.disk.config
   return (config?.members ?? []).filter(each => each.role === 'participant').map(each => each.id)
+}
+
+/** Asks for an eviction as a drain does. Returns false if the budget refuses it. */
+export async function evicts(world: TestWorld, name: string): Promise<boolean> {
+  const { uid } = world.kube.find('Pod', name)!.metadata
+  try {
+    await world.kube.evict({ ...KINDS.pod, namespace: 'apps', name }, { uid })
+    return true
+  } catch (error) {
+    if (error instanceof BudgetError) return false
+    throw error
+  }
 }

@@ -38,6 +38,7 @@ import { restoreStatus } from '../recovery/restored-limit.ts'
 import { setAsideData } from '../recovery/set-aside.ts'
 import { reasonOfStep } from '../steps.ts'
 import { faultSince } from '../stops/hidden-faults.ts'
+import { hasLostFiles } from '../storage/last-copy.ts'
 import { smallestClaimCapacity } from '../storage/volumes.ts'
 import { voterMissingSince } from '../voters/missing-voters.ts'
 import { conditionFindings, type StepFailure, settledText, toConditions } from './conditions.ts'
@@ -138,7 +139,10 @@ function memberStatus(
     pod: pod.name,
     voter: isCommittedVoter(observed, pod.id),
     ready: pod.isReady,
-    ...omitUndefined({ externalAddress: externalAddress(observed, pod) }),
+    ...omitUndefined({
+      externalAddress: externalAddress(observed, pod),
+      filesLostIn: hasLostFiles(observed, pod) ? pod.uid : undefined,
+    }),
   }
   if (answer === undefined) return { ...base, role: 'unreachable', synced: false }
   const isApart = observed.split !== undefined && answer.membership !== leader?.answer?.membership

@@ -3,7 +3,7 @@ import type { HeldDrains } from '../../desired/settings.ts'
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { voterPods } from '../context.ts'
 import type { Step } from '../steps.ts'
-import { lastCopiesInMemory } from '../storage/last-copy.ts'
+import { hasLostStorage, holdsLastCopy } from '../storage/last-copy.ts'
 import { looksHealthy } from './evidence.ts'
 import { areFaultsIgnored, lastingSince, sickFirst, unprovenVoters } from './hidden-faults.ts'
 import { refusalOfDrain } from './refusals.ts'
@@ -15,9 +15,11 @@ import { refusalOfDrain } from './refusals.ts'
  */
 export function heldDrains(observed: ObservedState): HeldDrains | undefined {
   if (!observed.cluster.spec.disruptionBudget) return undefined
-  if (lastCopiesInMemory(observed).length > 0) return { except: undefined }
-  if (lastingSince(observed) === undefined || areFaultsIgnored(observed)) return undefined
   const pods = voterPods(observed)
+  if (pods.some(pod => hasLostStorage(observed, pod) && holdsLastCopy(observed, pod))) {
+    return { except: undefined }
+  }
+  if (lastingSince(observed) === undefined || areFaultsIgnored(observed)) return undefined
   const mayStop = (pod: ObservedPod): boolean => refusalOfDrain(observed, pod) === undefined
   const unproven = unprovenVoters(observed)
   if (unproven.length > 0) {

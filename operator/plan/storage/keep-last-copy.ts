@@ -113,7 +113,7 @@ export const reportHeldRestart: PlanRule = ({ observed }) => {
 
 /** Names the voters whose files were deleted while they ran. Undefined if there are none. */
 export function lostFilesWarning(observed: ObservedState): string | undefined {
-  const lost = voterPods(observed).filter(hasLostFiles)
+  const lost = voterPods(observed).filter(pod => hasLostFiles(observed, pod))
   if (lost.length === 0) return undefined
   const last = joinWithAnd(lastCopiesInMemory(observed).map(pod => pod.name))
   const warning =

@@ -28,7 +28,7 @@ export function holdsLastCopy(observed: ObservedState, pod: ObservedPod): boolea
 /** Whether the pod takes its copy of the data with it, although the user wants to keep the data. */
 export function losesDataOnStop(observed: ObservedState, pod: ObservedPod): boolean {
   if (!pod.isVoter || !isInitialized(observed)) return false
-  if (hasClaims(observed)) return hasLostFiles(pod) || deletedClaimsOf(observed, pod).length > 0
+  if (hasClaims(observed)) return hasLostStorage(observed, pod)
   // Choosing ephemeral storage for a single voter means accepting that a restart loses the data.
   const voters = knownVoters(observed)
   return voters.length > 1 && voters.some(({ id }) => id === pod.id)
@@ -44,11 +44,21 @@ export function deletedClaimsOf(
   )
 }
 
-export function hasLostFiles({ answer }: ObservedPod): boolean {
-  return answer?.lostFiles !== undefined
+/** A member that doesn't answer counts as before, for as long as the same pod keeps running. */
+export function hasLostFiles({ cluster }: ObservedState, pod: ObservedPod): boolean {
+  if (pod.answer !== undefined) return pod.answer.lostFiles !== undefined
+  const wasReported = cluster.status.members?.some(each => each.filesLostIn === pod.uid) === true
+  return wasReported && pod.problem === undefined
+}
+
+/** Whether the voter's files or PVCs were deleted while it was running. */
+export function hasLostStorage(observed: ObservedState, pod: ObservedPod): boolean {
+  return hasLostFiles(observed, pod) || deletedClaimsOf(observed, pod).length > 0
 }
 
 /** The voters whose files were deleted, and whose memory the other voters can't replace. */
 export function lastCopiesInMemory(observed: ObservedState): readonly ObservedPod[] {
-  return voterPods(observed).filter(pod => hasLostFiles(pod) && holdsLastCopy(observed, pod))
+  return voterPods(observed).filter(
+    pod => hasLostFiles(observed, pod) && holdsLastCopy(observed, pod),
+  )
 }

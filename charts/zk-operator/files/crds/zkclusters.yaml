@@ -2603,6 +2603,12 @@ spec:
                         type: string
                         maxLength: 512
                         description: The member's address for clients outside Kubernetes, if `memberServices` is set.
+                      filesLostIn:
+                        type: string
+                        maxLength: 64
+                        description: The UID of the pod, if its member's files were deleted while it was running. The
+                          operator remembers this, so that it also protects a member that doesn't
+                          answer.
                     description: The state that one member reports.
                   description: The state of each voter and observer.
                 load:
