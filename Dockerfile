@@ -1,15 +1,16 @@
-# `docker build .` gives the member, `--target operator` the operator, and `--target kerberos` a
-# member with Kerberos. `as-bitnami` and `as-official` stand in for other images (docs/migrate/image.md).
+# `docker build .` gives the member, `--target minimal` a member without a shell, `--target operator`
+# the operator, and `--target kerberos` a member with Kerberos. `as-bitnami` and `as-official` stand
+# in for other images (docs/migrate/image.md).
 # BASE replaces the default base with any image that has Node.js 24.9 or newer as `node`.
 # BUILDER also needs npm and the network, unless `npm run build && npm run stage:images` has
 # prepared build/images/ from the same sources.
 ARG BASE=""
-ARG NODE=docker.io/library/node:26-bookworm-slim
-ARG DEBIAN=docker.io/library/debian:bookworm-slim
+ARG NODE=docker.io/library/node:26-trixie-slim
+ARG DEBIAN=docker.io/library/debian:trixie-slim
 ARG BUILDER=${BASE:-${NODE}}
 
 # Dependabot doesn't read arguments, so this line repeats NODE for it. No build uses this stage.
-FROM docker.io/library/node:26-bookworm-slim AS dependabot
+FROM docker.io/library/node:26-trixie-slim AS dependabot
 
 FROM ${BASE:-${NODE}} AS with-npm
 
@@ -30,11 +31,22 @@ WORKDIR /src
 COPY . .
 RUN ["node", "tools/stage-if-needed.ts"]
 
-# `--build-context content=build/images` replaces both stages, so that the build runs no program.
+# `--build-context content=build/images` replaces both stages, so that nothing is compiled.
 FROM scratch AS content
 COPY --from=build /src/build/images/ /
 
-FROM ${BASE:-without-npm} AS operator
+# Only Node.js and the libraries that it links to. The script runs on the builder's own processor.
+FROM --platform=${BUILDPLATFORM} ${BUILDER} AS minimal-root
+USER 0
+COPY --from=with-npm / /source/
+COPY --from=content /minimal-root/ /script/
+RUN ["node", "/script/minimal-root.mjs", "/source", "/minimal"]
+
+FROM scratch AS only-node
+COPY --from=minimal-root /minimal/ /
+ENV PATH=/usr/local/bin:/usr/bin
+
+FROM ${BASE:-only-node} AS operator
 ARG VERSION=0.7.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-operator" \
@@ -78,6 +90,29 @@ ENV ZK_HEALTH_DIR=/dev/shm
 HEALTHCHECK --interval=10s --timeout=15s --start-period=30s --retries=3 \
   CMD ["/docker-healthcheck.sh"]
 # Arguments configure the member, or name another program to run.
+ENTRYPOINT ["node", "/app/dist/node/main.js"]
+CMD []
+
+# The same member without a shell. `env` and `tar` are small programs of ours (cli/io/minimal).
+FROM only-node AS minimal
+ARG VERSION=0.7.0
+ARG REVISION=unknown
+LABEL org.opencontainers.image.title="zkcluster-minimal" \
+      org.opencontainers.image.description="A ZooKeeper 3.9 member" \
+      org.opencontainers.image.licenses="Apache-2.0" \
+      org.opencontainers.image.version="${VERSION}" \
+      org.opencontainers.image.revision="${REVISION}"
+ENV NODE_ENV=production PATH=/usr/local/bin:/usr/bin:/app/bin
+ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608
+COPY --from=content --chown=1000:0 /folders/ /
+COPY --from=content /minimal/ /usr/bin/
+COPY --from=content /node/ /app/
+USER 1000:1000
+VOLUME ["/data", "/datalog", "/logs"]
+EXPOSE 2181 2888 3888 7000 8080
+STOPSIGNAL SIGTERM
+HEALTHCHECK --interval=10s --timeout=15s --start-period=30s --retries=3 \
+  CMD ["node", "/app/dist/node/main.js", "--health"]
 ENTRYPOINT ["node", "/app/dist/node/main.js"]
 CMD []
 

@@ -239,7 +239,21 @@ function stageKoffi(): void {
   writeFileSync(join(OUT, 'kerberos', 'package-lock.json'), JSON.stringify(lock))
 }
 
+/** Bundles the script that builds the minimal images' base, and their `env` and `tar`. */
+function stageMinimal(): void {
+  const common = { absWorkingDir: ROOT, bundle: true, platform: 'node', target: 'node24' } as const
+  const script = join(OUT, 'minimal-root', 'minimal-root.mjs')
+  buildSync({ ...common, entryPoints: ['tools/minimal-root.ts'], format: 'esm', outfile: script })
+  for (const name of ['env', 'tar']) {
+    const outfile = join(OUT, 'minimal', name)
+    const banner = { js: '#!/usr/local/bin/node' }
+    buildSync({ ...common, entryPoints: [`cli/io/minimal/${name}.ts`], banner, outfile })
+    chmodSync(outfile, 0o755)
+  }
+}
+
 for (const image of IMAGES) stage(image)
+stageMinimal()
 stageKoffi()
 stageStandIns(OUT)
 // Folders of the member in its image. Their mode must not depend on the local umask.

@@ -64,7 +64,7 @@ jobs:
         run: |
           cp build/release/SHA256SUMS "$RUNNER_TEMP/subjects"
           (cd build/release && sha256sum SHA256SUMS) >> "$RUNNER_TEMP/subjects"
-          for name in zkcluster-{node,operator,kerberos,as-bitnami,as-official} charts/zk-{operator,cluster}; do
+          for name in zkcluster-{node,minimal,operator,kerberos,as-bitnami,as-official} charts/zk-{operator,cluster}; do
             repository="ghcr.io/${GITHUB_REPOSITORY,,}/$name"
             digest=$(skopeo inspect --raw "docker://$repository:${GITHUB_REF_NAME#v}" | sha256sum | cut -c-64)
             echo "$digest  $repository" >> "$RUNNER_TEMP/subjects"

@@ -26,7 +26,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [node, operator, kerberos, as-bitnami, as-official]
+        target: [node, minimal, operator, kerberos, as-bitnami, as-official]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:

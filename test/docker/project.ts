@@ -8,6 +8,8 @@ import { promisify, stripVTControlCharacters } from 'node:util'
 import { until } from '../interop/harness/wait.ts'
 
 export const NODE = 'zkcluster-node:test'
+export const MINIMAL = 'zkcluster-minimal:test'
+export const OPERATOR = 'zkcluster-operator:test'
 export const OFFICIAL = 'zkcluster-as-official:test'
 export const BITNAMI = 'zkcluster-as-bitnami:test'
 

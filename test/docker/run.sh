@@ -11,7 +11,7 @@ case "$step" in all | build | test) ;; *) echo "$step: expected build or test" >
 docker info > /dev/null && docker compose version > /dev/null ||
   { echo 'These tests need a running Docker engine with Compose.' >&2; exit 1; }
 if [ "$step" != test ]; then
-  for target in node as-official as-bitnami; do
+  for target in node minimal operator as-official as-bitnami; do
     docker build --target "$target" --tag "zkcluster-$target:test" .
   done
   docker compose --project-name zkcluster-test build

@@ -9,7 +9,8 @@
 #
 # E2E_ARCH=arm64 (or amd64) builds our images for that architecture, and emulates it if this machine has another one.
 # E2E_HELM=3 runs the tests with Helm 3 instead of Helm 4.
-# E2E_BASE=slim uses Debian with a shell as base, like the Dockerfile's BASE. The default, tiny, has only Node.js and libc.
+# E2E_BASE=slim uses Debian with a shell as base, like the Dockerfile's BASE, and E2E_BASE=minimal derives the minimal images
+# from that. The default, tiny, has only Node.js and libc, and is the quickest to build.
 #
 # With KUBECONFIG set it uses that cluster instead, which must have the images E2E_NODE_IMAGE,
 # E2E_NEXT_IMAGE (another version of it), E2E_VERSIONED_IMAGE (one with a tag such as 1.0.0), E2E_OPERATOR_IMAGE and
@@ -61,12 +62,13 @@ reason="$(test/e2e/cluster/obstacle.sh)"
 
 missing=()
 case "${E2E_BASE:=tiny}" in
-tiny) export BASE=localhost/node-tiny:26-bookworm-slim ;;
-slim)
-  export BASE=localhost/node:26-bookworm-slim
+tiny) export BASE=localhost/node-tiny:26-trixie-slim ;;
+slim | minimal)
+  export BASE=localhost/node:26-trixie-slim
   [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;;
-*) echo "E2E_BASE=$E2E_BASE: expected tiny or slim" >&2; exit 2 ;;
+*) echo "E2E_BASE=$E2E_BASE: expected tiny, slim or minimal" >&2; exit 2 ;;
 esac
+export E2E_BASE
 case " $ADDONS " in *" kerberos "* | *" stand-ins "*) [ -x /usr/sbin/debootstrap ] || missing+=(debootstrap) ;; esac
 for each in etcd:etcd-server containerd:containerd runc:runc iptables:iptables conntrack:conntrack \
   catatonit:catatonit buildah:buildah openssl:openssl ip:iproute2 pgrep:procps mkfs.xfs:xfsprogs; do

@@ -7,10 +7,10 @@ export const TARGETS = ['node', 'operator'] as const
 export type Target = (typeof TARGETS)[number]
 export const STAND_INS = ['as-bitnami', 'as-official'] as const
 /**
- * The images of a release. Building the images that aren't in `Target` needs the network and, for
- * another processor architecture, an emulator.
+ * The images of a release. Building the last three needs the network and, for another processor
+ * architecture, an emulator.
  */
-export type ReleaseTarget = Target | 'kerberos' | (typeof STAND_INS)[number]
+export type ReleaseTarget = Target | 'minimal' | 'kerberos' | (typeof STAND_INS)[number]
 
 /**
  * The supported image builders. The first installed one is the default. The first two need no
@@ -37,8 +37,8 @@ export const IMAGE_USAGE = `  --registry HOST/PATH  push there; log in with the 
   --builder NAME        buildah, podman or docker (default: the first that is installed)
   --base IMAGE          another base image with Node.js 24.9 or newer`
 
-/** The Dockerfile derives its default base from this image, by leaving out npm. */
-const BASE = 'docker.io/library/node:26-bookworm-slim'
+/** The Dockerfile derives its default bases from this image. */
+const BASE = 'docker.io/library/node:26-trixie-slim'
 
 /**
  * Matches the errors that mean that an image is not in the registry. Some registries deny access to
@@ -107,7 +107,10 @@ export class Images {
     // provenance records, which would turn the image into an index.
     const format = this.#isDocker ? ['--provenance=false'] : ['--format=docker', ...this.#tls]
     const base = this.base === BASE ? [] : [`BASE=${this.base}`]
-    const values = [...base, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]
+    const builder = `BUILDPLATFORM=linux/${process.arch === 'x64' ? 'amd64' : process.arch}`
+    // buildah 1.28 doesn't define the platform of the stages that run on this machine.
+    const own = this.#isDocker ? [] : [builder]
+    const values = [...base, ...own, `VERSION=${packageVersion()}`, `REVISION=${revision()}`]
     const args = values.map(each => `--build-arg=${each}`)
     const flags = [...format, ...args, `--target=${target}`, '--build-context=content=build/images']
     const name = this.nameOf(target)

@@ -41,6 +41,8 @@ runMain(USAGE, () => {
   if (values.help) return say(USAGE)
   const images = new Images(values, VERSION)
   const targets: ReleaseTarget[] = [...TARGETS]
+  // The minimal image is cut out of the default base.
+  if (values.base === undefined) targets.push('minimal')
   if (values.kerberos) targets.push('kerberos')
   if (values['stand-ins']) targets.push(...STAND_INS)
   const arches = values.arch.split(',')

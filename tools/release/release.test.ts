@@ -63,7 +63,7 @@ test('the SBOM lists staged and bundled packages once each', t => {
 })
 
 test('a new version reaches the names of all images', () => {
-  for (const target of [...TARGETS, ...STAND_INS, 'kerberos']) {
+  for (const target of [...TARGETS, ...STAND_INS, 'kerberos', 'minimal']) {
     const text = `zkcluster-${target}:1.2.3 zkcluster-${target}-1.2.3-linux-amd64.tar`
     deepEqual(versionsIn(text), ['1.2.3', '1.2.3'], target)
   }

@@ -22,7 +22,7 @@ const BEFORE_VERSION = [
   '^(?:version|appVersion): ',
   'app\\.kubernetes\\.io/version: "',
   '\\b(?:zkcluster|zk-operator|zk-cluster)-',
-  '\\bzkcluster-(?:node|operator|kerberos|as-bitnami|as-official)[:-]',
+  '\\bzkcluster-(?:node|operator|kerberos|minimal|as-bitnami|as-official)[:-]',
   '--version ',
   // The last column of `zk status`.
   '  zkcluster ',

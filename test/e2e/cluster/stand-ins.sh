@@ -18,7 +18,7 @@ conf="${ZOO_CONF_DIR:-/opt/bitnami/zookeeper/conf}"
 JVMFLAGS="$JVMFLAGS -Dzookeeper.electionPortBindRetry=0" exec zookeeper "$conf/zoo.cfg"
 S
 for target in as-bitnami as-official; do
-  "$E2E_DIR/image-build.sh" "localhost/zkcluster-$target:e2e" . --build-arg BASE=localhost/node:26-bookworm-slim \
+  "$E2E_DIR/image-build.sh" "localhost/zkcluster-$target:e2e" . --build-arg BASE=localhost/node:26-trixie-slim \
     --target "$target" --build-context content=build/images --volume /etc/apt/apt.conf.d:/etc/apt/apt.conf.d:ro > /dev/null
   cat > "$T/Dockerfile" <<S
 FROM localhost/zkcluster-$target:e2e

@@ -170,6 +170,7 @@ async function createEnsemble(): Promise<void> {
     observers: { replicas: 1 },
     backup: { destination: { claimName: 'zk-archive' }, intervalSeconds: 1 },
     dashboard: { secretName: 'zk-page' },
+    pod: { env: [{ name: 'JVMFLAGS', value: '-Dzookeeper.admin.loginForDetails=true' }] },
     networkPolicy: {
       clients: 'Labelled',
       clientsFrom: [{ ipBlock: { cidr: `${thisMachine}/32` } }],
@@ -354,6 +355,16 @@ void describe('all features together', () => {
       await client.sync('/orders')
       assert.equal((await client.getData('/orders/saved')).text, 'value')
     })
+  })
+
+  const skip = process.env['E2E_BASE'] !== 'minimal' && 'the image of this run has no env and tar'
+  void test('the minimal image writes a report, and gives up its files', { skip }, async () => {
+    const report = `kubectl exec zk-0 -- env ZK_AUTH="digest:$(kubectl get secret zk-operator -o jsonpath='{.data.digest}' | base64 -d)" zk report --output - > report.tgz`
+    const listed = await terminal.type(`${report} && tar -tzf report.tgz`)
+    assert.match(listed, /members\/3\/settings\.json/)
+    const copied = await terminal.type('kubectl cp zk-0:/data/version-2 rescued && ls rescued')
+    assert.match(copied, /currentEpoch.*snapshot\./s)
+    await assert.rejects(terminal.type('kubectl exec zk-0 -- sh -c true'))
   })
 
   void test('the clients have noticed none of this', async () => {
