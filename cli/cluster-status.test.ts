@@ -16,10 +16,10 @@ function words(state: string | undefined, zxid: string, refusal?: string): Admin
 const REPORT = {
   summary: '2 of 3 voters serve',
   conditions: [
-    condition('Ready', 'False', 'zk-2 \x1b[31mstays out'),
+    condition('Ready', 'False', 'zk-2 stays out'),
     condition('QuorumAvailable', 'True'),
     condition('Degraded', 'False'),
-    condition('DataAtRisk', 'True', 'zk-2 has a wrong disk'),
+    condition('DataAtRisk', 'True', 'zk-2 \x1b[31mhas a wrong disk'),
   ],
   members: [
     { id: 1, pod: 'zk-0', role: 'leader', voter: true, ready: true, zxid: '0x100000001', lag: 0 },
@@ -44,12 +44,11 @@ test('the status comes from the members, or from the operator if they were not a
   )
   assert.equal(status.hasQuorum, true)
   const text = formatClusterStatus(status)
-  assert.match(text, /^zk-2 stays out because of its disk: the data is of another ensemble$/m)
-  assert.match(
-    text,
-    /^Ready is False since 2026-12-22T04:00:00Z \(Because\): zk-2 \\x1b\[31mstays out$/m,
-  )
-  assert.match(text, /^DataAtRisk is True .*\n2 of 4 conditions are good\. 2 of 3 voters serve\n/m)
+  assert.deepEqual(text.split('\n').slice(5, -1), [
+    'Problem: Member 3 (zk-2) stays out of the ensemble: the data is of another ensemble. If one more voter fails, writes stop.',
+    'Problem: DataAtRisk is True since 2026-12-22T04:00:00Z (Because): zk-2 \\x1b[31mhas a wrong disk',
+    '2 of 4 conditions are good, but not Ready, DataAtRisk. 2 of 3 voters serve',
+  ])
   assert.match(text, /may be out of date: zk-0: forbidden$/)
 })
 
@@ -76,6 +75,6 @@ test('a lost quorum, a pause and a split of a cluster are shown', () => {
   assert.equal(status.hasQuorum, false)
   assert.match(
     formatClusterStatus(status),
-    /zk-2 +follower +yes +no +3 +0x7 +4\n\nzk-1 says: two\n.*0 of 4/s,
+    /zk-2 +follower +yes +no +3 +0x7 +4\n\nProblem: [^\n]*zk-1 says: two\.\n.*0 of 4/s,
   )
 })

@@ -2,11 +2,21 @@
 
 import { escapeName } from '../lib/base/escape-text.ts'
 import { type AdminAnswer, type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
-import { reasonLines, refusalSummary } from '../lib/wire/ok-to-stop/text.ts'
+import { reportedSplitText } from '../lib/wire/findings/diagnose.ts'
+import { type Diagnosis, type Finding, mergeDiagnoses } from '../lib/wire/findings/finding.ts'
+import { type Troubles, troublesOf } from '../lib/wire/findings/signs.ts'
 import type { StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
+import { formatFinding } from './doctor/report.ts'
 import { judgeWithSelfChecks } from './ok-to-stop.ts'
-import { hiddenFaults, seenRole, transactionsBehind } from './status.ts'
+import {
+  type EnsembleStatus,
+  type MemberStatus,
+  printedReports,
+  seenRole,
+  transactionsBehind,
+} from './status.ts'
+import { diagnoseStatus } from './status-findings.ts'
 import { formatTable } from './table.ts'
 
 /** The part of a ZkCluster's status that is printed (docs/reference/custom-resources.md). */
@@ -47,6 +57,7 @@ export interface ClusterMember {
   readonly refusal: string | null
   /** The connection that keeps the member from joining the ensemble. */
   readonly joinProblem?: string
+  readonly troubles?: Troubles
   /**
    * True if the member itself answered. Otherwise the values come from the ZkCluster's status, as
    * the operator reported them.
@@ -86,7 +97,7 @@ export function clusterStatus(
   const leaderZxid = leader && reportedZxid(leader)
   const [split] = [...answers].flatMap(([pod, { zabState }]) => {
     const text = readZabState(zabState).split
-    return text === undefined ? [] : [`${pod} says: ${text}`]
+    return text === undefined ? [] : [reportedSplitText(pod, text)]
   })
   const seen = members.map(({ id, pod, voter }) => {
     const own = answers.get(pod)
@@ -101,7 +112,8 @@ export function clusterStatus(
       const own = answers.get(pod)
       const ownZxid = own && reportedZxid(own)
       const connections = own?.monitor['num_alive_connections']
-      const { refusal, joinProblem } = readZabState(own?.zabState ?? {})
+      const state = readZabState(own?.zabState ?? {})
+      const { refusal, joinProblem } = state
       return {
         id,
         pod,
@@ -113,6 +125,7 @@ export function clusterStatus(
         connections: typeof connections === 'number' ? connections : null,
         refusal: refusal ?? null,
         ...(joinProblem === undefined ? {} : { joinProblem }),
+        ...(own && { troubles: troublesOf(state) }),
         isAsked: own !== undefined,
       }
     }),
@@ -140,42 +153,97 @@ function isGood({ type, status }: ClusterCondition): boolean {
   return status === (BAD.has(type) ? 'False' : 'True')
 }
 
-/** Describes the conditions that aren't healthy. */
-export function conditionTexts(conditions: readonly ClusterCondition[]): readonly string[] {
-  const bad = conditions.filter(condition => !isGood(condition))
-  return bad.map(({ type, status, reason, message, lastTransitionTime }) => {
-    return `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
+/** The members' own answers say the same as these conditions, and are newer. */
+const REPEATING = /^(QuorumAvailable|FaultTolerant|MemoryShort|MemberSlow|DataSetAside)$/
+const INTENDED = /^(UpgradeInProgress|Paused|Stopped)$/
+
+/** The ZkCluster's members in the form that `zk` has for servers. */
+export function asEnsembleStatus(status: ClusterStatus): EnsembleStatus {
+  const { members, hasQuorum, split, stops } = status
+  const statuses = members.map(({ id, pod, role, isVoter, refusal, troubles }): MemberStatus => {
+    const reports = { source: { admin: pod, id }, refusal: refusal ?? undefined, troubles }
+    const unknown = { zxid: undefined, behind: undefined, connections: undefined }
+    const isServing = ['leader', 'follower', 'observer', 'standalone'].includes(role)
+    return {
+      id,
+      server: pod,
+      pod,
+      isVoter,
+      role,
+      isServing,
+      ...unknown,
+      ...printedReports(reports, id),
+    }
   })
+  const voters = statuses.filter(({ isVoter }) => isVoter)
+  const areAllAsked = members.every(({ isAsked }) => isAsked)
+  return {
+    members: statuses,
+    voters: voters.length,
+    servingVoters: voters.filter(({ isServing }) => isServing).length,
+    // Believe the members rather than the operator, which may be down.
+    hasQuorum: stops !== undefined && areAllAsked ? stops.hasQuorum : hasQuorum,
+    margin: stops?.margin,
+    gap: undefined,
+    ...(stops && { stops }),
+    ...(split !== undefined && { split }),
+  }
 }
 
-/** Formats the status. Healthy conditions are only counted, not listed. */
-export function formatClusterStatus({
-  summary,
-  members,
-  conditions,
-  gap,
-  split,
-  stops,
-}: ClusterStatus): string {
+/** Turns the conditions into findings, except those that repeat `known` findings or each other. */
+export function conditionFindings(
+  { conditions, members }: ClusterStatus,
+  known: readonly Finding[],
+): Diagnosis {
+  const isRepeated = ({ type }: ClusterCondition): boolean =>
+    known.length > 0 && members.some(({ isAsked }) => isAsked) && REPEATING.test(type)
+  const bad = conditions.filter(each => !isGood(each) && !isRepeated(each))
+  // Ready only sums up the other conditions.
+  const causes = bad.filter(({ type }) => type !== 'Ready')
+  const shown = causes.length > 0 || known.length > 0 ? causes : bad
+  const findings = shown
+    .filter((each, i) => shown.findIndex(({ message }) => message === each.message) === i)
+    .map(({ type, status, reason, message, lastTransitionTime }): Finding => {
+      const text = `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
+      return {
+        level: INTENDED.test(type) ? 'warning' : 'problem',
+        check: 'kubernetes',
+        text,
+        remedy: '',
+      }
+    })
+  return { findings, unchecked: [] }
+}
+
+/** Whether the members are expected to run. */
+export function isMeantToServe({ conditions, members }: ClusterStatus): boolean {
+  return members.length > 0 && !conditions.some(each => each.type === 'Stopped' && !isGood(each))
+}
+
+export function formatClusterStatus(status: ClusterStatus): string {
+  const own = isMeantToServe(status) ? [diagnoseStatus(asEnsembleStatus(status))] : []
+  const { findings } = mergeDiagnoses([...own, conditionFindings(status, own[0]?.findings ?? [])])
+  return clusterOverview(status, findings.map(formatFinding))
+}
+
+/** Formats the members and the verdict, with `lines` in between. */
+export function clusterOverview(
+  { summary, members, conditions, gap }: ClusterStatus,
+  lines: readonly string[],
+): string {
   const rows = members.map(({ id, pod, role, isVoter, isReady, behind, zxid, connections }) => {
     const cells = [id, pod, role, isVoter ? 'yes' : 'no', isReady ? 'yes' : 'no']
     return [...cells, behind, zxid, connections].map(cell => escapeName(String(cell ?? '-')))
   })
   const head = ['MEMBER', 'POD', 'ROLE', 'VOTER', 'READY', 'BEHIND', 'ZXID', 'CLIENTS']
-  const refusals = members.flatMap(({ pod, refusal, joinProblem }) => {
-    if (joinProblem !== undefined) return [`${pod} cannot join: ${joinProblem}.`]
-    return refusal === null ? [] : [`${pod} stays out because of its disk: ${refusal}`]
-  })
-  const faults = stops === undefined ? [] : hiddenFaults(stops, [])
-  const stopLines =
-    stops && faults.length > 0 ? [reasonLines(faults), refusalSummary(stops) ?? []].flat() : []
-  const notes = conditionTexts(conditions)
-  const good = conditions.length - notes.length
+  const bad = conditions.filter(each => !isGood(each)).map(({ type }) => type)
+  const count = `${conditions.length - bad.length} of ${conditions.length} conditions are good`
+  const others = bad.length === 0 ? '' : `, but not ${bad.join(', ')}`
   return [
     ...formatTable([head, ...rows]),
     '',
-    ...[split ?? [], refusals, stopLines, notes].flat().map(escapeName),
-    `${good} of ${conditions.length} conditions are good.${summary === '' ? '' : ` ${escapeName(summary)}`}`,
+    ...lines,
+    escapeName(`${count}${others}. ${summary}`.trim()),
     ...(gap === null
       ? []
       : [escapeName(`Some values come from the operator and may be out of date: ${gap}`)]),

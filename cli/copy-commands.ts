@@ -140,6 +140,14 @@ async function copy(given: CommandArgs, world: CommandContext): Promise<CommandR
   }
   const source = await clientOf(from)
   const target = await clientOf(to)
+  const inside = toFullPath(to.path, from.path.slice(from.path.lastIndexOf('/')))
+  const isRenamed = from.path !== '/' && to.path.split('/').at(-1) !== from.path.split('/').at(-1)
+  if (isRenamed && to.path !== '/' && (await znodeExists(target, to.path))) {
+    const [name, within] = [to.path, inside].map(escapeName)
+    world.note(
+      `${name} exists, and becomes the copy itself, with the data, ACL and children of ${escapeName(from.path)}. To copy into it, name ${escapeName(to.servers ?? '')}${within}`,
+    )
+  }
   const batches: (readonly ExportedZnode[])[] = []
   for await (const batch of readNoting({ ...world, zk: source }, from.path)) batches.push(batch)
   return await write({ ...world, zk: target }, moved(batches, from.path, to.path), given)

@@ -11,11 +11,25 @@ export interface CommandForm extends Pick<Command, 'usage' | 'does' | 'options'>
   readonly name: string
 }
 
+const NAME_WIDTH = 13
+
 /** Returns the usage and the description for each of the given ways to call a command. */
 export function commandListText(forms: readonly CommandForm[]): string {
   return forms
     .map(({ name, usage, does }) => `\t${`${name} ${usage}`.trimEnd()}\n\t\t${does}`)
     .join('\n')
+}
+
+/** Lists the commands by task, one line for each. */
+export function commandOverviewText(
+  groups: Readonly<Record<string, readonly string[]>>,
+  formsOf: (name: string) => readonly CommandForm[],
+): string {
+  const sections = Object.entries(groups).map(([title, names]) => {
+    const rows = names.map(name => [name.padEnd(NAME_WIDTH), formsOf(name)[0]?.does ?? ''])
+    return [`${title}:`, ...rows.map(row => `  ${row.join('  ')}`)].join('\n')
+  })
+  return [...sections, '`help command` shows the arguments and options of a command.'].join('\n\n')
 }
 
 /**

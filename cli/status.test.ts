@@ -4,9 +4,9 @@ import {
   allVotersServe,
   judgeEnsembleStatus,
   type MemberReplies,
-  statusText,
   UNKNOWN_PORT_TEXT,
 } from './status.ts'
+import { statusText } from './status-text.ts'
 
 function srvr(mode: string, zxid: string): string {
   return `Zookeeper version: 3.9.6\nConnections: 2\nZxid: ${zxid}\nMode: ${mode}\nNode count: 5\n`
@@ -41,35 +41,65 @@ test('status shows the lag of each member, and how many voters may fail', () => 
 
 test('a member with the wrong disk is listed with the reason', () => {
   const reason = 'the data here is of epoch 9\u001b[2J, the ensemble is in epoch 5'
-  const refusal = { admin: 'zk3:8080', reason }
   const status = judgeEnsembleStatus([
     member(1, srvr('leader', '0x1')),
     member(2, srvr('follower', '0x1')),
-    member(3, OUT, { refusal }),
+    member(3, OUT, { refusal: reason }),
   ])
   assert.deepEqual([status.hasQuorum, status.margin], [true, 0])
   const text = statusText(status)
   assert.match(
     text,
-    /^The member of the AdminServer zk3:8080 stays out because of its disk: the data here is of epoch 9\\x1b/m,
+    /^Problem: Member 3 stays out of the ensemble: the data here is of epoch 9\\x1b/m,
   )
   assert.match(text, /2 of 3 voters serve; none of them may fail/)
 })
 
 test('data that was set aside and a full disk are named, also of a member that serves', () => {
-  const disk = { admin: 'zk1:8080', setAside: ['/data/set-aside/x'], trouble: 'it is full' }
-  const text = statusText(judgeEnsembleStatus([member(1, srvr('leader', '0x1'), { disk })]))
+  const troubles = { setAside: ['/data/set-aside/x'], diskTrouble: 'it is full' }
+  const source = { admin: 'zk1:8080', id: 1 }
+  const status = judgeEnsembleStatus([member(1, srvr('leader', '0x1'), { source, troubles })])
   assert.match(
-    text,
-    /^The member of the AdminServer zk1:8080 has set data aside in \/data\/set-aside\/x;/m,
+    statusText(status),
+    /^Problem: Member 1 has a disk problem: it is full\.\n.*\nWarning: Member 1 has set data aside: \/data\/set-aside\/x\.$/m,
   )
-  assert.match(text, /zk1:8080 reports a disk problem: it is full$/m)
+  assert.deepEqual(status.members[0]?.disk, {
+    ...source,
+    setAside: troubles.setAside,
+    trouble: 'it is full',
+  })
 })
 
 test('a member that is short of memory is named', () => {
-  const memory = { admin: 'zk1:8080', reason: 'the tree is full' }
-  const text = statusText(judgeEnsembleStatus([member(1, srvr('leader', '0x1'), { memory })]))
-  assert.match(text, /zk1:8080 is short of memory: the tree is full$/m)
+  const troubles = { memoryTrouble: 'the tree is full' }
+  const text = statusText(judgeEnsembleStatus([member(1, srvr('leader', '0x1'), { troubles })]))
+  assert.match(text, /Member 1 is short of memory: the tree is full\.$/m)
+})
+
+test('another id means a wrong myid only if the AdminServer is certainly the right one', () => {
+  const reports = { source: { admin: 'zk3:8080', id: 1 }, troubles: { joinTrouble: 'in use' } }
+  const said = (more: Partial<MemberReplies>): string => {
+    const two = [member(1, srvr('leader', '0x1')), member(2, srvr('follower', '0x1'))]
+    return statusText(judgeEnsembleStatus([...two, member(3, OUT, { ...reports, ...more })]))
+  }
+  assert.match(said({}), /\n\nProblem: Member 3 has the wrong myid: .* says that it is member 1\./)
+  assert.match(said({ server: 'zk1:2183', adminPort: 8083 }), /wrong myid/)
+  assert.match(said({ server: 'zk1:2183' }), /\n\nProblem: Member 3 does not serve\./)
+  assert.doesNotMatch(said({}) + said({ server: 'zk1:2183' }), /cannot join/)
+})
+
+test('members that end our connections are not said to have lost their quorum', () => {
+  const failure = 'the server ended the connection'
+  const text = statusText(judgeEnsembleStatus([1, 2, 3].map(id => member(id, '', { failure }))))
+  assert.match(text, /maxClientCnxns.*\nIt is unknown whether there is a quorum/)
+})
+
+test('full disks are one finding, and no member is to be started', () => {
+  const full = [1, 2, 3].map(id => member(id, OUT, { troubles: { diskTrouble: 'it is full' } }))
+  assert.match(
+    statusText(judgeEnsembleStatus(full)),
+    /\n\nProblem: Members 1, 2 and 3 have a disk problem.*\n.*\nNo quorum: .* Solve the disk/,
+  )
 })
 
 test('without a quorum the missing voters are counted', () => {
@@ -173,10 +203,10 @@ test('two addresses without ids may be one server, and are no split', () => {
 })
 
 test('status says that members wait for a recovery only if all voters do', () => {
-  const waiting = member(1, OUT, { refusal: { admin: '', reason: 'foreign' } })
+  const waiting = member(1, OUT, { refusal: 'foreign' })
   assert.match(
     statusText(judgeEnsembleStatus([waiting, member(2, OUT, { isVoter: false })])),
     /waiting for you/,
   )
-  assert.match(statusText(judgeEnsembleStatus([waiting, member(2, OUT)])), /Start the members/)
+  assert.match(statusText(judgeEnsembleStatus([waiting, member(2, OUT)])), /read their logs/)
 })

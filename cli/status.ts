@@ -1,18 +1,13 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
-import { escapeName } from '../lib/base/escape-text.ts'
+import { omitUndefined } from '../lib/base/omit-undefined.ts'
+import { reportedSplitText, standaloneText } from '../lib/wire/findings/diagnose.ts'
+import type { Troubles } from '../lib/wire/findings/signs.ts'
 import type { MemberEvidence } from '../lib/wire/ok-to-stop/facts.ts'
-import type { StopReason } from '../lib/wire/ok-to-stop/reasons.ts'
-import { reasonLines, refusalSummary } from '../lib/wire/ok-to-stop/text.ts'
 import { judgeStops, type StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
-import {
-  type DelayFinding,
-  describeDelayFinding,
-  mergedFindings,
-} from '../lib/wire/slow-members.ts'
+import { type DelayFinding, mergedFindings } from '../lib/wire/slow-members.ts'
 import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
 import { parseZxid } from './admin-answers.ts'
-import { formatTable } from './table.ts'
 
 /** Identifies the AdminServer that a report came from. */
 interface ReportSource {
@@ -34,14 +29,6 @@ interface ReportSource {
  */
 export interface ReportedProblem extends ReportSource {
   readonly reason: string
-}
-
-export interface MemoryShortage extends ReportedProblem {
-  /**
-   * The member's client address. It is set if we learned of the memory shortage through the client
-   * port rather than from the AdminServer.
-   */
-  readonly server?: string
 }
 
 /**
@@ -66,8 +53,18 @@ export interface DiskStatus extends ReportSource {
   readonly trouble: string | undefined
 }
 
+/** What a member's AdminServer has said. */
+export interface MemberReports {
+  /** The `host:port` that was asked, and the id of the member that has answered there. */
+  readonly source?: ReportSource | undefined
+  /** Why the member won't join with the data on its disk. */
+  readonly refusal?: string | undefined
+  readonly troubles?: Troubles | undefined
+  readonly unchecked?: SkippedCheck | undefined
+}
+
 /** A member and its answers. */
-export interface MemberReplies {
+export interface MemberReplies extends MemberReports {
   /** The member's id, or undefined if only its address is known. */
   readonly id: number | undefined
   /** The client address, `host:port`. */
@@ -79,22 +76,25 @@ export interface MemberReplies {
   readonly failure?: string | undefined
   /** The port of its AdminServer, if the member has told it. */
   readonly adminPort?: number | undefined
-  readonly refusal?: ReportedProblem | undefined
-  /** The connection that keeps the member from joining the ensemble. */
-  readonly join?: ReportedProblem | undefined
-  readonly disk?: DiskStatus | undefined
-  /** Set if the member is short of memory. It says which requests are refused as a result. */
-  readonly memory?: MemoryShortage | undefined
-  readonly unchecked?: SkippedCheck | undefined
-  /** Set if the member has detected a second ensemble. */
-  readonly split?: ReportedProblem | undefined
-  /** The members and links that this member has found to be slow. */
-  readonly slow?: readonly DelayFinding[] | undefined
 }
 
-export interface MemberStatus {
+/** `--json` prints these fields. All but `refusal` repeat parts of `troubles`. */
+interface PrintedReports {
+  readonly refusal: ReportedProblem | undefined
+  readonly join?: ReportedProblem | undefined
+  readonly disk?: DiskStatus | undefined
+  readonly memory?: ReportedProblem | undefined
+  readonly troubles?: Troubles | undefined
+  /** The id that the member has stated, if the list of members doesn't have it. */
+  readonly reportedId?: number | undefined
+  readonly unchecked?: SkippedCheck | undefined
+}
+
+export interface MemberStatus extends PrintedReports {
   readonly id: number | undefined
   readonly server: string
+  /** Set for a member of a ZkCluster. */
+  readonly pod?: string
   readonly isVoter: boolean
   /**
    * The member's mode: `leader`, `follower`, `observer`, `standalone` or `read-only`. If the member
@@ -113,13 +113,6 @@ export interface MemberStatus {
   readonly version?: string | undefined
   /** The port of its AdminServer, if the member has told it. */
   readonly adminPort?: number | undefined
-  readonly refusal: ReportedProblem | undefined
-  /** The connection that keeps the member from joining the ensemble. */
-  readonly join?: ReportedProblem | undefined
-  readonly disk?: DiskStatus | undefined
-  /** Set if the member is short of memory. It says which requests are refused as a result. */
-  readonly memory?: MemoryShortage | undefined
-  readonly unchecked?: SkippedCheck | undefined
   /**
    * Set for an observer that has no `server.N` line. Its `server` field is then only an IP address.
    * `admin` is null if the observer's AdminServer hasn't answered, in which case we only know that
@@ -153,6 +146,8 @@ export interface EnsembleStatus {
  * found. Such a member may or may not be serving.
  */
 export const UNKNOWN_PORT_TEXT = 'unknown: its client port was not found'
+/** The beginning of the role of a member whose client port has given no answer. */
+export const UNREACHABLE = 'not reachable: '
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
 
@@ -169,7 +164,7 @@ export function roleFromReplies({
   if (saysNotAllowed(srvr)) return 'serving (srvr is not in its whitelist)'
   if (saysNotServing(srvr)) return 'not serving'
   if (failure === UNKNOWN_PORT_TEXT) return failure
-  return failure === undefined ? 'gives no answer' : `not reachable: ${failure}`
+  return failure === undefined ? 'gives no answer' : `${UNREACHABLE}${failure}`
 }
 
 export function zxidFromReplies({ srvr }: Pick<MemberReplies, 'srvr'>): bigint | undefined {
@@ -233,7 +228,7 @@ export function judgeEnsembleStatus(
   // Their histories differ, so their zxids can't be compared.
   const leaderZxid = split === undefined ? leader && zxidFromReplies(leader) : undefined
   const members = answers.map((answer): MemberStatus => {
-    const { adminPort, disk, id, join, memory, server, isVoter, refusal, srvr, unchecked } = answer
+    const { adminPort, id, server, isVoter, srvr } = answer
     const role = roleFromReplies(answer)
     const zxid = zxidFromReplies(answer)
     const connections = srvrField(srvr, 'Connections')
@@ -250,12 +245,8 @@ export function judgeEnsembleStatus(
       behind: transactionsBehind(zxid, leaderZxid),
       connections: connections === undefined ? undefined : Number(connections),
       version: versionOf(srvr),
-      refusal,
       ...(adminPort === undefined ? {} : { adminPort }),
-      ...(join === undefined ? {} : { join }),
-      ...(disk === undefined ? {} : { disk }),
-      ...(memory === undefined ? {} : { memory }),
-      ...(unchecked === undefined ? {} : { unchecked }),
+      ...printedReports(ownReports(answer, answers), id),
     }
   })
   const voters = members.filter(({ isVoter }) => isVoter)
@@ -266,7 +257,7 @@ export function judgeEnsembleStatus(
     voters: members.flatMap(({ id, isVoter }, i) => (isVoter ? [id ?? i] : [])),
   })
   const isCounted = !hasGroups && gap === undefined
-  const slow = mergedFindings(answers.flatMap(answer => answer.slow ?? []))
+  const slow = mergedFindings(answers.flatMap(answer => answer.troubles?.slow ?? []))
   // A failure to open a session doesn't prove that the quorum is lost. It also happens if members
   // are slow, or if the ensemble is overloaded.
   const isOnlySlow = slow.length > 0 || (leader !== undefined && byRoles.hasQuorum && serving > 1)
@@ -285,6 +276,40 @@ export function judgeEnsembleStatus(
     margin: isCounted ? byRoles.margin : undefined,
     ...(isCounted && { stops: byRoles }),
     gap,
+  }
+}
+
+/**
+ * Drops the reports of an AdminServer that belongs to another member, as the default port does on a
+ * shared machine. If it is certainly the right AdminServer, the server there has the wrong myid.
+ */
+function ownReports(answer: MemberReplies, all: readonly MemberReplies[]): MemberReports {
+  const { id, source, adminPort, server } = answer
+  const claimedId = source?.id
+  if (id === undefined || claimedId === undefined || claimedId === id) return answer
+  const hostOf = (address: string): string => address.replace(/:\d+$/, '')
+  const isShared = all.some(other => other !== answer && hostOf(other.server) === hostOf(server))
+  const isLocal = /^(localhost|127\.|\[::1\])/.test(server)
+  return adminPort !== undefined || !(isShared || isLocal) ? { troubles: { claimedId } } : {}
+}
+
+export function printedReports(
+  { source = { admin: '' }, refusal, troubles = {}, unchecked }: MemberReports,
+  id: number | undefined,
+): PrintedReports {
+  const { setAside = [], diskTrouble: trouble, joinTrouble, memoryTrouble } = troubles
+  const problem = (reason: string | undefined): ReportedProblem | undefined =>
+    reason === undefined ? undefined : { ...source, reason }
+  return {
+    refusal: problem(refusal),
+    ...omitUndefined({
+      join: problem(joinTrouble),
+      disk: setAside.length > 0 || trouble ? { ...source, setAside, trouble } : undefined,
+      memory: problem(memoryTrouble),
+      troubles: Object.keys(troubles).length === 0 ? undefined : troubles,
+      reportedId: id === undefined ? source.id : undefined,
+      unchecked,
+    }),
   }
 }
 
@@ -317,8 +342,8 @@ export function allVotersServe(status: EnsembleStatus): boolean {
  * partitioned, so this function also compares their roles.
  */
 function splitOf(answers: readonly MemberReplies[]): string | undefined {
-  const report = answers.find(({ split }) => split !== undefined)?.split
-  if (report !== undefined) return `${memberText(report)} says: ${report.reason}.`
+  const { source, troubles } = answers.find(each => each.troubles?.split !== undefined) ?? {}
+  if (source !== undefined) return reportedSplitText(memberText(source), troubles?.split ?? '')
   const alone = answers.find(answer => roleFromReplies(answer) === 'standalone')
   const isBeside = (other: MemberReplies): boolean =>
     roleFromReplies(other) === 'standalone'
@@ -341,171 +366,6 @@ export function twoLeadersText(who: string): string {
   )
 }
 
-export function standaloneText(server: string): string {
-  return (
-    `The members are split into two ensembles: ${server} runs standalone, and accepts writes of ` +
-    'its own. Stop it. Then see docs/troubleshooting/split-brain.md#a-standalone-server.'
-  )
-}
-
-const HEAD = ['MEMBER', 'SERVER', 'ROLE', 'BEHIND', 'ZXID', 'CLIENTS', 'VERSION']
-
-export function statusText(status: EnsembleStatus): string {
-  const { members } = status
-  const rows = members.map(({ id, server, role, behind, zxid, connections, version }) => {
-    const cells = [id, server, role, behind, zxid, connections, version]
-    return cells.map(cell => escapeName(String(cell ?? '-')))
-  })
-  const lines = formatTable([HEAD, ...rows])
-  const refusals = members.flatMap(({ refusal }) => {
-    if (refusal === undefined) return []
-    return [`${memberText(refusal)} stays out because of its disk: ${escapeName(refusal.reason)}`]
-  })
-  const obstacles = members.flatMap(({ join }) =>
-    join === undefined ? [] : [`${memberText(join)} cannot join: ${escapeName(join.reason)}.`],
-  )
-  const diskLines = members.flatMap(({ disk }) => (disk === undefined ? [] : diskText(disk)))
-  const shortages = members.flatMap(({ memory }) =>
-    memory === undefined ? [] : [memoryShortageText(memory)],
-  )
-  return [
-    ...lines,
-    '',
-    ...new Set([...refusals, ...obstacles, ...diskLines, ...shortages, ...uncheckedText(members)]),
-    ...(status.slow ?? []).map(describeDelayFinding),
-    ...uncheckedObservers(members).map(text => `Not checked: ${escapeName(text)}`),
-    ...stopLines(status).map(line => escapeName(line)),
-    quorumText(status),
-  ].join('\n')
-}
-
-/** Names the faults that the lines above don't show, and the members that they keep running. */
-function stopLines({ stops, members, hasQuorum, split }: EnsembleStatus): readonly string[] {
-  if (stops === undefined || split !== undefined) return []
-  const isOnlyDown = stops.faults.every(({ kind }) => kind === 'down')
-  const summary = hasQuorum && !isOnlyDown ? refusalSummary(stops) : undefined
-  return [
-    ...reasonLines(hiddenFaults(stops, members)),
-    ...(summary === undefined ? [] : [summary]),
-    ...(hasQuorum ? stopGaps(stops, members).map(gap => `Not checked: ${gap}`) : []),
-  ]
-}
-
-/** The faults that only the self-checks reveal, and not the members' roles or disk reports. */
-export function hiddenFaults(
-  { faults }: StopVerdicts,
-  members: readonly Pick<MemberStatus, 'id' | 'disk'>[],
-): readonly StopReason[] {
-  const reportsItsDisk = (id: number): boolean =>
-    members.some(member => (member.id ?? 0) === id && member.disk?.trouble !== undefined)
-  return faults.filter(
-    ({ kind, member }) => kind !== 'down' && !(kind === 'disk' && reportsItsDisk(member)),
-  )
-}
-
-/** What keeps `zk` from knowing whether the members that serve may stop. */
-export function stopGaps(
-  stops: StopVerdicts,
-  members: readonly Pick<MemberStatus, 'id' | 'unlisted'>[],
-): readonly string[] {
-  // `uncheckedObservers` names these, with a better remedy.
-  const named = members.filter(({ unlisted }) => unlisted?.admin === null).map(({ id }) => id)
-  const gaps = stops.members.flatMap(({ id, unchecked }) => (named.includes(id) ? [] : unchecked))
-  return [...new Set(gaps)].map(gap => `${gap}.`)
-}
-
-const HTTPS_ADVICE =
-  'The stores of -client-configuration must fit the ssl.quorum stores, which the AdminServer uses.'
-
-function uncheckedText(members: readonly MemberStatus[]): readonly string[] {
-  const all = members.flatMap(({ unchecked }) => unchecked ?? [])
-  return [...new Set(all.map(({ what }) => what))].map(what => {
-    const admins = new Set(all.filter(each => each.what === what).map(({ admin }) => admin))
-    const failure = all.find(each => each.what === what)?.httpsFailure
-    if (failure !== undefined) {
-      return escapeName(
-        `Not checked: ${what}. HTTPS to ${[...admins].join(', ')} has failed (${failure}). ${HTTPS_ADVICE}`,
-      )
-    }
-    return `Not checked: ${what}. No AdminServer answered in time at ${escapeName([...admins].join(', '))}. It may be disabled, listen only on localhost, or need --admin-port.`
-  })
-}
-
-/** Lists the observers without a `server.N` line that couldn't be checked, with the reasons. */
-export function uncheckedObservers(members: readonly MemberStatus[]): readonly string[] {
-  const isFound = members.some(({ unlisted }) => unlisted !== undefined)
-  if (!isFound && members.some(({ role, unchecked }) => role === 'leader' && unchecked)) {
-    return [
-      "observers without a server line, because the leader's AdminServer could not be queried.",
-    ]
-  }
-  return members
-    .filter(({ unlisted }) => unlisted?.admin === null)
-    .map(
-      ({ id, server }) =>
-        `observer ${id}. It is connected from ${server}, but its AdminServer does not answer there; see --admin-port.`,
-    )
-}
-
 function memberText({ admin, id }: ReportSource): string {
   return id === undefined ? `The member of the AdminServer ${admin}` : `Member ${id}`
-}
-
-export function memoryShortageText({ server, reason, ...source }: MemoryShortage): string {
-  const member = server === undefined ? memberText(source) : `The member at ${server}`
-  return `${member} is short of memory: ${escapeName(reason)}`
-}
-
-function diskText({ setAside, trouble, ...source }: DiskStatus): readonly string[] {
-  const facts = [
-    ...setAside.map(
-      folder => `has set data aside in ${folder}; inspect the folder, then delete it`,
-    ),
-    ...(trouble === undefined ? [] : [`reports a disk problem: ${trouble}`]),
-  ]
-  return facts.map(fact => `${memberText(source)} ${escapeName(fact)}`)
-}
-
-function quorumText({
-  voters,
-  servingVoters,
-  hasQuorum,
-  margin,
-  gap,
-  split,
-  members,
-  stops,
-}: EnsembleStatus): string {
-  if (split !== undefined) return escapeName(split)
-  if (members.length > 0 && members.every(({ role }) => role.startsWith('not reachable'))) {
-    const others = gap === undefined ? '' : `; ${escapeName(gap)}`
-    return `No quorum was found, because none of these servers answers${others}.`
-  }
-  if (hasQuorum && stops?.canCommit === false) {
-    return 'There is a quorum, but writes fail, because too few of its voters can write to their disks.'
-  }
-  if (gap !== undefined) {
-    return `${hasQuorum ? 'There is a quorum' : 'No quorum was found'}; ${escapeName(gap)}.`
-  }
-  const count = `${servingVoters} of ${voters} voters serve`
-  if (!hasQuorum) {
-    const missing = margin === undefined ? 'others' : `${-margin} more`
-    const areWaiting = members.every(({ isVoter, refusal }) => !isVoter || refusal !== undefined)
-    const hasSickDisks =
-      members.some(({ isVoter, disk }) => isVoter && disk?.trouble !== undefined) ||
-      stops?.faults.some(({ kind }) => kind === 'disk' || kind === 'lastCopy') === true
-    const remedy = areWaiting
-      ? 'The members are waiting for you to recover the ensemble'
-      : hasSickDisks
-        ? 'Solve the disk problems above before you restart any member'
-        : 'Start the members that are missing. If a majority of the disks is lost, run `zk recover` first'
-    return `No quorum: ${count}; writes need ${missing}. ${remedy}.`
-  }
-  if (margin === undefined) return `Quorum: ${count}.`
-  if (voters === 1) return `Quorum: ${count}; there is no other voter to replace it.`
-  if (margin === 0) return `Quorum: ${count}; none of them may fail.`
-  const isObserver = (id: number): boolean => members.some(each => each.id === id && !each.isVoter)
-  const isCertain =
-    stops?.members.every(({ id, answer }) => answer !== 'unknown' || isObserver(id)) === true
-  return `Quorum: ${count}; ${margin} of them may fail${isCertain ? '' : ', as far as could be checked'}.`
 }

@@ -74,20 +74,35 @@ export async function writeZnodes(
     )
   }
   const different = having('otherData', 'otherAcl', 'otherBoth')
+  const [otherData, otherAcl] = [having('otherData', 'otherBoth'), having('otherAcl', 'otherBoth')]
   const [first] = different
   if (first !== undefined && !options.overwrites && !options.isDry) {
     const others = different.length === 1 ? '' : `, and ${different.length - 1} more`
+    const replaced = [
+      ...(otherData.length === 0 ? [] : [`the data of ${someOf(otherData)}`]),
+      ...(otherAcl.length === 0 ? [] : [`the ACL of ${someOf(otherAcl)}`]),
+    ]
     throw new CommandError(
       `${escapeName(first)} is there with other data or another ACL${others}`,
-      'nothing was changed; --overwrite changes them, --dry-run lists them',
+      `nothing was changed; --overwrite replaces ${replaced.join(', and ')}; --dry-run lists the changes`,
     )
   }
   await checkSizes(job, plan, options)
+  if (otherAcl.length > 0) {
+    const verb = options.isDry ? 'would be' : 'is'
+    job.note(
+      `The ACL of ${someOf(otherAcl)} ${verb} replaced by the source's, which may admit other clients`,
+    )
+  }
   const missing = having('missing')
   const changed = different.concat(having('unfinished'))
   const total = missing.length + changed.length
   if (!options.isDry) await new Transfer(job, plan, options, total).run(source)
   return { created: plan.parents.concat(missing), changed, same: plan.states.size - total }
+}
+
+function someOf([first = '', ...others]: readonly string[]): string {
+  return `${escapeName(first)}${others.length === 0 ? '' : ` and ${others.length} more`}`
 }
 
 /**

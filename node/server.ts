@@ -77,6 +77,11 @@ export interface ServerPorts {
    * is absent, requests count as taking no time, so none is delayed for fairness.
    */
   readonly loop?: EventLoop
+  /**
+   * For how long the whole process was paused within the last `withinMs`. The main thread can't
+   * tell that from a write that blocks it.
+   */
+  readonly pausedMs?: (withinMs: number) => number
   readonly random: Random
   readonly hash: Hash
   /** A native CRC-32 function. For long values, it is faster than our JavaScript implementation. */
@@ -221,7 +226,7 @@ export class Server {
         this.ensemble === undefined ? [] : neededVotersLowOnDisk(this.ensemble.describe()),
       isLooking: () => this.ensemble?.describe().role === 'looking',
       writer: () => this.#log,
-      excusedWriteMs: () => this.ensemble?.delayWatch.excusedWriteMs ?? 0,
+      excusedWriteMs: () => this.#excusedMs(this.#log?.writingForMs ?? 0),
       hasLostFiles: () => this.#lostFiles.needed.loss !== undefined,
     })
     this.#roleTasks = new PeriodicRoleTasks(this.pipeline, ports.timers)
@@ -587,14 +592,21 @@ export class Server {
         countWrite(this.metrics, durationMs, waitedMs, entries)
         this.pipeline.slowRequests.logWritten(durationMs)
         this.ensemble?.delayWatch.measurements.onLogWritten(durationMs)
+        this.#housekeeping.slowDisk.onLogWritten(durationMs)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
         this.pipeline.stats.fsyncThresholdExceedCount++
         // Don't blame the disk for a write that was slow because the whole process was paused.
-        if (durationMs <= (this.ensemble?.delayWatch.excusedWriteMs ?? 0)) return
+        if (durationMs - this.#excusedMs(durationMs) <= storage.fsyncWarningThresholdMs / 2) return
         log.warn('slow write of the transaction log', { durationMs: Math.round(durationMs) })
       },
     })
     return this.#log
+  }
+
+  /** How much of a write to the transaction log can be explained by pauses of the process. */
+  #excusedMs(durationMs: number): number {
+    const pausedMs = this.#ports.pausedMs?.(durationMs) ?? 0
+    return Math.max(pausedMs, this.ensemble?.delayWatch.excusedWriteMs ?? 0)
   }
 
   get #hasOtherVoters(): boolean {

@@ -17,7 +17,7 @@ body:
         Run `zk report` on the machine of the affected member, or `zk report --cluster NAME` for Kubernetes, and drag the
         `.tar.gz` file here. If you can, run it before you restart anything. For high CPU or memory use, add `--profile 10`.
 
-        The archive has no passwords, keys or znode data. It does have host names, IP addresses, user names and some znode
+        The archive has no passwords, keys, session ids or znode data. It does have host names, IP addresses, user names and some znode
         paths, and this issue is public, so look through it first. If you can't share it, paste what you can of `summary.txt`.
   - type: textarea
     id: steps

@@ -4,10 +4,11 @@
  */
 
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { standaloneText } from '../../lib/wire/findings/diagnose.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { memberListText } from '../../node/zab/disks/disk-text.ts'
 import { isForeignEnsemble } from '../../node/zab/disks/ensemble-id.ts'
-import { standaloneText, twoLeadersText } from '../status.ts'
+import { twoLeadersText } from '../status.ts'
 import { isServing, type ReportedDisk } from './recovery-text.ts'
 
 /** A server that is running, but doesn't report what is on its disk. */

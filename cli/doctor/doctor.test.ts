@@ -1,24 +1,34 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
+import { type Finding, mergeDiagnoses } from '../../lib/wire/findings/finding.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { judgeEnsembleStatus, type MemberReplies, UNKNOWN_PORT_TEXT } from '../status.ts'
+import {
+  type EnsembleStatus,
+  judgeEnsembleStatus,
+  type MemberReplies,
+  UNKNOWN_PORT_TEXT,
+} from '../status.ts'
+import { diagnoseStatus } from '../status-findings.ts'
 import {
   checkBalance,
   checkCertificate,
-  checkEnsemble,
   checkMembers,
+  checkVoterCount,
   type ExaminedMember,
   summarizeServerSettings,
 } from './members.ts'
-import { type DoctorFinding, formatDoctorReport, mergeReports } from './report.ts'
+import { formatDoctorReport } from './report.ts'
 import { ZnodeChecks } from './znodes.ts'
 
 const NOW_MS = 1_800_000_000_000
 const GIB: number = 2 ** 30
 const SERVING = { id: 1, server: 'zk1:2181', isVoter: true, srvr: 'Mode: leader\n' }
 
-function brief(findings: readonly DoctorFinding[]): string {
+const checkEnsemble = (status: EnsembleStatus) =>
+  mergeDiagnoses([diagnoseStatus(status), checkVoterCount(status)])
+
+function brief(findings: readonly Finding[]): string {
   return findings.map(({ level, text }) => `${level}: ${text}`).join('\n')
 }
 
@@ -147,15 +157,24 @@ test('a certificate is named in its last month, but not before its usual renewal
 
 test('a lost voter, in a text that escapes what others wrote', () => {
   const follower = { ...SERVING, id: 2, srvr: 'Mode: follower\n' }
-  const gone = { id: 3, server: 'zk3:2181', isVoter: true, srvr: '', failure: '\x1b[2J' }
+  const gone = {
+    id: 3,
+    server: 'zk3:2181',
+    isVoter: true,
+    srvr: '',
+    failure: 'ECONNREFUSED \x1b[2J',
+  }
   const text = formatDoctorReport(checkEnsemble(judgeEnsembleStatus([SERVING, follower, gone])))
-  assert.match(text, /^Problem: Member 3 does not serve \(not reachable: \\x1b\[2J\)\. If one more/)
-  assert.match(text, /\n\nNot checked: the files .*\nFound 1 problem and no warnings\.$/)
+  assert.match(text, /^Problem: Member 3 is down: ECONNREFUSED \\x1b\[2J\. If one more/)
+  assert.match(
+    text,
+    /\n\nNot checked: the files .*\nFound 1 problem and no warnings in what was checked\.$/,
+  )
 })
 
 test('a shortage that the member reports is one problem, which names the holder', () => {
   const reason = 'the tree needs 1 B; session 0x7: its new watches are refused'
-  const ensemble = judgeEnsembleStatus([{ ...SERVING, memory: { admin: 'zk1:8080', reason } }])
+  const ensemble = judgeEnsembleStatus([{ ...SERVING, troubles: { memoryTrouble: reason } }])
   const outlook = {
     watches_bytes: 1,
     watches_max_bytes: 1,
@@ -164,8 +183,8 @@ test('a shortage that the member reports is one problem, which names the holder'
   const monitor = { memory_used_bytes: 1, memory_refusal_bytes: 1 }
   assert.equal(ofMember(outlook, monitor, ensemble), '')
   assert.match(formatDoctorReport(checkEnsemble(ensemble)), /0x7.*zk du.*that session.*1 problem/s)
-  const memory = { admin: 'zk1:8080', reason: '9 connections have lowered the limit of the tree' }
-  assert.equal(ofMember(outlook, {}, judgeEnsembleStatus([{ ...SERVING, memory }])), '')
+  const troubles = { memoryTrouble: '9 connections have lowered the limit of the tree' }
+  assert.equal(ofMember(outlook, {}, judgeEnsembleStatus([{ ...SERVING, troubles }])), '')
   assert.match(ofMember(outlook), /most watches \(0x7\)/)
 })
 
@@ -225,21 +244,20 @@ const voter = (id: number, more: Partial<MemberReplies> = {}): MemberReplies => 
   srvr: 'Mode: follower\n',
   ...more,
 })
-const kindsOf = (findings: readonly DoctorFinding[]) =>
+const kindsOf = (findings: readonly Finding[]) =>
   findings.map(({ level, check }) => `${level} ${check}`).join()
 
 test('the state of one member is a problem only if writes or data are at risk', () => {
-  const disk = { admin: '', setAside: [], trouble: undefined }
   const cases: [others: number, Partial<MemberReplies>, string][] = [
     [2, {}, ''],
     [1, {}, 'warning quorum'],
     [4, { srvr: '' }, 'warning quorum'],
-    [4, { srvr: '', refusal: { admin: '', reason: 'foreign' } }, 'problem quorum'],
+    [4, { srvr: '', refusal: 'foreign' }, 'problem quorum'],
     [1, { srvr: '', isVoter: false }, 'warning quorum'],
     [0, { srvr: '' }, 'problem quorum,problem quorum'],
     [1, { srvr: '', failure: UNKNOWN_PORT_TEXT }, ''],
-    [2, { disk: { ...disk, trouble: 'hung' } }, 'problem disk'],
-    [2, { disk: { ...disk, setAside: ['/x'] } }, 'warning disk'],
+    [2, { troubles: { diskTrouble: 'hung' } }, 'problem disk'],
+    [2, { troubles: { setAside: ['/x'] } }, 'warning disk'],
   ]
   for (const [length, last, expected] of cases) {
     const status = judgeEnsembleStatus([
@@ -352,7 +370,7 @@ test('a size or a counter is a warning near its limit, and a problem beyond it',
 })
 
 test('a merged report loses nothing, and begins with the problems', () => {
-  const { findings, unchecked } = mergeReports(
+  const { findings, unchecked } = mergeDiagnoses(
     (['warning', 'problem'] as const).map(level => ({
       findings: [{ level, check: 'disk', text: '', remedy: '' }],
       unchecked: [level],

@@ -1,4 +1,6 @@
 /** What `zk doctor` says about znodes that have lost their ACL. */
+
+import type { Finding } from '../../lib/wire/findings/finding.ts'
 import {
   isLostAcl,
   LOST_ACL_PATHS_MAX,
@@ -8,13 +10,12 @@ import {
   lostZnodesText,
 } from '../../lib/wire/lost-acl.ts'
 import type { SurveyedZnode } from '../subtree-survey.ts'
-import type { DoctorFinding } from './report.ts'
 
 /**
  * Checks the field `lost_acls` in a member's answer to the AdminServer command `outlook`, which
  * needs no login.
  */
-export function checkReportedAcls(reported: unknown, member: string): DoctorFinding | undefined {
+export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
   const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>
   if (count === 0 || !Array.isArray(paths)) return undefined
   const znodes = lostZnodesText({ count, paths: paths.map(String) })
@@ -35,7 +36,7 @@ export class LostAclCheck {
     if (this.#lost.count++ < LOST_ACL_PATHS_MAX) this.#lost.paths.push(path)
   }
 
-  findings(): readonly DoctorFinding[] {
+  findings(): readonly Finding[] {
     if (this.#lost.count === 0) return []
     if (!this.#hasEmptyList) return [finding(lostAclsText(this.#lost))]
     return [
@@ -47,6 +48,6 @@ export class LostAclCheck {
   }
 }
 
-function finding(text: string): DoctorFinding {
+function finding(text: string): Finding {
   return { level: 'problem', check: 'lost-acl', text, remedy: LOST_ACL_REMEDY }
 }

@@ -4,26 +4,25 @@ import { DAY_MS, formatBytes, formatCount, formatRoughTime } from '../../lib/bas
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
 import {
-  DELAY_REMEDIES,
-  describeDelayFinding,
-  shouldHaveClients,
-} from '../../lib/wire/slow-members.ts'
-import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
-import {
-  type EnsembleStatus,
-  type MemberStatus,
-  memoryShortageText,
-  UNKNOWN_PORT_TEXT,
-  uncheckedObservers,
-} from '../status.ts'
-import { checkReportedAcls } from './lost-acls.ts'
-import {
-  type DoctorCheckName,
-  type DoctorFinding,
-  type DoctorReport,
+  checkCapacity,
+  checkDiskSpace,
+  checkTreeMemory,
+  growthsOf,
   levelForTimeLeft,
-} from './report.ts'
-import { checkRestarts } from './restarts.ts'
+} from '../../lib/wire/findings/capacity.ts'
+import {
+  type CheckName,
+  capitalize,
+  type Diagnosis,
+  type Finding,
+  joinNames,
+} from '../../lib/wire/findings/finding.ts'
+import { SHORTAGES, WATCHES_REMEDY } from '../../lib/wire/findings/members.ts'
+import { shouldHaveClients } from '../../lib/wire/slow-members.ts'
+import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
+import type { EnsembleStatus, MemberStatus } from '../status.ts'
+import { nameOf } from '../status-findings.ts'
+import { checkReportedAcls } from './lost-acls.ts'
 import type { ServerSettings } from './znodes.ts'
 
 /** The validity period of a certificate, in milliseconds since 1970. */
@@ -42,23 +41,13 @@ export interface ExaminedMember {
   /** The answer to `outlook`, which only zkcluster's members support. */
   readonly outlook: AdminAnswer | undefined
   readonly isPurging: boolean | undefined
+  /** True if `admin.loginForDetails` has kept us from reading its settings. */
+  readonly needsLogin?: boolean
   /** The validity period of the certificate that the member presented on its client port. */
   readonly certificate: CertificateValidity | undefined
 }
 
-const FORECAST_MAX_MS: number = 30 * DAY_MS
-/**
- * Limits how far a forecast looks ahead, as a multiple of the period over which growth was
- * measured. An application creates many znodes in its first minutes. Without this limit, that
- * growth would be projected over weeks.
- */
-const REACH = 100
-/**
- * Growth is reported as a problem only if it was measured over at least this period. Growth over a
- * shorter period may come from a single import, so it only causes a warning.
- */
-const SUSTAINED_MS: number = 5 * 60_000
-const NEAR = 0.85
+const NEAR_DESCRIPTORS = 0.85
 const MANY = 100_000
 const CERTIFICATE_MS: number = 30 * DAY_MS
 /**
@@ -67,20 +56,6 @@ const CERTIFICATE_MS: number = 30 * DAY_MS
  * false alarm.
  */
 const CERTIFICATE_PART: number = 1 / 4
-
-const TREE_REMEDY =
-  'Give the members more memory, or delete znodes that you are sure their application no longer needs. `zk du` shows the largest subtrees, and `zk top` the clients that write.'
-const WATCHES_REMEDY =
-  'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
-/**
- * A member describes its own memory shortage in a text, and these phrases in that text identify the
- * kind of shortage. `zk doctor` uses them to choose the remedy. If the text reports a full tree,
- * `zk doctor` also omits its own message about the tree's size, because the member's text names the
- * cause.
- */
-const FULL_TREE = 'the tree needs'
-const FULL_WATCHES = 'new watches are refused'
-const MANY_CLIENTS = 'have lowered the limit'
 
 /**
  * Summarises the members' settings. `ownMaxBuffer` is the `jute.maxbuffer` of the clients, if the
@@ -108,123 +83,15 @@ export function summarizeServerSettings(
   }
 }
 
-export function checkEnsemble({
-  members,
-  hasQuorum,
-  margin,
-  voters,
-  gap,
-  slow = [],
-  split,
-  stops,
-}: EnsembleStatus): DoctorReport {
-  const findings: DoctorFinding[] = []
-  const remedy =
-    '`zk status` shows the members, and the log of a member says why it does not serve.'
-  if (split !== undefined) {
-    const decide =
-      'Check again in a minute. If both sides still serve, decide: one loses its writes.'
-    findings.push({ level: 'problem', check: 'quorum', text: split, remedy: decide })
-  } else if (!hasQuorum) {
-    findings.push({
-      level: 'problem',
-      check: 'quorum',
-      text: members.every(({ role }) => role.startsWith('not reachable'))
-        ? `No ${gap === undefined ? 'member' : 'server that was named'} answers, so it is unknown whether there is a quorum.`
-        : `No quorum was found${gap === undefined ? ', so clients cannot write' : ' among the members that are known'}.`,
-      remedy,
-    })
-  }
-  for (const status of members) {
-    const { isServing, isVoter, role, refusal, join } = status
-    const name = capital(nameOf(status))
-    if (!isServing && role !== UNKNOWN_PORT_TEXT) {
-      const isLast = isVoter && margin === 0
-      // On a shared machine, the AdminServer that answered may belong to another member.
-      const isOwn =
-        join !== undefined &&
-        status.disk?.trouble === undefined &&
-        (status.id ?? join.id) === join.id
-      const why = isOwn
-        ? `, because ${join.reason}`
-        : ` (${refusal?.reason ?? status.disk?.trouble ?? role})`
-      const text = `${name} does not serve${why}.${isLast ? ' If one more voter fails, writes stop.' : ''}`
-      findings.push({
-        // If the member refuses to serve until an administrator runs a recovery, that is a problem
-        // and not just a warning. The member may hold writes that the others lack.
-        level: isLast || !hasQuorum || refusal !== undefined ? 'problem' : 'warning',
-        check: 'quorum',
-        text,
-        remedy,
-      })
-    }
-    findings.push(...diskFindings(status))
-  }
-  const restarts = checkRestarts(split === undefined && hasQuorum ? stops : undefined, members)
-  findings.push(...restarts.findings, ...shortageFindings(members))
-  for (const finding of slow) {
-    const level = finding.kind === 'quorumPort' ? 'warning' : 'problem'
-    const text = describeDelayFinding(finding)
-    findings.push({ level, check: 'delays', text, remedy: DELAY_REMEDIES[finding.kind] })
-  }
-  if (voters === 2 && margin !== undefined) {
-    const text =
-      'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
-    findings.push({ level: 'warning', check: 'quorum', text, remedy: 'Add a third voter.' })
-  }
-  const gaps = gap === undefined ? [] : [`the list of members; ${gap}.`]
-  return { findings, unchecked: [...gaps, ...uncheckedObservers(members), ...restarts.unchecked] }
-}
-
-function diskFindings(status: MemberStatus): DoctorFinding[] {
-  const { disk } = status
-  const name = capital(nameOf(status))
-  const findings: DoctorFinding[] = []
-  if (disk?.trouble !== undefined) {
-    const text = `${name} reports a disk problem: ${disk.trouble}.`
-    findings.push({ level: 'problem', check: 'disk', text, remedy: 'Look at that disk now.' })
-  }
-  if (disk !== undefined && disk.setAside.length > 0) {
-    const text = `${name} has set data aside in ${disk.setAside.join(', ')}. It may hold writes that the ensemble lacks.`
-    findings.push({
-      level: 'warning',
-      check: 'disk',
-      text,
-      remedy:
-        'Read it with `zk log`, and save the writes that you need. Then delete only that folder.',
-    })
-  }
-  return findings
-}
-
-function shortageFindings(members: readonly MemberStatus[]): DoctorFinding[] {
-  const findings: DoctorFinding[] = []
-  // Remove duplicates, because for members on one machine, `zk` may have asked the same AdminServer
-  // several times.
-  const shortages = members.flatMap(({ memory }) =>
-    memory === undefined ? [] : [memoryShortageText(memory)],
-  )
-  for (const text of new Set(shortages)) {
-    const remedies = [
-      ...(text.includes(FULL_TREE) ? [TREE_REMEDY] : []),
-      ...(text.includes(FULL_WATCHES) ? [WATCHES_REMEDY] : []),
-      ...(text.includes(MANY_CLIENTS) ? ['Check the clients at that address.'] : []),
-    ]
-    const remedy =
-      remedies.join(' ') ||
-      'Remove that cause, or give the members more memory (docs/troubleshooting/memory.md).'
-    findings.push({ level: 'problem', check: 'memory', text: `${text}.`, remedy })
-  }
-  return findings
+export function checkVoterCount({ voters, margin }: EnsembleStatus): Diagnosis {
+  if (voters !== 2 || margin === undefined) return { findings: [], unchecked: [] }
+  const text = 'The ensemble has two voters. Unless it has an oracle, writes stop if either fails.'
+  const remedy = 'Add a third voter.'
+  return { findings: [{ level: 'warning', check: 'quorum', text, remedy }], unchecked: [] }
 }
 
 /** Whether some members have far more clients than others. */
-export function checkBalance({
-  members,
-  hasQuorum,
-  slow = [],
-  split,
-}: EnsembleStatus): DoctorReport {
+export function checkBalance({ members, hasQuorum, slow = [], split }: EnsembleStatus): Diagnosis {
   const text = imbalanceText(
     members.flatMap(({ id, connections, unlisted }) =>
       // Subtract 1, because the count comes from `srvr`, and includes the connection that sent that
@@ -243,7 +110,7 @@ export function checkBalance({
   return { findings: [{ level: 'warning', check: 'balance', text, remedy }], unchecked: [] }
 }
 
-export function checkMembers(members: readonly ExaminedMember[], nowMs: number): DoctorReport {
+export function checkMembers(members: readonly ExaminedMember[], nowMs: number): Diagnosis {
   const findings = members.flatMap(member => {
     const name = nameOf(member.status)
     const { outlook = {} } = member
@@ -266,7 +133,7 @@ export function checkMembers(members: readonly ExaminedMember[], nowMs: number):
     ].filter(each => each !== undefined)
   })
   const together = (
-    check: DoctorCheckName,
+    check: CheckName,
     isSo: (member: ExaminedMember) => boolean,
     text: (names: string) => string,
     remedy: string,
@@ -300,8 +167,11 @@ export function checkMembers(members: readonly ExaminedMember[], nowMs: number):
 }
 
 function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
-  const silent = members.filter(({ monitor }) => monitor === undefined)
-  const foreign = members.filter(each => !silent.includes(each) && each.outlook === undefined)
+  const answered = members.filter(({ monitor }) => monitor !== undefined)
+  // The status already names the members of ours whose AdminServer doesn't answer.
+  const silent = members.filter(each => !answered.includes(each) && !each.status.unchecked)
+  const foreign = answered.filter(({ outlook }) => outlook === undefined)
+  const closed = answered.filter(({ needsLogin }) => needsLogin === true)
   const unpurged = foreign.filter(({ isPurging }) => isPurging === undefined)
   const young = members.filter(
     ({ outlook }) => outlook !== undefined && growthsOf(outlook['memory_growth']).length === 0,
@@ -313,6 +183,7 @@ function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
       `memory, disk and settings of %: the AdminServer does not answer at ${admins}; see --admin-port.`,
     ],
     [foreign, 'memory and disk of %: Apache ZooKeeper and earlier releases do not report them.'],
+    [closed, 'the settings of %: they need a login, so set ZK_ADMIN_AUTH.'],
     [unpurged, 'purging on %: name the zoo.cfg, as in `zk doctor zoo.cfg`.'],
     [young, 'growth of memory and disk on %: that needs half a minute of running.'],
   ] as const
@@ -321,138 +192,70 @@ function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
     .map(([some, text]) => text.replace('%', () => namesOf(some)))
 }
 
-function checkMemory(
-  { monitor = {}, outlook, status }: ExaminedMember,
-  name: string,
-): DoctorFinding | undefined {
-  if (status.memory?.reason.includes(FULL_TREE) === true) return undefined
-  const usedBytes = Number(monitor['memory_used_bytes'])
-  const maxBytes = Number(monitor['memory_refusal_bytes'])
-  if (!(usedBytes > 0 && maxBytes > 0)) return undefined
-  const state = `The tree takes ${formatBytes(usedBytes)} of the memory of ${name}. From ${formatBytes(maxBytes)} on, writes that add data are refused.`
-  return checkCapacity(
-    'memory',
-    state,
-    TREE_REMEDY,
-    usedBytes,
-    maxBytes,
-    outlook?.['memory_growth'],
-  )
+/** Whether the member itself reports such a shortage, so that a finding names it already. */
+function reports({ status }: ExaminedMember, ...phrases: readonly string[]): boolean {
+  return phrases.some(phrase => status.troubles?.memoryTrouble?.includes(phrase))
 }
 
-function checkWatchMemory(
-  { outlook = {}, status }: ExaminedMember,
-  name: string,
-): DoctorFinding | undefined {
-  if ([FULL_WATCHES, MANY_CLIENTS].some(text => status.memory?.reason.includes(text)))
-    return undefined
+function checkMemory(member: ExaminedMember, name: string): Finding | undefined {
+  const { monitor = {}, outlook } = member
+  if (reports(member, SHORTAGES.tree)) return undefined
+  return checkTreeMemory(name, {
+    usedBytes: Number(monitor['memory_used_bytes']),
+    maxBytes: Number(monitor['memory_refusal_bytes']),
+    growths: outlook?.['memory_growth'],
+  })
+}
+
+function checkWatchMemory(member: ExaminedMember, name: string): Finding | undefined {
+  const { outlook = {} } = member
+  if (reports(member, SHORTAGES.watches, SHORTAGES.clients)) return undefined
   const usedBytes = Number(outlook['watches_bytes'])
   const maxBytes = Number(outlook['watches_max_bytes'])
-  if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const most = countOf(outlook['most_watches'])
   const holder = most === undefined ? '' : ` (${most.session})`
   const state = `Watches take ${formatBytes(usedBytes)} of the memory of ${name}. From ${formatBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
-  return checkCapacity(
-    'memory',
-    state,
-    WATCHES_REMEDY,
-    usedBytes,
-    maxBytes,
-    outlook['watches_growth'],
-  )
+  const usage = { usedBytes, maxBytes, growths: outlook['watches_growth'] }
+  return checkCapacity('memory', state, WATCHES_REMEDY, usage)
 }
 
-function checkClientMemory(
-  { monitor = {} }: ExaminedMember,
-  name: string,
-): DoctorFinding | undefined {
+function checkClientMemory({ monitor = {} }: ExaminedMember, name: string): Finding | undefined {
   const usedBytes = Number(monitor['memory_clients_bytes'])
   const maxBytes = Number(monitor['memory_clients_max_bytes'])
-  if (!(usedBytes > 0 && maxBytes > 0)) return undefined
   const state = `Connections, watches, requests and replies take ${formatBytes(usedBytes)} of the memory of ${name}. Above ${formatBytes(maxBytes)}, the client that holds most is disconnected.`
   const remedy =
     'The Sessions view of the dashboard shows who holds watches, and `zk top --by bytes` who transfers most. Or give the members more memory.'
-  return checkCapacity('memory', state, remedy, usedBytes, maxBytes, undefined)
+  return checkCapacity('memory', state, remedy, { usedBytes, maxBytes })
 }
 
 function checkDisk(
   { outlook = {}, isPurging, status }: ExaminedMember,
   name: string,
-): DoctorFinding | undefined {
+): Finding | undefined {
+  if (status.troubles?.diskTrouble !== undefined) return undefined
   const [sizeBytes = 0, freeBytes = 0, reserveBytes = 0] = ['size', 'free', 'reserve'].map(each => {
     return Number(outlook[`disk_${each}_bytes`])
   })
-  if (!(sizeBytes > 0) || status.disk?.trouble !== undefined) return undefined
-  const state = `The disk of ${name} has ${formatBytes(freeBytes)} of ${formatBytes(sizeBytes)} free, and takes no writes below ${formatBytes(reserveBytes)}.`
-  const purge = isPurging === false ? 'set autopurge.purgeInterval=1' : 'remove unrelated files'
-  const remedy = `Enlarge the volume, or ${purge}. Don't delete snapshots or transaction logs by hand, because the member needs them to start.`
-  return checkCapacity(
-    'disk',
-    state,
-    remedy,
-    sizeBytes - freeBytes,
-    sizeBytes - reserveBytes,
-    outlook['disk_growth'],
-  )
+  const growths = outlook['disk_growth']
+  return checkDiskSpace(name, { sizeBytes, freeBytes, reserveBytes, isPurging, growths })
 }
 
-function checkCapacity(
-  check: DoctorCheckName,
-  state: string,
-  remedy: string,
-  usedBytes: number,
-  maxBytes: number,
-  growths: unknown,
-): DoctorFinding | undefined {
-  if (usedBytes >= maxBytes)
-    return { level: 'problem', check, text: `${state} It is full.`, remedy }
-  const [first] = growthsOf(growths)
-    .map(({ spanMs, perMs }) => ({ spanMs, perMs, leftMs: (maxBytes - usedBytes) / perMs }))
-    .filter(({ spanMs, leftMs }) => leftMs <= Math.min(FORECAST_MAX_MS, spanMs * REACH))
-    .sort((a, b) => a.leftMs - b.leftMs)
-  if (first === undefined) {
-    const text = `${state} It is nearly full.`
-    return usedBytes < maxBytes * NEAR ? undefined : { level: 'warning', check, text, remedy }
-  }
-  const { spanMs, perMs, leftMs } = first
-  const pace = `${formatBytes(perMs * 3_600_000)} an hour, as in the last ${formatRoughTime(spanMs)}`
-  return {
-    level: spanMs < SUSTAINED_MS ? 'warning' : levelForTimeLeft(leftMs),
-    check,
-    text: `${state} At ${pace}, it is full in ${formatRoughTime(leftMs)}.`,
-    remedy,
-  }
-}
-
-function growthsOf(value: unknown): readonly { readonly spanMs: number; readonly perMs: number }[] {
-  return (Array.isArray(value) ? (value as (AdminAnswer | null)[]) : []).map(each => ({
-    spanMs: Number(each?.['seconds']) * 1000,
-    perMs: Number(each?.['bytes_per_second']) / 1000,
-  }))
-}
-
-function checkDescriptors(
-  { monitor = {} }: ExaminedMember,
-  name: string,
-): DoctorFinding | undefined {
+function checkDescriptors({ monitor = {} }: ExaminedMember, name: string): Finding | undefined {
   const [open = 0, max = 0] = ['open', 'max'].map(each =>
     Number(monitor[`${each}_file_descriptor_count`]),
   )
-  if (!(max > 0 && open >= max * NEAR)) return undefined
+  if (!(max > 0 && open >= max * NEAR_DESCRIPTORS)) return undefined
   return {
     level: 'warning',
     check: 'descriptors',
-    text: `${capital(name)} has ${formatCount(open)} of ${formatCount(max)} files and sockets open. Near the limit it refuses new clients.`,
+    text: `${capitalize(name)} has ${formatCount(open)} of ${formatCount(max)} files and sockets open. Near the limit it refuses new clients.`,
     remedy: 'Raise the limit (ulimit -n), or find the clients with many connections.',
   }
 }
 
-function checkWatches(
-  { outlook, status }: ExaminedMember,
-  name: string,
-): DoctorFinding | undefined {
-  if (status.memory?.reason.includes(FULL_WATCHES) === true) return undefined
-  const most = countOf(outlook?.['most_watches'])
+function checkWatches(member: ExaminedMember, name: string): Finding | undefined {
+  if (reports(member, SHORTAGES.watches)) return undefined
+  const most = countOf(member.outlook?.['most_watches'])
   if (most === undefined || most.count < MANY) return undefined
   return {
     level: 'warning',
@@ -475,7 +278,7 @@ export function checkCertificate(
   subject: string,
   { fromMs, untilMs }: CertificateValidity,
   nowMs: number,
-): DoctorFinding | undefined {
+): Finding | undefined {
   const leftMs = untilMs - nowMs
   if (leftMs > Math.min(CERTIFICATE_MS, (untilMs - fromMs) * CERTIFICATE_PART)) return undefined
   const date = new Date(untilMs).toISOString().slice(0, 16).replace('T', ' ')
@@ -489,15 +292,6 @@ export function checkCertificate(
   }
 }
 
-function nameOf({ id, server }: MemberStatus): string {
-  return id === undefined ? `the server ${server}` : `member ${id}`
-}
-
 function namesOf(members: readonly ExaminedMember[]): string {
-  const names = members.map(({ status }) => nameOf(status))
-  return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`
-}
-
-function capital(text: string): string {
-  return text.slice(0, 1).toUpperCase() + text.slice(1)
+  return joinNames(members.map(({ status }) => nameOf(status)))
 }

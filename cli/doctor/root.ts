@@ -2,8 +2,8 @@
 
 import type { ZkClient } from '../../client/client.ts'
 import { hasErrorCode } from '../../client/retry.ts'
+import type { Diagnosis, Finding } from '../../lib/wire/findings/finding.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
-import type { DoctorFinding, DoctorReport } from './report.ts'
 
 type Acl = Awaited<ReturnType<ZkClient['getAcl']>>['acl']
 
@@ -25,7 +25,7 @@ const ANY_SASL_USER = 'authenticated'
  * only the admin permission away from other clients. Applications without a chroot, such as Kafka,
  * must still be able to create and delete znodes directly below the root.
  */
-const OPEN_ROOT: DoctorFinding = {
+const OPEN_ROOT: Finding = {
   level: 'warning',
   check: 'root-acl',
   text: 'Every client may change /: that includes its ACL, so any client can lock your applications out.',
@@ -33,12 +33,12 @@ const OPEN_ROOT: DoctorFinding = {
     'Log in as an administrator, and run `zk setAcl / auth::cdrwa,world:anyone:cdrw`. Leave clients the other rights, because HBase, YARN and applications without a chroot need them.',
 }
 
-export async function checkRoot(client: ZkClient): Promise<DoctorReport> {
+export async function checkRoot(client: ZkClient): Promise<Diagnosis> {
   const zk = client.withChroot('')
   const { acl } = await zk.getAcl('/')
   if (allowsAnyone(acl, Perms.admin)) return { findings: [OPEN_ROOT], unchecked: [] }
   if (allowsAnyone(acl, Perms.create)) return { findings: [], unchecked: [] }
-  const findings: DoctorFinding[] = []
+  const findings: Finding[] = []
   const unchecked: string[] = []
   for (const name of (await zk.getChildren('/')).children) {
     const application = RECREATED.find(({ top }) => top.test(name))

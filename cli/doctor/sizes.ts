@@ -1,8 +1,8 @@
 /** The check of `zk doctor` for values and lists of children that are close to `jute.maxbuffer`. */
 import { formatBytes, formatCount } from '../../lib/base/amounts.ts'
 import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
+import type { Finding } from '../../lib/wire/findings/finding.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
-import type { DoctorFinding } from './report.ts'
 
 /** A size or a counter is reported once it reaches this share of its limit. */
 export const NEAR_LIMIT_SHARE = 0.75
@@ -39,7 +39,7 @@ export function sizeFinding(
   sized: SizedValueOrList,
   maxBufferBytes: number,
   isOfClients: boolean,
-): DoctorFinding | undefined {
+): Finding | undefined {
   const { check, path, bytes } = sized
   const level = bytes > maxBufferBytes ? 'problem' : 'warning'
   const isNear = bytes >= maxBufferBytes * NEAR_LIMIT_SHARE

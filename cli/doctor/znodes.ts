@@ -8,17 +8,13 @@ import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
 import { walkSubtree } from '../../client/walk.ts'
 import { DAY_MS, formatCount, formatRoughTime } from '../../lib/base/amounts.ts'
 import { LargestItems } from '../../lib/base/largest.ts'
+import { levelForTimeLeft } from '../../lib/wire/findings/capacity.ts'
+import type { CheckName, Diagnosis, Finding } from '../../lib/wire/findings/finding.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../subtree-survey.ts'
 import { LostAclCheck } from './lost-acls.ts'
-import {
-  type DoctorCheckName,
-  type DoctorFinding,
-  type DoctorReport,
-  levelForTimeLeft,
-} from './report.ts'
 import { NEAR_LIMIT_SHARE, type SizedValueOrList, shareOfLimitText, sizeFinding } from './sizes.ts'
 
 /** What the checks know about the members. */
@@ -54,8 +50,8 @@ const VERSION_REMEDY =
 export class ZnodeChecks {
   readonly #servers: ServerSettings
   readonly #nowMs: number
-  readonly #worst = new Map<DoctorCheckName, LargestItems<readonly [part: number, DoctorFinding]>>()
-  readonly #counts = new Map<DoctorCheckName, number>()
+  readonly #worst = new Map<CheckName, LargestItems<readonly [part: number, Finding]>>()
+  readonly #counts = new Map<CheckName, number>()
   /**
    * For each session, how many bytes the paths of its ephemeral znodes take up in the transaction
    * that closes the session.
@@ -93,7 +89,7 @@ export class ZnodeChecks {
   }
 
   /** Returns the findings. Call this once, after the last znode. */
-  findings(maxBufferBytes: number = this.#servers.maxBufferBytes): readonly DoctorFinding[] {
+  findings(maxBufferBytes: number = this.#servers.maxBufferBytes): readonly Finding[] {
     for (const sized of this.#sizes.values()) {
       const finding = sizeFinding(sized, maxBufferBytes, this.#servers.maxBufferSource === 'client')
       if (finding !== undefined) this.#add(sized.bytes / maxBufferBytes, finding)
@@ -118,12 +114,7 @@ export class ZnodeChecks {
     if (sized.bytes >= leastBytes && !this.#sizes.has(key)) this.#sizes.set(key, sized)
   }
 
-  #checkCounter(
-    { path, stat }: SeenZnode,
-    check: DoctorCheckName,
-    name: string,
-    count: number,
-  ): void {
+  #checkCounter({ path, stat }: SeenZnode, check: CheckName, name: string, count: number): void {
     const part = count / COUNTER_MAX
     if (part < BEGUN) return
     const ageMs = this.#nowMs - stat.ctime
@@ -165,7 +156,7 @@ export class ZnodeChecks {
     })
   }
 
-  #add(part: number, finding: DoctorFinding): void {
+  #add(part: number, finding: Finding): void {
     const { check } = finding
     const worst = this.#worst.get(check) ?? new LargestItems(NAMED_MAX, ([each]) => each)
     // Only the worst findings of each check are listed. Rank problems above warnings, so that a
@@ -191,7 +182,7 @@ export interface SizeSources {
 export function checkReportedSizes(
   servers: ServerSettings,
   reported: readonly SizedValueOrList[],
-): DoctorReport {
+): Diagnosis {
   const checks = new ZnodeChecks(servers, 0)
   checks.reported(reported)
   return { findings: checks.findings(), unchecked: [] }
@@ -203,7 +194,7 @@ export async function checkTree(
   servers: ServerSettings,
   nowMs: number,
   sizes?: SizeSources,
-): Promise<DoctorReport> {
+): Promise<Diagnosis> {
   const checks = new ZnodeChecks(servers, nowMs)
   const acls = new LostAclCheck()
   let firstDenied: string | undefined
@@ -236,16 +227,24 @@ export async function checkTree(
 export async function checkQuotas(
   zk: ZkClient,
   { enforcesQuota }: ServerSettings,
-): Promise<DoctorReport> {
-  const findings: DoctorFinding[] = []
-  const add = (text: string, remedy: string, level: DoctorFinding['level'] = 'warning'): void => {
+): Promise<Diagnosis> {
+  const findings: Finding[] = []
+  const add = (text: string, remedy: string, level: Finding['level'] = 'warning'): void => {
     findings.push({ level, check: 'quota', text, remedy })
   }
   const quotas = [...(await quotasWithin(zk, '/'))]
   const hard = quotas.filter(
     ([, each]) => (each.countHardLimit ?? each.byteHardLimit) !== undefined,
   )
-  const soft = quotas.filter(each => !hard.includes(each))
+  const malformed: (typeof quotas)[number][] = []
+  for (const each of quotas) if ((await zk.getQuota(each[0]))?.isMalformed) malformed.push(each)
+  if (malformed.length > 0) {
+    add(
+      `${subjectsOf(malformed)} a malformed quota, which may not be enforced.`,
+      'Remove the quota with delquota, and set it again.',
+    )
+  }
+  const soft = quotas.filter(each => !hard.includes(each) && !malformed.includes(each))
   if (soft.length > 0) {
     add(
       `${subjectsOf(soft)} only soft limits: the members log a warning above them, and refuse nothing.`,
@@ -293,8 +292,8 @@ function subjectsOf(quotas: readonly (readonly [string, unknown])[]): string {
  */
 export async function skipCheckIfDenied(
   what: string,
-  check: Promise<DoctorReport>,
-): Promise<DoctorReport> {
+  check: Promise<Diagnosis>,
+): Promise<Diagnosis> {
   try {
     return await check
   } catch (error) {

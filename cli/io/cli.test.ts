@@ -363,7 +363,7 @@ void describe('the command line', () => {
     try {
       const { out, exitCode } = await typed(at(), [`status ${file}`])
       assert.match(out, /^1 +127\.0\.0\.1:\d+ +standalone +0 /m)
-      assert.match(out, /:\d+ stays out because of its disk: the data is of ensemble B/)
+      assert.match(out, /Member 2 stays out of the ensemble: the data is of ensemble B/)
       assert.match(out, /No quorum: 1 of 2 voters serve; writes need 1 more/)
       assert.equal(exitCode, 1)
       const alone = await typed(at(), [`status --admin-port ${server?.adminPort}`], {

@@ -1,7 +1,7 @@
 /** The names and descriptions of all commands. */
 import type { Command } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
-import type { CommandForm } from '../help.ts'
+import { type CommandForm, commandListText, commandOverviewText } from '../help.ts'
 import { POINT_IN_TIME_TOOLS } from './backups/backup-tools.ts'
 import { START_OPTIONS } from './settings.ts'
 import { TOOLS } from './tools.ts'
@@ -75,4 +75,26 @@ export function formsOfCommand(name: string): readonly CommandForm[] {
   return [KNOWN, POINT_IN_TIME_TOOLS].flatMap(table =>
     Object.hasOwn(table, name) ? [{ ...table[name]!, name }] : [],
   )
+}
+
+/** Every command is in one group. */
+export const COMMAND_GROUPS: Readonly<Record<string, readonly string[]>> = Object.fromEntries(
+  Object.entries({
+    'Read znodes': 'ls get stat tree find du getAllChildrenNumber getEphemerals sync',
+    'Change znodes': 'create set delete rm deleteall',
+    'Copy subtrees': 'cp mv export import',
+    'Watch znodes': 'addWatch removewatches printwatches',
+    'Permissions and quotas': 'getAcl setAcl addauth whoami listquota setquota delquota',
+    'Find out what is wrong': 'status doctor top expiries report health',
+    'Operate the ensemble': 'ok-to-stop hand-over rebalance config reconfig migrate recover',
+    'Backups and history': 'archive backups restore undo blame log snapshot',
+    'The shell': 'cd pwd connect close history redo completion version help quit',
+  }).map(([title, names]) => [title, names.split(' ')]),
+)
+
+/** `zkCli.sh` lists its commands in alphabetical order, as Apache's does. */
+export function commandsText(isClassic: boolean): string {
+  return isClassic
+    ? commandListText(COMMAND_FORMS)
+    : commandOverviewText(COMMAND_GROUPS, formsOfCommand)
 }

@@ -364,7 +364,8 @@ test('the program separates its own options from the command, and sets the exit 
     ['stat /main', /^Connecting to .*does not exist/s, 1, true],
     ['--json -timeout x pwd', /^\{"error":"-timeout is x/, 1],
     ['--version pwd', /zkcluster \d+\.\d+/, 0],
-    ['--help pwd', /\nCommands:\n/, 0],
+    ['--help pwd', /\nRead znodes:\n/, 0],
+    ['--help pwd', /\nCommands:\n\taddWatch/, 0, true],
   ]
   for (const [line, expected, code, isClassic = false] of cases) {
     out = ''
@@ -428,7 +429,8 @@ test('an import keeps modes and the order of a queue, and ignores the order of a
   })
   write({ data: 'new' })
   await prints({
-    [`import --overwrite ${file}; get /im/p/q; set /im/p/q x`]: /1 changed.*\nnew\nInsufficient/,
+    [`import --overwrite ${file}; get /im/p/q; set /im/p/q x`]:
+      /1 changed.*\nnew\nThe ACL of \/im\/p\/q is replaced.*\nInsufficient/,
   })
   write({ ttlMs: 987_654 })
   await typed(at, [`import ${file} /im/ttl`])
@@ -645,4 +647,13 @@ test('cp fills the root of a chroot, and a lost quota fails the copy', async t =
   deepEqual(await dataOf('/jail/a'), ['/jail/from/a'])
   t.mock.method(zk, 'setQuota', () => Promise.reject(new Error('lost')))
   await rejects(undone({ '/jail': { quota: { count: 9 } } }), /lost/)
+})
+
+test('cp says that an existing znode becomes the copy, and what --overwrite replaces', async () => {
+  await prints({
+    'create /cpa x; create /cpb y ip:127.0.0.1:cdrwa; cp /cpa /cpb':
+      /name \/cpb\/cpa.*--overwrite replaces the data of \/cpb, and the ACL of \/cpb;/s,
+    'cp --overwrite /cpa /cpb': /The ACL of \/cpb is replaced/,
+    'cp /cpa /cpc': /^1 created, 0 changed, 0 as they are\s*$/,
+  })
 })

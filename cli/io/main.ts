@@ -3,9 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
-import { commandHelpText, commandListText } from '../help.ts'
+import { commandHelpText } from '../help.ts'
 import { asksForHelp, hasOption, parseWords } from './arguments.ts'
-import { COMMAND_FORMS, PROGRAM_USAGE } from './command-catalog.ts'
+import { commandsText, PROGRAM_USAGE } from './command-catalog.ts'
 import { historyPath } from './history-file.ts'
 import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
 import { runProgram } from './program.ts'
@@ -50,7 +50,7 @@ async function run(
   const command = args.slice(at)
   if (given.flags.has('help')) {
     terminal.print(
-      `${commandHelpText([{ ...PROGRAM_USAGE, name }]).trimStart()}\n\nCommands:\n${commandListText(COMMAND_FORMS)}`,
+      `${commandHelpText([{ ...PROGRAM_USAGE, name }]).trimStart()}\n\n${isClassic ? 'Commands:\n' : ''}${commandsText(isClassic)}`,
     )
     return 0
   }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { spelledOptions } from '../help.ts'
-import { COMMAND_FORMS, COMMAND_NAMES, PROGRAM_USAGE } from './command-catalog.ts'
+import { COMMAND_FORMS, COMMAND_GROUPS, COMMAND_NAMES, PROGRAM_USAGE } from './command-catalog.ts'
 import { typed } from './testing/run.ts'
 
 test('the documentation lists every command', () => {
@@ -82,4 +82,8 @@ test('each argument that is called a path may be relative', () => {
       continue
     assert.equal(pathAt, name === 'import' ? 1 : 0, name)
   }
+})
+
+test('help lists every command in one group', () => {
+  assert.deepEqual(Object.values(COMMAND_GROUPS).flat().sort(), COMMAND_NAMES)
 })

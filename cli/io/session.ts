@@ -19,7 +19,7 @@ import type { CommandContext, CommandResult } from '../command.ts'
 import { COMMANDS } from '../commands.ts'
 import { completionScript, SHELLS } from '../completion-script.ts'
 import { CommandError, commandError, EXIT_FAILED, EXIT_NO_COMMAND, errorText } from '../errors.ts'
-import { commandHelpText, commandListText } from '../help.ts'
+import { commandHelpText } from '../help.ts'
 import { znodeExists } from '../transfer-plan.ts'
 import { resolvePath } from '../working-path.ts'
 import { asksForHelp, hasOption, parseCommand } from './arguments.ts'
@@ -27,6 +27,7 @@ import { POINT_IN_TIME_TOOLS } from './backups/backup-tools.ts'
 import {
   COMMAND_FORMS,
   COMMAND_NAMES,
+  commandsText,
   formsOfCommand,
   LOCAL_COMMANDS,
   type LocalCommandName,
@@ -255,7 +256,7 @@ export class CliSession {
     }
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined
     if (command === undefined) {
-      if (this.isClassic) terminal.printError(commandListText(COMMAND_FORMS))
+      if (this.isClassic) terminal.printError(commandsText(true))
       throw notFound(name)
     }
     const given = parseCommand(name, command, words, this.#here)
@@ -315,7 +316,7 @@ export class CliSession {
         return {
           text:
             word === undefined
-              ? commandListText(COMMAND_FORMS)
+              ? commandsText(this.isClassic)
               : commandHelpText(formsOfCommand(word)),
           json: { commands: word === undefined ? COMMAND_NAMES : [word] },
         }

@@ -2,20 +2,12 @@
  * The connection settings of the command line: options, variables, and the files that zkCli.sh
  * reads.
  */
-import { X509Certificate } from 'node:crypto'
 import type { ConnectOptions, KerberosOptions, TlsOptions } from '../../client/io/index.ts'
-import type { StoreConfig } from '../../node/config/config.ts'
-import { splitWords } from '../../node/config/jvm-flags.ts'
 import { ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY, SaslSections } from '../../node/config/sasl-users.ts'
-import { Secret } from '../../node/config/secret.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
-import { withShellFiles } from '../../node/io/image/shell-files.ts'
-import { isWithinValidity, judgeCertificate } from '../../node/io/tls/certificate-path.ts'
-import { issuersOf } from '../../node/io/tls/peer-certificates.ts'
-import { readKeyStore, readTrustStore } from '../../node/io/tls/stores.ts'
-import { OPENSSL_STRENGTH } from '../../node/io/tls/weakness.ts'
+import { clientFlags, storesOf } from '../../node/io/tls/client-stores.ts'
 import { parseIntegerArgument } from '../argument-values.ts'
 import type { CommandArgs } from '../command.ts'
 import { CommandError } from '../errors.ts'
@@ -113,70 +105,12 @@ function propertiesOf(file: string | undefined, env: Environment): ReadonlyMap<s
     if (problem !== undefined) throw new CommandError(`${file}: ${problem}`)
     for (const [key, value] of entries) properties.set(key, value)
   }
-  const flags = withShellFiles(
-    new Map(Object.entries(env).map(([name, text]) => [name, text ?? ''])),
-  )
-  for (const variable of ['CLIENT_JVMFLAGS', 'JVMFLAGS']) {
-    for (const word of splitWords(flags.get(variable) ?? '') ?? []) {
-      const [, key, value = ''] = /^-D([^=]+)=(.*)$/s.exec(word) ?? []
-      if (key !== undefined) properties.set(key, value)
-    }
-  }
+  for (const [key, value] of clientFlags(env)) properties.set(key, value)
   return properties
 }
 
 async function tlsOf(properties: ReadonlyMap<string, string>): Promise<TlsOptions | false> {
   return properties.get('zookeeper.client.secure') === 'true' && (await storesOf(properties))
-}
-
-async function storesOf(properties: ReadonlyMap<string, string>): Promise<TlsOptions> {
-  const store = (kind: string): StoreConfig | undefined => {
-    const valueOf = (name: string): string | undefined => {
-      return properties.get(`zookeeper.ssl.${kind}.${name}`)
-    }
-    const path = valueOf('location')
-    const password = valueOf('password')
-    if (path === undefined) return undefined
-    return {
-      path,
-      password: password === undefined ? undefined : new Secret(password),
-      passwordPath: valueOf('passwordPath'),
-      // This type is only a default. The real type of the key store is detected from the file's
-      // first bytes.
-      type: 'PEM',
-    }
-  }
-  const keyStore = store('keyStore')
-  const trustStore = store('trustStore')
-  const identities = keyStore === undefined ? [] : await readKeyStore(keyStore)
-  const identity =
-    identities.find(({ certificates: [own = ''] }) => isWithinValidity(new X509Certificate(own))) ??
-    identities[0]
-  const isNameChecked = properties.get('zookeeper.ssl.hostnameVerification') !== 'false'
-  return {
-    ...(identity && { key: identity.key, cert: identity.certificates.join('\n') }),
-    ...(trustStore && trustIn(await readTrustStore(trustStore))),
-    ...(isNameChecked ? {} : { checkServerIdentity: () => undefined }),
-  }
-}
-
-/**
- * Returns TLS options that trust these CAs. If several CAs have the name of a certificate's issuer,
- * all of them are tried, as the members and zkCli.sh do. OpenSSL alone would try only one, and
- * could refuse a valid certificate.
- */
-function trustIn(certificates: readonly string[]): TlsOptions {
-  const authorities = certificates.map(pem => new X509Certificate(pem))
-  return {
-    ca: [...certificates],
-    objectionTo: socket => {
-      const certificate = socket.getPeerX509Certificate()
-      if (certificate === undefined) return 'the server shows none'
-      const trust = { authorities, strength: OPENSSL_STRENGTH }
-      const verdict = judgeCertificate(certificate, issuersOf(certificate), trust, 'server')
-      return 'rejection' in verdict ? verdict.rejection : undefined
-    },
-  }
 }
 
 /** Reads the SASL settings. A section in the JAAS file takes precedence over ZK_KERBEROS. */

@@ -1,6 +1,8 @@
 /** What `zk report` has collected. Everything that is added here is redacted first. */
 import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
-import type { DoctorReport } from '../doctor/report.ts'
+import { type Diagnosis, type Finding, mergeDiagnoses } from '../../lib/wire/findings/finding.ts'
+import type { EnsembleStatus } from '../status.ts'
+import { diagnoseStatus } from '../status-findings.ts'
 import { redactedJson, redactLog, redactText } from './redact.ts'
 
 /** What the summary needs to know about one member or other program. */
@@ -19,15 +21,30 @@ export interface ReportSubject {
 
 export class ReportEvidence {
   readonly files: Map<string, string> = new Map()
-  /** Problems that `zk doctor` can't see, because they don't come from a member's answers. */
-  readonly problems: string[] = []
+  /** Why members don't answer, by their `server`, as their processes or pods show it. */
+  readonly explanations: Map<string, string> = new Map()
+  /** The findings that go beyond the status. */
+  readonly checks: Diagnosis[] = []
+  /** Recent events that come from no member's log. */
+  readonly history: string[] = []
   /** What couldn't be collected, and why. */
   readonly gaps: string[] = []
   readonly subjects: ReportSubject[] = []
   /** True if the time limit has ended the collection. */
   isLate: boolean = false
-  status: string | undefined = undefined
-  doctor: DoctorReport | undefined = undefined
+  status: EnsembleStatus | undefined = undefined
+  /** The members as `zk status` lists them, with its verdict. */
+  overview: string | undefined = undefined
+
+  get diagnosis(): Diagnosis {
+    const present =
+      this.status === undefined ? [] : [diagnoseStatus(this.status, this.explanations)]
+    return mergeDiagnoses([...present, ...this.checks])
+  }
+
+  addFinding(finding: Finding): void {
+    this.checks.push({ findings: [finding], unchecked: [] })
+  }
 
   subject(name: string, folder: string): ReportSubject {
     const subject = { name, folder, logLines: new Set<string>(), expiries: [] }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { redactLog } from './redact.ts'
+import { redactLog, redactText } from './redact.ts'
 
 const HASH = 'PLANTEDPLANTEDPLANTEDPLANTE='
 
@@ -35,4 +35,10 @@ void test('lines that only talk about secrets stay as they are', () => {
     'at run (file:///app/dist/node/main.js:1:2)',
   ].join('\n')
   assert.equal(redactLog(log), log)
+})
+
+void test('the recovery command of the operator keeps its token', () => {
+  const command = `kubectl patch zkcluster zk -p '{"spec":{"recover":{"member":2,"token":"a1b2-3"}}}'`
+  assert.equal(redactText(command), command)
+  assert.equal(redactText('{"token":"a1b2-3"}'), '{"token":"(hidden)"}')
 })

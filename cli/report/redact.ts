@@ -18,8 +18,15 @@ const RULES: readonly (readonly [RegExp, string])[] = [
     /(?<="warning":"| warning="|^Warning: )[^"\n]*( in zoo\.cfg has no effect)(?!;)/gm,
     'an unknown key$1',
   ],
-  // Fields in JSON, and lines of YAML.
-  [new RegExp(String.raw`("${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)*`, 'gi'), `$1${HIDDEN}`],
+  // Fields in JSON, and lines of YAML. The token of `spec.recover` only names the state of the
+  // disks, and the command that the operator recommends doesn't work without it.
+  [
+    new RegExp(
+      String.raw`(?<!"recover":\{"member":\d+,)("${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)*`,
+      'gi',
+    ),
+    `$1${HIDDEN}`,
+  ],
   [new RegExp(String.raw`^( *${SECRET_NAME}: )\S+$`, 'gim'), `$1${HIDDEN}`],
   // Assignments in properties, Java options, variables and JAAS files.
   [

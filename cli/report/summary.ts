@@ -2,7 +2,7 @@
 import { formatDuration } from '../../lib/base/amounts.ts'
 import { escapeName, escapeText } from '../../lib/base/escape-text.ts'
 import { type AdminAnswer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
-import type { DoctorCheckName, DoctorFinding } from '../doctor/report.ts'
+import type { CheckName, Finding } from '../../lib/wire/findings/finding.ts'
 import type { ReportEvidence, ReportSubject } from './evidence.ts'
 import { redactText } from './redact.ts'
 
@@ -14,56 +14,46 @@ const CLOCK_SKEW_MS: number = 2 * 60_000
 /** The rates per second from which a single client is worth mentioning. */
 const HEAVY = { requests: 500, bytes: 250_000 }
 /** The warnings of `zk doctor` that are about a lasting setup, and don't explain an incident. */
-const ADVICE: ReadonlySet<DoctorCheckName> = new Set([
-  'purging',
-  'root-acl',
-  'root-create',
-  'force-sync',
-])
-/** The events that show members refusing each other. From outside, that looks like a firewall. */
-const REFUSALS = ['SASL between members failed', 'a TLS connection to a member failed']
-/** A member repeats such a warning every minute for as long as the cause remains. */
-const REPEATED_MS = 90_000
+const ADVICE: ReadonlySet<CheckName> = new Set(['purging', 'root-acl', 'root-create', 'force-sync'])
 /** These reasons for an election don't say why a role has ended. */
 const ROUTINE: ReadonlySet<unknown> = new Set(['start', 'the role has ended'])
 
-const CONTENTS = `This archive has no passwords, keys, session passwords, audit log or znode data. It does
-have host names, IP addresses, file paths, user names and session ids, and the paths of busy,
-large and slow znodes. In the logs of other programs, only obvious secrets can be hidden.
-Read the archive before you publish it.`
+const CONTENTS = `This archive has no passwords, keys, audit log or znode data, and sessions have aliases
+instead of their ids. It does have host names, IP addresses, file paths and user names, and the
+paths of busy, large and slow znodes. In the logs of other programs, only obvious secrets can be
+hidden. Read the archive before you publish it.`
 
 export function summaryText(evidence: ReportEvidence, title: string, nowMs: number): string {
-  const { doctor, gaps, problems, status, subjects } = evidence
-  const findings = doctor?.findings ?? []
-  const isAdvice = ({ level, check }: DoctorFinding): boolean =>
-    level === 'warning' && ADVICE.has(check)
+  const { diagnosis, gaps, history, overview, subjects } = evidence
+  const isAdvice = ({ level, check }: Finding): boolean => level === 'warning' && ADVICE.has(check)
   const wrong = [
-    ...problems,
-    ...subjects.flatMap(each => refusedPeers(each, nowMs)),
-    ...findings.filter(each => !isAdvice(each)).map(({ text }) => text),
+    ...diagnosis.findings
+      .filter(each => !isAdvice(each))
+      .map(({ text, remedy }) => `${text} ${remedy}`.trim()),
     ...(evidence.isLate ? ['The time limit was reached, so this list may be incomplete.'] : []),
   ]
-  const missing = [...gaps, ...(doctor?.unchecked ?? []).map(text => `zk doctor left out ${text}`)]
+  const missing = [...gaps, ...diagnosis.unchecked.map(text => `zk doctor left out ${text}`)]
   const sorted = [...subjects].sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }))
+  const incomplete = gaps.length === 0 ? '' : ', but some parts could not be collected'
   const sections = [
     title,
     listOf(
       'What is wrong',
       wrong,
-      status === undefined
+      overview === undefined
         ? 'Nothing could be checked.'
-        : 'Nothing was found in what could be checked.',
+        : `Nothing was found in what could be checked${incomplete}.`,
     ),
-    listOf(
-      'The last 15 minutes',
-      sorted.flatMap(each => recentEvents(each, nowMs)),
-    ),
+    listOf('The last 15 minutes', [
+      ...sorted.flatMap(each => recentEvents(each, nowMs)),
+      ...history,
+    ]),
     listOf('What could not be collected', missing, 'Everything was collected.'),
     listOf(
       'Other warnings',
-      findings.filter(isAdvice).map(({ text }) => text),
+      diagnosis.findings.filter(isAdvice).map(({ text }) => text),
     ),
-    status === undefined ? '' : escapeText(status),
+    overview === undefined ? '' : escapeText(overview),
     CONTENTS,
   ]
   return redactText(sections.filter(Boolean).join('\n\n'))
@@ -96,17 +86,6 @@ function entriesSince({ logLines }: ReportSubject, sinceMs: number): AdminAnswer
     .filter(entry => entry !== undefined)
     .filter(({ ts }) => Date.parse(String(ts)) >= sinceMs)
     .sort((a, b) => String(a['ts']).localeCompare(String(b['ts'])))
-}
-
-function refusedPeers(subject: ReportSubject, nowMs: number): string[] {
-  const entries = entriesSince(subject, clockOf(subject, nowMs) - REPEATED_MS)
-  return REFUSALS.flatMap(event => {
-    const reasons = entries
-      .filter(each => each['event'] === event)
-      .map(({ reason, error }) => asText(reason ?? error) ?? 'see its log')
-    const text = `${subject.name} logs "${event}": ${[...new Set(reasons)].join('; ')}.`
-    return reasons.length === 0 ? [] : [text]
-  })
 }
 
 function recentEvents(subject: ReportSubject, nowMs: number): string[] {

@@ -5,12 +5,8 @@ import type { Member } from '../../lib/wire/live.ts'
 import { type SelfCheck, selfCheckFields } from '../../lib/wire/ok-to-stop/self-check.ts'
 import { healthyChecks } from '../../lib/wire/ok-to-stop/testing/checks.ts'
 import { member } from '../testing/members.ts'
-import {
-  fallbackMembers,
-  lostQuorumAdvice,
-  mostUrgentAdvice,
-  transactionsBehindLeader,
-} from './ensemble.ts'
+import { fallbackMembers, mostUrgentAdvice, transactionsBehindLeader } from './ensemble.ts'
+import { liveFindings } from './findings.ts'
 import {
   addChartSample,
   applyLiveMessage,
@@ -115,7 +111,7 @@ test("the members' self-checks decide whether a voter may fail", () => {
     adviceWith(
       checks.map(check => (check.id === 2 ? { ...check, startProblem: 'a \u001b typo' } : check)),
     ),
-    /^warn: It is not safe to stop member 2\. Member 2 would not come back: a \\\S+ typo\. Correct/,
+    /^warn: Member 2 would not come back\. A \\\S+ typo\. Correct/,
   )
 })
 
@@ -131,12 +127,11 @@ test('the advice names the problem and the remedy', () => {
   )
   equal(
     said(one, two, member(3, 'down')),
-    'warn: Member 3 is down. If one more voter fails, the ensemble stops. Check the logs, and start it again.',
+    'warn: Member 3 is down. If one more voter fails, writes stop. Read the end of the log, which says why a member has stopped, and start it again.',
   )
-  equal(
+  match(
     said(member(1, 'looking'), member(2, 'down'), member(3, 'down')),
-    'bad: No quorum: 1 of 3 voters is responding, but 2 are needed. ' +
-      'Clients cannot write. Start member 2 or 3.',
+    /^bad: Members 2 and 3 are down\. Read/,
   )
   equal(
     said(member(1, 'looking'), member(2, 'looking'), member(3, 'down')),
@@ -150,49 +145,54 @@ test('the advice names the problem and the remedy', () => {
   )
   equal(
     said(one, two, member(3, 'looking', { refusal: 'disk\u001b[31m full' })),
-    'warn: Member 3 is not ready. See the message above for details.',
+    'warn: Member 3 stays out of the ensemble. Disk\\x1b[31m full. If one more voter fails, writes stop.',
   )
   equal(
-    said(one, member(2, 'following', { fsyncMs: { p99: 250, recent: 250 } }), three).split('.')[0],
-    'warn: The disk of member 2 is slow: a flush takes 250 ms',
+    said(one, member(2, 'following', { fsyncMs: { p99: 250, recent: 250 } }), three).split(
+      '. Every',
+    )[0],
+    'warn: Member 2 has a slow disk. A flush takes 250 ms',
   )
   for (const fsyncMs of [{ p99: 250 }, { p99: 250, recent: 2 }]) {
     equal(said(one, member(2, 'following', { fsyncMs }), three).split(':')[0], 'good')
   }
-  equal(
+  match(
     said(one, member(2, 'following', { disk: { freeBytes: 9e7, sizeBytes: 8e9 } }), three),
-    'warn: The disk of member 2 is nearly full: 86 MiB left. ' +
-      'Free some space. When the disk is full, this member rejects writes.',
+    /^warn: The disk of member 2 has 86 MiB of 7\.5 GiB free\. It is nearly full\. Enlarge/,
   )
   equal(
     said(one, member(2, 'unknown'), three).split('.')[0],
-    'warn: Member 2 is running, but does not report a role',
+    'warn: Member 2 is running, but no role is reported',
   )
-  equal(
-    said(member(0, 'leading', { eventLoopMs: { p99: 900 } })).split('.')[0],
-    'warn: This server is short of CPU: requests are delayed by 900 ms',
+  match(
+    said(member(0, 'leading', { eventLoopMs: { p99: 900 } })),
+    /^warn: This server is under heavy load\. Requests wait up to 900 ms/,
   )
   equal(mostUrgentAdvice(markLinkLost(liveOf(THREE))).text, 'This member is not responding.')
 })
 
 test('no quorum: voters hang, are silent, wait for a decision, or elect without end', () => {
-  const said = (...members: readonly Member[]) => lostQuorumAdvice(liveOf(members))?.text
+  const textsOf = (live: LiveEnsembleState): string =>
+    liveFindings(live)
+      .findings.map(({ text }) => text)
+      .join(' | ')
+  const said = (...members: readonly Member[]): string => textsOf(liveOf(members))
+  const lost = 'No quorum was found, so clients cannot write.'
   const hung = [2, 3].map(id => member(id, 'down', { isHung: true }))
-  const few = 'No quorum: 1 of 3 voters is responding, but 2 are needed.'
   for (const role of ['leading', 'following', 'looking'] as const) {
-    equal(said(member(1, role), ...hung), few)
+    equal(said(member(1, role), ...hung), `Members 2 and 3 do not answer. | ${lost}`)
   }
-  equal(said(member(1, 'looking'), member(2, 'unknown'), member(3, 'unknown')), few)
-  equal(said(member(1, 'leading'), member(2, 'unknown'), member(3, 'down')), undefined)
+  equal(said(member(1, 'looking'), member(2, 'unknown'), member(3, 'unknown')), lost)
+  equal(said(member(1, 'leading'), member(2, 'unknown'), member(3, 'down')), 'Member 3 is down.')
   const waiting = [1, 2].map(id => member(id, 'looking', { refusal: 'two histories' }))
-  equal(said(...waiting, member(3, 'looking')), 'No quorum: members 1 and 2 refuse to join.')
-  let live = liveOf([1, 2, 3].map(id => member(id, 'looking')))
-  equal(lostQuorumAdvice(live), undefined)
-  for (let i = 0; i < 5; i++) live = addChartSample(live, i)
   equal(
-    lostQuorumAdvice(live)?.text,
-    'No quorum: 3 voters are running, but they cannot elect a leader.',
+    said(...waiting, member(3, 'looking')),
+    `Members 1 and 2 stay out of the ensemble: two histories. | ${lost}`,
   )
+  let live = liveOf([1, 2, 3].map(id => member(id, 'looking')))
+  equal(textsOf(live), '')
+  for (let i = 0; i < 5; i++) live = addChartSample(live, i)
+  equal(textsOf(live), lost)
 })
 
 test('repeated events are folded, and elections stay', () => {
@@ -245,9 +245,9 @@ test('figures', () => {
 test('a split comes before all other advice', () => {
   const members = THREE.map(each => ({ ...each, split: 'both accept writes', diskTrouble: 'full' }))
   const { tone, text, action } = mostUrgentAdvice(liveOf(members))
-  equal(
+  match(
     `${tone}: ${text} ${action}`,
-    'bad: Split brain: there are two ensembles. Member 1 reports: both accept writes.',
+    /^bad: There are two ensembles\. Member 1 says: both accept writes\./,
   )
 })
 

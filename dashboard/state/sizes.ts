@@ -1,5 +1,6 @@
 /** Compares the largest value and the largest list of children with `jute.maxbuffer`. */
 import { formatBytes } from '../../lib/base/amounts.ts'
+import type { Finding } from '../../lib/wire/findings/finding.ts'
 import type { Member, ZnodeSizes } from '../../lib/wire/live.ts'
 
 /** The default of `jute.maxbuffer`, in servers and in Java clients. */
@@ -34,23 +35,25 @@ export function shareOfLimitText(bytes: number, limitBytes: number): string {
  * Describes a size that is close to its limit. A list that only exceeds the clients' default isn't
  * reported here, because members with a higher limit usually have clients with a higher limit too.
  */
-export function sizeWarning(
-  members: readonly Member[],
-): { readonly text: string; readonly action: string } | undefined {
+export function sizeWarning(members: readonly Member[]): Finding | undefined {
   const sizes = combineSizeReports(members)
   if (sizes === undefined) return undefined
   const { maxBufferBytes, valueBytes, childListBytes } = sizes
   if (valueBytes > maxBufferBytes * SIZE_WARNING_SHARE) {
     return {
+      level: 'warning',
+      check: 'value',
       text: `A znode is close to jute.maxbuffer: its value has ${shareOfLimitText(valueBytes, maxBufferBytes)}.`,
-      action: 'A write above the limit fails with ConnectionLoss. Run zk doctor to find the znode.',
+      remedy: 'A write above the limit fails with ConnectionLoss. Run zk doctor to find the znode.',
     }
   }
   const listMaxBytes = Math.max(maxBufferBytes, DEFAULT_MAX_BUFFER)
   if (childListBytes <= listMaxBytes * SIZE_WARNING_SHARE) return undefined
   return {
+    level: 'warning',
+    check: 'child-list',
     text: `A list of children is close to jute.maxbuffer: it has ${shareOfLimitText(childListBytes, listMaxBytes)}.`,
-    action:
+    remedy:
       'Java clients cannot read a list above their own limit. Run zk doctor to find the znode.',
   }
 }

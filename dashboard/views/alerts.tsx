@@ -1,55 +1,29 @@
-/**
- * The alerts that every view shows above its content: an ensemble that has split in two, a lost
- * quorum, and disk or memory problems.
- */
+/** The findings that a view shows above its content. */
 import type { JSX } from 'preact'
-import { escapeName, escapeText } from '../../lib/base/escape-text.ts'
-import {
-  capitalize,
-  lostQuorumAdvice,
-  memberNameOf,
-  memberProblems,
-  splitBrainAdvice,
-  waitingMembers,
-} from '../state/ensemble.ts'
+import { escapeText } from '../../lib/base/escape-text.ts'
+import { isProblem } from '../../lib/wire/findings/finding.ts'
+import { headlineOf, liveFindings } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 
 interface AlertsProps {
   readonly live: LiveEnsembleState
-  /** True if the view already shows the advice as its heading. */
+  /** True for the view that has the first finding as its heading, and lists all others. */
   readonly hasAdvice: boolean
 }
 
 export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
-  const advice = splitBrainAdvice(live.members) ?? lostQuorumAdvice(live)
+  const { findings } = liveFindings(live)
   return (
     <>
-      {advice !== undefined && !hasAdvice && (
-        <p class="alert bad" role="alert">
-          <strong>{advice.text}</strong> {advice.action}
-        </p>
-      )}
-      {waitingMembers(live.members).map(({ id, refusal }) => (
-        <details key={id} class={`alert ${advice === undefined ? 'warn' : 'bad'}`} open>
-          <summary>{capitalize(memberNameOf(id))} is not serving clients</summary>
-          <pre>{escapeText(refusal ?? '')}</pre>
-        </details>
-      ))}
-      {memberProblems(live.members).map(({ title, reason }) => (
-        <p key={title} class="alert bad" role="alert">
-          <strong>{title}:</strong> {escapeName(reason)}.
-        </p>
-      ))}
-      {live.members
-        .filter(({ setAside = [] }) => setAside.length > 0)
-        .map(({ id, setAside = [] }) => (
-          <section key={id} class="alert warn" role="status">
-            <strong>{capitalize(memberNameOf(id))} has set data aside.</strong> This data may
-            contain writes that the ensemble doesn't have. Check it, and then delete the directory
-            to clear this warning.
-            <pre>{setAside.map(escapeName).join('\n')}</pre>
-          </section>
-        ))}
+      {(hasAdvice ? findings.slice(1) : findings.filter(isProblem)).map(finding => {
+        const [headline, details] = headlineOf(finding)
+        const [tone, role] = isProblem(finding) ? ['bad', 'alert'] : ['warn', 'status']
+        return (
+          <p key={headline} class={`alert ${tone}`} role={role as 'alert' | 'status'}>
+            <strong>{escapeText(headline)}</strong> {escapeText(details)}
+          </p>
+        )
+      })}
     </>
   )
 }

@@ -2,12 +2,14 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { capitalize } from '../../lib/wire/findings/finding.ts'
 import { hasDraft } from '../browser/drafts.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useStore } from '../browser/store.ts'
 import type { PageSession } from '../browser/zk.ts'
-import { capitalize, fallbackMembers, lostQuorumAdvice, memberNameOf } from '../state/ensemble.ts'
+import { fallbackMembers } from '../state/ensemble.ts'
+import { liveFindings, memberNameOf } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { parseRoute, type Route, urlHashOf, VIEWS } from '../state/route.ts'
 import { Alerts } from './alerts.tsx'
@@ -49,7 +51,7 @@ export function App({ link, session }: AppProps): JSX.Element {
       {live.link === 'lost' && <FallbackLinks live={live} />}
       <main>
         {live.link === 'waiting' && <p class="gap late">{NO_LINK}</p>}
-        <Alerts live={live} hasAdvice={route.view === 'ensemble'} />
+        {route.view !== 'ensemble' && <Alerts live={live} hasAdvice={false} />}
         {route.view === 'ensemble' && <EnsembleView live={live} />}
         {route.view === 'load' && <LoadView live={live} />}
         {route.view === 'top' && <TopView link={link} isLive={live.link === 'live'} />}
@@ -116,7 +118,7 @@ const LINK_TEXTS = {
 
 function LinkState({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
   const { link, self } = live
-  const isBad = lostQuorumAdvice(live) !== undefined
+  const isBad = !liveFindings(live).hasQuorum
   return (
     <p class={`link-state ${isBad ? 'bad' : link}`} role="status">
       {isBad ? 'No quorum' : LINK_TEXTS[link]}

@@ -2,21 +2,22 @@
 import type { JSX } from 'preact'
 import { formatDuration } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { NEAR_LIMIT } from '../../lib/wire/findings/capacity.ts'
+import { capitalize } from '../../lib/wire/findings/finding.ts'
 import type { LiveEvent, Member, MemoryFigures, Role } from '../../lib/wire/live.ts'
 import { isCutLink } from '../../lib/wire/slow-members.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import {
-  capitalize,
   delayFindingsOf,
   findLeader,
-  MEMORY_WARNING_SHARE,
-  memberNameOf,
   mostUrgentAdvice,
   transactionsBehindLeader,
 } from '../state/ensemble.ts'
+import { memberNameOf } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { clockTime, formatFigure, formatShare, requestsPerSecondOf } from '../state/load.ts'
 import { countQuorum } from '../state/quorum.ts'
+import { Alerts } from './alerts.tsx'
 import { LargestZnodes } from './largest-znodes.tsx'
 
 const ROLES: Readonly<Record<Role, string>> = {
@@ -36,6 +37,7 @@ export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JS
         <h1>{text}</h1>
         {action !== undefined && <p>{action}</p>}
       </section>
+      <Alerts live={live} hasAdvice />
       {live.members.length > 0 && (
         <div class="ensemble">
           <section aria-label="Members">
@@ -176,13 +178,13 @@ function MemoryMeters({ memory }: { readonly memory: MemoryFigures }): JSX.Eleme
       </p>
       <label title="When the znodes reach this limit, the member rejects new data">
         Znodes <span>{formatShare(treeBytes, treeMaxBytes)}</span>
-        <meter value={treeBytes / treeMaxBytes} high={MEMORY_WARNING_SHARE} />
+        <meter value={treeBytes / treeMaxBytes} high={NEAR_LIMIT} />
       </label>
       {/* No limit is shown here, because clients may use whatever the znodes leave free. */}
       {clientsBytes !== null && clientsMaxBytes !== null && (
         <label title="Connections, watches and buffers can use any memory that the znodes leave free">
           Used by clients <span>{formatFigure(clientsBytes, 'bytes')}</span>
-          <meter value={clientsBytes / clientsMaxBytes} high={MEMORY_WARNING_SHARE} />
+          <meter value={clientsBytes / clientsMaxBytes} high={NEAR_LIMIT} />
         </label>
       )}
     </div>

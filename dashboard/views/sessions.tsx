@@ -22,7 +22,7 @@ export function SessionsView({ link, isLive }: SessionsProps): JSX.Element {
   const [path, setPath] = useState('')
   const [expired, setExpired] = useState('')
   return (
-    <div class="two">
+    <div class="stacked">
       <Pages
         title="Sessions"
         label="Session, address or user"

@@ -2,6 +2,7 @@
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { capitalize } from '../../lib/wire/findings/finding.ts'
 import {
   LOAD_FIGURES,
   type LoadFigure,
@@ -11,7 +12,6 @@ import {
   shownPath,
 } from '../../lib/wire/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { capitalize } from '../state/ensemble.ts'
 import { formatFigure } from '../state/load.ts'
 import { urlHashOf } from '../state/route.ts'
 

@@ -69,6 +69,10 @@ export interface ZabState {
   readonly memoryProblem: string | undefined
   /** The connection that keeps the member from joining the ensemble. */
   readonly joinProblem: string | undefined
+  readonly connectionProblem: string | undefined
+  readonly loadProblem: string | undefined
+  readonly slowFlushMs: number | undefined
+  readonly lossyLinks: readonly PeerId[]
   /** The members and links that this member has found to be slow for a while. */
   readonly slow: readonly DelayFinding[]
 }
@@ -90,6 +94,10 @@ export function readZabState(
     lostFiles: asText(answer.lost_files),
     memoryProblem: asText(answer.memory_trouble),
     joinProblem: asText(answer.join_trouble),
+    connectionProblem: asText(answer.connection_trouble),
+    loadProblem: asText(answer.load_trouble),
+    slowFlushMs: asNumber(answer.slow_flush_ms),
+    lossyLinks: asList(answer.lossy_links, asNumber),
     slow: asList(answer.slow, asFinding),
   }
 }

@@ -37,6 +37,10 @@ export type ProblemFields = {
   lost_files?: string
   memory_trouble?: string
   join_trouble?: string
+  connection_trouble?: string
+  load_trouble?: string
+  slow_flush_ms?: number
+  lossy_links?: readonly PeerId[]
 }
 
 /** The fields in the answer to the AdminServer's command `disks`. */

@@ -13,6 +13,7 @@ import {
   monitorP99,
   readZabState,
 } from './admin-answers.ts'
+import { troublesOf } from './findings/signs.ts'
 import type { Member, Role } from './live.ts'
 import type { SrvrMode } from './srvr.ts'
 
@@ -71,13 +72,7 @@ export function liveMemberOf(
     freeBytes: numberOf(volume['free_bytes']),
     sizeBytes: numberOf(volume['size_bytes']),
   }
-  const alerts = omitUndefined({
-    split: zab.split,
-    setAside: zab.setAside.length === 0 ? undefined : zab.setAside,
-    diskTrouble: zab.diskProblem,
-    memoryTrouble: zab.memoryProblem,
-    slow: zab.slow.length === 0 ? undefined : zab.slow,
-  })
+  const alerts = troublesOf(zab)
   const role = roleOf(monitor)
   if (role === 'looking') return { ...silentMember(known, role, refusal), ...alerts, disk }
   const [, phase] = peerState(monitor)

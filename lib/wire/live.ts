@@ -3,7 +3,7 @@
  * members, for the dashboard and `zk top`. Unknown values are null.
  */
 import type { ExpiryRow } from './expired-sessions.ts'
-import type { DelayFinding } from './slow-members.ts'
+import type { Troubles } from './findings/signs.ts'
 import type { LoadFigure, LoadRanking } from './top.ts'
 
 export type Role =
@@ -15,7 +15,7 @@ export type Role =
   /** The member accepts connections, but doesn't report its role. */
   | 'unknown'
 
-export interface Member {
+export interface Member extends Troubles {
   /** The server id, or 0 for a standalone server. */
   readonly id: number
   readonly role: Role
@@ -33,25 +33,6 @@ export interface Member {
   readonly isSynced: boolean
   /** Why the member does not join the ensemble, or why its state is unknown. */
   readonly refusal: string | null
-  /**
-   * The folders in which the member has saved copies of data before truncating or replacing it.
-   * Absent if there are none.
-   */
-  readonly setAside?: readonly string[]
-  /**
-   * Describes the disk problem, such as a full or hung disk, that keeps the member from serving or
-   * writing. Absent if the disk is fine.
-   */
-  readonly diskTrouble?: string
-  /** Set if the member is serving, but has detected that a second ensemble is running. */
-  readonly split?: string
-  /**
-   * Describes what the member is refusing because it is short of memory. Absent if it has enough
-   * memory.
-   */
-  readonly memoryTrouble?: string
-  /** The members and links that this member has found to be slow. Absent if there are none. */
-  readonly slow?: readonly DelayFinding[]
   /**
    * True if the member counts as `down` although it accepts connections, because its process or
    * machine hangs.

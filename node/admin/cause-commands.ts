@@ -4,7 +4,8 @@
  */
 import { hex } from '../../lib/wire/ids.ts'
 import { type DelayFinding, describeDelayFinding } from '../../lib/wire/slow-members.ts'
-import { type AdminCommand, adminCommand } from './command.ts'
+import { type AdminCommand, adminCommand, type QueryParameters } from './command.ts'
+import { DETAILS_HIDDEN, showsDetails } from './details.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
@@ -43,13 +44,15 @@ function delays(view: AdminView): JsonObject {
   }
 }
 
-function expiries(view: AdminView): JsonObject {
+function expiries(view: AdminView, query: QueryParameters): JsonObject {
+  const showsUsers = showsDetails(query)
   return {
+    ...(showsUsers ? {} : DETAILS_HIDDEN),
     expiries: view.expiries().map(expiry => ({
       time: Math.floor(expiry.atMs),
       session: hex(expiry.session),
       client: expiry.client ?? null,
-      identity: expiry.identity ?? null,
+      identity: (showsUsers ? expiry.identity : null) ?? null,
       member: expiry.member ?? null,
       timeout_ms: expiry.timeoutMs,
       ephemerals: expiry.ephemerals,

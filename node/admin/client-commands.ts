@@ -3,6 +3,7 @@
 import { hostAndPort } from '../../lib/base/java-format.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
+import { showsDetails } from './details.ts'
 import { JsonEntries, type JsonObject, type JsonValue } from './json.ts'
 import { mapLazily } from './lazy-collections.ts'
 import type { AdminView, ConnectionView, LazyGroups } from './view.ts'
@@ -16,7 +17,7 @@ export const CLIENT_COMMANDS: readonly AdminCommand[] = [
   ),
   adminCommand('connections', ['cons'], (view, query) =>
     // The dashboard sets `users=true`. Apache's answer has no such field.
-    connectionLists(view, false, query.get('users') === 'true'),
+    connectionLists(view, false, query.get('users') === 'true' && showsDetails(query)),
   ),
   adminCommand('dump', [], view => ({
     expiry_time_to_session_ids: expiryTimes(view),

@@ -3,18 +3,20 @@
  */
 
 import { type AdminCommand, adminCommand } from './command.ts'
+import { DETAILS_HIDDEN, showsDetails } from './details.ts'
 import type { JsonObject } from './json.ts'
 import type { GrowthRate } from './trend.ts'
 import type { AdminView } from './view.ts'
 
 export const LOAD_COMMANDS: readonly AdminCommand[] = [
-  adminCommand('top', [], view => {
+  adminCommand('top', [], (view, query) => {
     const { seconds, clients, users, paths } = view.top()
     return {
       server_id: view.configuration().serverId,
       seconds,
-      clients: clients.map(row => ({ ...row })),
-      users: users.map(row => ({ ...row })),
+      ...(showsDetails(query)
+        ? { clients: clients.map(row => ({ ...row })), users: users.map(row => ({ ...row })) }
+        : { clients: clients.map(({ user: _user, ...row }) => row), ...DETAILS_HIDDEN }),
       paths: paths.map(row => ({ ...row })),
     }
   }),

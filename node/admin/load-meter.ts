@@ -2,6 +2,8 @@
  * Measures how busy a member is, and how much of its load comes from reads, writes and single
  * clients. The operator scales observers by these figures.
  */
+import { formatCount } from '../../lib/base/amounts.ts'
+import { hostAndPort } from '../../lib/base/java-format.ts'
 import { counterOf, epochOf, type Zxid } from '../../lib/wire/ids.ts'
 import type { Connection } from '../pipeline/connections/connection.ts'
 import { ownsEphemerals } from '../pipeline/connections/shed.ts'
@@ -37,6 +39,18 @@ const WRITE_CPU_MAX_MS = 1
  */
 const PRESSURE_SAMPLES: number = 90_000 / LOAD_SAMPLE_MS
 
+/** The requests per second from which one machine floods a member, if it sends most of them. */
+const FLOOD_PER_SECOND = 2000
+/** From this utilization on, requests queue up. */
+const OVERLOAD = 0.9
+
+/** The requests from one IP address since the last sample. */
+interface Sender {
+  requests: number
+  busiest: Connection
+  ofBusiest: number
+}
+
 interface Sample extends CpuTimes {
   readonly atMs: number
   readonly zxid: Zxid
@@ -55,6 +69,8 @@ export class LoadMeter {
     ownerShare: 0,
   }
   #pressures: readonly number[] = []
+  /** The machine that has sent most of the requests since the last sample, if there is one. */
+  #dominant: { readonly client: WeakRef<Connection>; readonly perSecond: number } | undefined
 
   constructor(pipeline: Pipeline) {
     this.#pipeline = pipeline
@@ -68,12 +84,27 @@ export class LoadMeter {
     return { ...this.#figures, ephemeralOwners, cpuPressure: Math.max(0, ...this.#pressures) }
   }
 
+  /** Describes a flood of requests or a lack of CPU, if the last sample shows one. */
+  get problem(): string | undefined {
+    const { utilization } = this.#figures
+    const { client, perSecond = 0 } = this.#dominant ?? {}
+    const connection = client?.deref()
+    const isOverloaded = utilization >= OVERLOAD
+    const busy = `${Math.round(100 * utilization)} % of its CPU is in use`
+    if (connection === undefined) return isOverloaded ? busy : undefined
+    // A client that has left, such as `zk export`, causes no load any more.
+    if (!this.#pipeline.connections.has(connection)) return undefined
+    if (!isOverloaded && perSecond < FLOOD_PER_SECOND) return undefined
+    const { address, port } = connection.remote
+    return `${address} sends ${formatCount(Math.round(perSecond))} requests a second, most of them from ${hostAndPort(address, port)}, and ${busy}`
+  }
+
   /** Takes a sample. Call it every LOAD_SAMPLE_MS. */
   sample(cpu: CpuTimes, atMs: number): void {
     const { database, metrics, stats } = this.#pipeline
     const reads = stats.packetsSent - metrics.updatelatency.count
     const now = { ...cpu, atMs, zxid: database.lastZxid, reads }
-    const shares = this.#requestShares()
+    const shares = this.#requestShares(atMs - (this.#samples.at(-1)?.atMs ?? atMs - LOAD_SAMPLE_MS))
     const [first] = this.#samples
     this.#samples = [...this.#samples.slice(-1), now]
     if (first === undefined || atMs <= first.atMs) return
@@ -83,8 +114,9 @@ export class LoadMeter {
     this.#pressures = [...this.#pressures, pressure].slice(-PRESSURE_SAMPLES)
   }
 
-  #requestShares(): Pick<LoadView, 'busiestClientShare' | 'ownerShare'> {
+  #requestShares(elapsedMs: number): Pick<LoadView, 'busiestClientShare' | 'ownerShare'> {
     let [most, ofOwners, total] = [0, 0, 0]
+    const senders = new Map<string, Sender>()
     for (const connection of this.#pipeline.connections) {
       const { received } = connection.stats
       // The difference can be negative, because the command `crst` resets the counter.
@@ -93,12 +125,26 @@ export class LoadMeter {
       most = Math.max(most, requests)
       total += requests
       if (requests > 0 && ownsEphemerals(this.#pipeline, connection)) ofOwners += requests
+      if (requests > 0) countSender(senders, connection, requests)
+    }
+    const first = [...senders.values()].find(({ requests }) => requests > total / 2)
+    this.#dominant = first && {
+      client: new WeakRef(first.busiest),
+      perSecond: (1000 * first.requests) / Math.max(1, elapsedMs),
     }
     return {
       busiestClientShare: most / Math.max(1, total),
       ownerShare: ofOwners / Math.max(1, total),
     }
   }
+}
+
+function countSender(senders: Map<string, Sender>, client: Connection, requests: number): void {
+  const { address } = client.remote
+  const sender = senders.get(address) ?? { requests: 0, busiest: client, ofBusiest: 0 }
+  sender.requests += requests
+  if (requests > sender.ofBusiest) Object.assign(sender, { busiest: client, ofBusiest: requests })
+  senders.set(address, sender)
 }
 
 function figuresBetween(

@@ -59,6 +59,7 @@ import type {
   SizedZnode,
   SnapshotOperations,
   SnapshotView,
+  StrainsView,
   TreeCounts,
   WatchSummary,
 } from './view.ts'
@@ -394,6 +395,16 @@ export class MemberView implements AdminView {
 
   load(): LoadView {
     return this.loadMeter.view()
+  }
+
+  strains(): StrainsView {
+    const nowMs = this.#ports.clock.monotonicMs()
+    return {
+      connections: this.#pipeline.limits.connections.problem,
+      load: this.loadMeter.problem,
+      slowFlushMs: this.#housekeeping.slowDisk.slowFlushMs,
+      lossyLinks: this.#ensemble?.delayWatch.measurements.lossyLinks(nowMs),
+    }
   }
 
   withdraw(forMs: number): void {

@@ -10,6 +10,7 @@ import type {
 } from '../../lib/wire/admin-fields.ts'
 import { printDiskReport } from '../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
+import { specificRemedy } from '../../lib/wire/ok-to-stop/reasons.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import { lastWriteTime } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'
@@ -99,7 +100,8 @@ const PENDING_DECISION =
 function problemFields(view: AdminView): ProblemFields {
   const { setAside, problem } = view.disk()
   const memoryProblem = view.memory().problem
-  const { split, joinProblem } = view.quorum() ?? {}
+  const { split } = view.quorum() ?? {}
+  const joinProblem = joinProblemOf(view)
   const fields: ProblemFields = {}
   if (split !== undefined) fields.split = split
   if (view.quorum()?.isChosen === true) fields.decision = PENDING_DECISION
@@ -108,7 +110,25 @@ function problemFields(view: AdminView): ProblemFields {
   if (view.lostFiles !== undefined) fields.lost_files = view.lostFiles
   if (memoryProblem !== undefined) fields.memory_trouble = memoryProblem
   if (joinProblem !== undefined) fields.join_trouble = joinProblem
+  const { connections, load, slowFlushMs, lossyLinks = [] } = view.strains()
+  if (connections !== undefined) fields.connection_trouble = connections
+  if (load !== undefined) fields.load_trouble = load
+  if (slowFlushMs !== undefined) fields.slow_flush_ms = slowFlushMs
+  if (lossyLinks.length > 0) fields.lossy_links = lossyLinks
   return fields
+}
+
+/** The self-check tells a failed handshake or name lookup from a firewall, which consensus can't. */
+function joinProblemOf(view: AdminView): string | undefined {
+  const { joinProblem, peerId } = view.quorum() ?? {}
+  if (joinProblem === undefined) return undefined
+  const { check } = view.selfChecks.evidence().members.find(({ id }) => id === peerId) ?? {}
+  for (const { id, now } of check?.peers ?? []) {
+    const failure = [now.election, now.quorum].find(reach => typeof reach === 'string')
+    const remedy = failure && specificRemedy(failure)
+    if (remedy) return `its connections to member ${id} fail: ${failure}. ${remedy}`
+  }
+  return joinProblem
 }
 
 function slowFields(view: AdminView): JsonObject {

@@ -86,6 +86,7 @@ export interface AdminView {
   top(): MemberLoadRanking
   outlook(): RiskView
   load(): LoadView
+  strains(): StrainsView
 
   configuration(): ConfigurationView
   /** Sizes of all files in the data and log directories. */
@@ -395,6 +396,18 @@ export interface ConfigurationView {
   readonly maxSessionTimeoutMs: number
   readonly clientPortListenBacklog: number
   readonly serverId: PeerId
+}
+
+/** What makes a member that works refuse or delay its clients. */
+export interface StrainsView {
+  /** The limit that keeps clients from connecting. */
+  readonly connections?: string | undefined
+  /** A flood of requests, or a lack of CPU. */
+  readonly load?: string | undefined
+  /** How long writes to the transaction log take, if that is too long. */
+  readonly slowFlushMs?: number | undefined
+  /** The members to which some packets get lost. */
+  readonly lossyLinks?: readonly PeerId[] | undefined
 }
 
 export interface DiskView {

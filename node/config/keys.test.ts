@@ -96,6 +96,7 @@ const OWN: ReadonlySet<string> = new Set([
   'dashboard.writable',
   'dashboard.credentials',
   'dashboard.port',
+  'admin.loginForDetails',
   'dashboard.hosts',
   'dashboard.members',
   'dashboard.links',

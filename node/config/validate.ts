@@ -48,7 +48,7 @@ const RULES: readonly Rule[] = [
   commandUrlIsPath,
   dashboardMembersHaveUrls,
   dashboardHasPort,
-  dashboardPortHasLogin,
+  dashboardHasLogin,
   someClientMayConnect,
   dataIsSafe,
 ]
@@ -356,15 +356,18 @@ function dashboardHasPort({ read, findings }: Facts): void {
 
 /**
  * Checks that a login is configured if the dashboard has its own port. A separate port is meant to
- * open the dashboard to people who can't reach the AdminServer.
+ * open the dashboard to people who can't reach the AdminServer. The dashboard also shows the names
+ * of users, which `admin.loginForDetails` protects.
  */
-function dashboardPortHasLogin({ config, findings }: Facts): void {
-  const { port, credentials } = config.admin.dashboard ?? {}
-  if (port === undefined || credentials !== undefined) return
-  findings.problem(
-    `dashboard.port=${port} needs dashboard.credentials: expected a folder with the files ` +
-      'username and password',
-  )
+function dashboardHasLogin({ config, findings }: Facts): void {
+  const { dashboard, needsLoginForDetails } = config.admin
+  if (dashboard === undefined || dashboard.credentials !== undefined) return
+  const expected =
+    'needs dashboard.credentials: expected a folder with the files username and password'
+  if (dashboard.port !== undefined) findings.problem(`dashboard.port=${dashboard.port} ${expected}`)
+  else if (needsLoginForDetails) {
+    findings.problem(`With admin.loginForDetails=true, the dashboard ${expected}`)
+  }
 }
 
 function someClientMayConnect({ config, ensemble, findings }: Facts): void {

@@ -1,5 +1,6 @@
 /** Measures the round trips to one other member. Times are those of the monotonic clock. */
 import type { LinkReport } from '../../lib/wire/delay-frame.ts'
+import { LossCounter } from './loss.ts'
 import { meanOf, RecentSamples } from './samples.ts'
 
 /** The period over which round trips and other delays are averaged. */
@@ -22,6 +23,7 @@ export interface RecentRoundTrips {
 }
 
 export class LinkMeter {
+  readonly loss: LossCounter = new LossCounter()
   readonly #roundTrips = new RecentSamples(DELAY_WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
   #heardAtMs = Number.NEGATIVE_INFINITY
@@ -46,6 +48,7 @@ export class LinkMeter {
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
       if (next.sequence > sequence) return
       this.#roundTrips.add(nowMs - next.sentAtMs, nowMs)
+      this.loss.add(nowMs - next.sentAtMs - this.#leastMs, nowMs)
       this.#unanswered.shift()
     }
   }

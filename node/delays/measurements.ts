@@ -23,6 +23,8 @@ const REPORT_KEPT_MS = 30_000
 const REOPEN_EVERY = 5
 /** The maximum number of members to track. No real ensemble has this many. */
 const PEERS_MAX = 1024
+/** A process whose timers are this late on average can delay a ping as much as a lost packet. */
+const PAUSING_FROM_MS = 15
 
 /** The network operations that are needed to measure the links between members. */
 export interface DelayNetwork {
@@ -114,6 +116,11 @@ export class DelayMeasurements {
     return this.#peers.get(id)?.meter.recent(nowMs)
   }
 
+  /** The members to which some packets get lost. */
+  lossyLinks(nowMs: number): readonly PeerId[] {
+    return [...this.#peers].flatMap(([id, { meter }]) => (meter.loss.isLossy(nowMs) ? [id] : []))
+  }
+
   /** Records whether a member understands delay frames. Its election notification tells us that. */
   onVote(from: PeerId, readsFrames: boolean): void {
     const [into, outOf] = readsFrames
@@ -157,6 +164,7 @@ export class DelayMeasurements {
     const peer = this.#peer(from)
     peer.heard = { report, atMs: nowMs }
     peer.meter.heard(nowMs)
+    if (explainsDelays(report) || explainsDelays(this.#own)) peer.meter.loss.doubt(nowMs)
     if (isAnswer) peer.meter.answered(sequence, nowMs)
     else this.#network.tell(from, encodeDelayFrame({ isAnswer: true, sequence, report: this.#own }))
   }
@@ -228,6 +236,10 @@ export class DelayMeasurements {
     if (peer === undefined) this.#peers.set(id, (peer = newPeer()))
     return peer
   }
+}
+
+function explainsDelays({ cpuMs, hasHeavyTraffic }: DelayReport): boolean {
+  return hasHeavyTraffic || cpuMs >= PAUSING_FROM_MS
 }
 
 function newPeer(): Peer {

@@ -1,6 +1,7 @@
 /** Opens the ports of a running member: clients, TLS clients, AdminServer, Prometheus. */
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:net'
+import { HTTPS_FALLBACK } from '../../lib/base/io/https-fallback.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { type HostPort, isLoopback } from '../../lib/wire/config-string.ts'
 import type { Config } from '../config/config.ts'
@@ -159,9 +160,13 @@ function socketOptions({ client }: Config): { backlog: number; keepAlive: boolea
 }
 
 /** Describes who may use the AdminServer, for the log line at startup. */
-const OPEN = {
-  withoutCredentials: 'all reading commands: paths, sessions, addresses, settings, metrics',
-  withCredentials: 'changing commands and snapshots: super user, certificate, user in the ACL of /',
+function whatIsOpen(needsLoginForDetails: boolean): Readonly<Record<string, string>> {
+  const details = 'settings, user names, the log'
+  const [open, closed] = needsLoginForDetails ? ['', `${details}, `] : [`, ${details}`, '']
+  return {
+    withoutCredentials: `paths, sessions, addresses, metrics${open}`,
+    withCredentials: `${closed}changing commands and snapshots: super user, certificate, user in the ACL of /`,
+  }
 }
 
 async function startAdmin(
@@ -182,6 +187,7 @@ async function startAdmin(
     trustsForwardedFor: config.auth.ipUsesForwardedFor,
     subjectOf: security.adminSubject,
     commandUrl: admin.commandUrl,
+    needsLoginForDetails: admin.needsLoginForDetails,
     hostNames: admin.dashboard?.hostNames,
     gateway,
   }
@@ -189,7 +195,9 @@ async function startAdmin(
     const running = await fromPort(isLaptop, admin.address.port, port =>
       startAdminServer(options, adminAddress(member, port)),
     )
-    if (!isLoopback(admin.address.host)) log.info('other machines can reach the AdminServer', OPEN)
+    if (!isLoopback(admin.address.host)) {
+      log.info('other machines can reach the AdminServer', whatIsOpen(admin.needsLoginForDetails))
+    }
     return running
   } catch (error) {
     const facts = { port: admin.address.port, error: String(error) }
@@ -240,6 +248,9 @@ async function gatewayOf({ server, security, log }: OpenMember): Promise<Gateway
   const { dashboard } = server.config.admin
   if (dashboard === undefined) return undefined
   const { Gateway } = await import('./gateway/gateway.ts')
+  // The dashboard queries the other members' AdminServers, which have the same CA as ours.
+  const { adminClient } = security
+  if (adminClient !== undefined) HTTPS_FALLBACK.settings = () => Promise.resolve(adminClient())
   return new Gateway(server, dashboard, security.adminSubject, log)
 }
 

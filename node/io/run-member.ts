@@ -32,6 +32,7 @@ import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './http/health-pages.ts'
 import { signalReadiness } from './image/readiness.ts'
 import type { MemberKerberos } from './kerberos/load.ts'
+import { foreignAddressAdvice } from './links/link-listener.ts'
 import { MemberNetwork } from './links/member-network.ts'
 import {
   checkMetricsPort,
@@ -144,6 +145,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     clock: systemClock,
     timers: systemTimers,
     loop: systemLoop,
+    pausedMs: withinMs => watchdog.pausedMs(withinMs),
     random: systemRandom,
     hash: systemHash,
     crc32: systemCrc32,
@@ -204,10 +206,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       log.error('the member cannot recover', { error: error.message })
       process.exit(EXIT_DATA_DIR)
     }
-    // Give advice if the address isn't one of this machine's. That is common in a cloud, where a
-    // member's configured address or name often doesn't belong to any local interface.
     const isForeign = isSystemError(error) && FOREIGN.has(error.code ?? '')
-    const advice = isForeign ? 'quorumListenOnAllIPs=true listens on what there is' : undefined
+    const advice = isForeign ? foreignAddressAdvice(me) : undefined
     log.error('the election port cannot be bound', { error: String(error), advice })
     process.exit(EXIT_ELECTION_PORT)
   }
@@ -220,7 +220,11 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))
   const listeners: Listeners = { clients, secureClients, ...http }
   // The watchdog may tell local users only what the AdminServer would tell them too.
-  if (http.adminPort !== undefined && !config.admin.needClientAuth) {
+  if (
+    http.adminPort !== undefined &&
+    !config.admin.needClientAuth &&
+    !config.admin.needsLoginForDetails
+  ) {
     watchdog.describe(JSON.stringify(identityFields(server.view)))
   }
   audit.record({ operation: 'serverStart', result: 'success' })

@@ -69,6 +69,9 @@ if (values.check) {
   prepareFiles()
 } else if (values['hand-over'] !== undefined) {
   const { DEFAULT_AUTH, handOver } = await import('./process/hand-over-command.ts')
+  const { HTTPS_FALLBACK } = await import('../../lib/base/io/https-fallback.ts')
+  const { clientFlags, storesOf } = await import('./tls/client-stores.ts')
+  HTTPS_FALLBACK.settings = () => storesOf(clientFlags(process.env))
   process.exitCode = await handOver({
     admins: values['hand-over'].split(','),
     to: values.to,

@@ -2,9 +2,9 @@
 import { ok } from 'node:assert/strict'
 import { join } from 'node:path'
 import { parseAcl } from '../../cli/acl-text.ts'
-import type { DoctorCheckName, DoctorFinding, DoctorReport } from '../../cli/doctor/report.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { connect } from '../../client/io/index.ts'
+import type { CheckName, Diagnosis, Finding } from '../../lib/wire/findings/finding.ts'
 import type { Ensemble } from '../interop/ensemble/ensemble.ts'
 import { SECRET } from '../interop/ensemble/super-user.ts'
 import { capture, run } from '../interop/peers/command.ts'
@@ -14,7 +14,7 @@ const ZK = join(import.meta.dirname, '..', '..', 'cli', 'io', 'zk.ts')
 const LOGIN = { env: { ZK_AUTH: `digest:${SECRET}` } }
 
 /** These depend on the machine, or on which member each client happened to choose. */
-const BY_CHANCE: readonly DoctorCheckName[] = ['disk', 'balance']
+const BY_CHANCE: readonly CheckName[] = ['disk', 'balance']
 
 export class Administrator {
   /** The addresses of all members. */
@@ -38,18 +38,18 @@ export class Administrator {
     return Buffer.from(data ?? []).toString()
   }
 
-  async findings(): Promise<readonly DoctorFinding[]> {
+  async findings(): Promise<readonly Finding[]> {
     const adminPorts = this.#ensemble.members.map(({ ports }) => ports.admin).join()
     const args = this.#commandLine(['doctor', '--json', '--admin-port', adminPorts])
     const { stdout, stderr } = await capture(process.execPath, args, LOGIN)
     ok(stdout !== '', stderr)
-    return (JSON.parse(stdout) as DoctorReport).findings.filter(
+    return (JSON.parse(stdout) as Diagnosis).findings.filter(
       ({ check }) => !BY_CHANCE.includes(check),
     )
   }
 
   /** Runs the command in each remedy, and returns the checks that had a finding. */
-  async followDoctor(): Promise<readonly DoctorCheckName[]> {
+  async followDoctor(): Promise<readonly CheckName[]> {
     const findings = await this.findings()
     for (const { text, remedy } of findings) {
       const [, command] = /`zk (setAcl [^`]+)`/.exec(remedy) ?? []

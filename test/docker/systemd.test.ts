@@ -30,6 +30,8 @@ function versionsIn(status: string): readonly string[] {
   return status.match(/(?<= {2})(zkcluster|Apache) \d\S+$/gm) ?? []
 }
 
+const LOGIN = "-H 'Authorization: digest super:password'"
+
 void test('a fresh installation is set up, upgraded and removed', async t => {
   const machines = await Machines.boot(t, 'bare')
   const zk1 = (commands: string | undefined): Promise<string> => machines.on('zk1', commands)
@@ -165,7 +167,10 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     assert.deepEqual(await machines.onAll(KAFKA_PID), kafkasAfterReboot)
     const restarted = await machines.inTurn('systemctl restart zkcluster; zk status --wait 60')
     assert.deepEqual(versionsIn(restarted), [OURS, OURS, OURS])
-    const properties = await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties')
+    const properties = await machines.on(
+      'zk1',
+      `curl -s ${LOGIN} zk1:8080/commands/system_properties`,
+    )
     assert.match(properties, /"jute.maxbuffer" ?: ?"4194304"/)
   })
 })
@@ -196,7 +201,10 @@ void test('an installation made by the guide of 0.3 is upgraded to the package',
     const [upgrade] = commandBlocks('../CHANGELOG.md', 'From an installation in /opt/zkcluster')
     assert.deepEqual(versionsIn(await machines.inTurn(upgrade)), [OURS, OURS, OURS])
   })
-  assert.match(await machines.on('zk1', 'curl -s zk1:8080/commands/system_properties'), /4194304/)
+  assert.match(
+    await machines.on('zk1', `curl -s ${LOGIN} zk1:8080/commands/system_properties`),
+    /4194304/,
+  )
   assert.deepEqual(await machines.onAll(KAFKA_PID), kafkas)
   await assert.rejects(
     machines.on('zk1', 'sudo -u nobody cat /etc/default/zkcluster'),

@@ -49,6 +49,7 @@ export const ALL_PARTS: readonly Part[] = [
     findObstacle: checkNamespaceSupport,
   })),
   { ...script('restarts', 'restarts'), findObstacle: checkNamespaceSupport },
+  { ...script('incidents', 'incidents'), findObstacle: checkNamespaceSupport },
   ...PROCEDURES.map(({ name }) =>
     script(`procedures/${name}`, 'procedures', '--only', name, '--seed', SEED),
   ),

@@ -134,7 +134,7 @@ test('every part has its own name, and every script that tests something has a p
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: object }
   const coveredByOthers = ['test:all', 'test:unit', 'test:io', 'test:release', 'sim:soak']
   const wanted = Object.keys(scripts)
-    .filter(name => /^(test|sim|fuzz|faults|procedures|restarts|days|build)\b/.test(name))
+    .filter(name => /^(test|sim|fuzz|faults|procedures|restarts|incidents|days|build)\b/.test(name))
     .filter(name => !coveredByOthers.includes(name))
   const used = ALL_PARTS.flatMap(({ command }) => command.join(' ').match(/(?<=npm run )\S+/g))
   deepEqual(new Set(used), new Set(wanted))

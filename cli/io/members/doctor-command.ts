@@ -9,9 +9,9 @@ import type { ZkClient } from '../../../client/client.ts'
 import { ZkError } from '../../../client/errors.ts'
 import { openSocket, type TlsOptions } from '../../../client/io/sockets.ts'
 import { toRelativePath } from '../../../client/subtree/export-file.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import { type Diagnosis, isProblem, mergeDiagnoses } from '../../../lib/wire/findings/finding.ts'
 import { isWithin } from '../../../lib/wire/paths.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
@@ -20,12 +20,12 @@ import {
   type CertificateValidity,
   checkBalance,
   checkCertificate,
-  checkEnsemble,
   checkMembers,
+  checkVoterCount,
   type ExaminedMember,
   summarizeServerSettings,
 } from '../../doctor/members.ts'
-import { type DoctorReport, formatDoctorReport, mergeReports } from '../../doctor/report.ts'
+import { formatDoctorReport } from '../../doctor/report.ts'
 import { checkRoot } from '../../doctor/root.ts'
 import { reportedSizes, type SizedValueOrList } from '../../doctor/sizes.ts'
 import {
@@ -37,8 +37,11 @@ import {
   skipCheckIfDenied,
 } from '../../doctor/znodes.ts'
 import { type EnsembleStatus, type MemberStatus, UNKNOWN_PORT_TEXT } from '../../status.ts'
+import { diagnoseStatus } from '../../status-findings.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
+import { askWithLogin } from './admin-login.ts'
+import { adminAuth } from './member-commands.ts'
 import { adminPortsOf, ensembleStatus, portForMember, tlsOptionsOf } from './members.ts'
 import { examinedStatus } from './status-command.ts'
 
@@ -56,9 +59,11 @@ export async function runDoctor(
   const listed = await ensembleStatus(world.settings, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await examinedStatus(listed, ports, 'patient')
-  const report = await examineEnsemble(world, { listed, status, ports, zooCfg }, flags.has('quick'))
-  const hasProblem = report.findings.some(({ level }) => level === 'problem')
-  return { text: formatDoctorReport(report), json: report, exitCode: hasProblem ? 1 : 0 }
+  const found = { listed, status, ports, zooCfg }
+  const deeper = await examineEnsemble(world, found, flags.has('quick'))
+  const report = mergeDiagnoses([diagnoseStatus(status), deeper])
+  const exitCode = report.findings.some(isProblem) ? 1 : 0
+  return { text: formatDoctorReport(report), json: report, exitCode }
 }
 
 interface FoundEnsemble {
@@ -71,20 +76,27 @@ interface FoundEnsemble {
   readonly zooCfg: string | undefined
 }
 
+/** Runs the checks that go beyond the status. */
 export async function examineEnsemble(
   world: ToolContext,
   { listed, status, ports, zooCfg }: FoundEnsemble,
   isQuick: boolean,
-): Promise<DoctorReport> {
+): Promise<Diagnosis> {
   const { settings } = world
   const tls = tlsOptionsOf(settings.options)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(
     status.members.flatMap((member, i) => {
       if (member.unlisted === undefined)
-        return [examineListed(member, portForMember(ports, i), tls, configText)]
+        return [
+          examineListed(member, portForMember(ports, i), tls, {
+            configText,
+            auth: adminAuth(settings),
+          }),
+        ]
       const { admin } = member.unlisted
-      return admin === null ? [] : [examine(member, admin, undefined)]
+      // Any machine can connect as an observer, so one without a server line gets no credentials.
+      return admin === null ? [] : [examine(member, admin, {})]
     }),
   )
   const servers = summarizeServerSettings(members, settings.options.requestMaxBytes)
@@ -97,15 +109,23 @@ export async function examineEnsemble(
       ? listed.members.flatMap(({ server, isServing }) => (isServing ? [server] : [])).join()
       : undefined
   const reported = members.flatMap(({ outlook }) => reportedSizes(outlook))
-  return mergeReports([
-    checkEnsemble(status),
+  const obstacle = sessionObstacle(status)
+  return mergeDiagnoses([
+    checkVoterCount(status),
     checkMembers(members, Date.now()),
     checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)
-      ? await checkZnodes(world, addresses, servers, reported, isQuick)
+      ? await checkZnodes(world, addresses, servers, reported, { isQuick, obstacle })
       : [{ findings: [], unchecked: ['znodes, because no member serves.'] }]),
   ])
+}
+
+/** Names a finding that explains why no session can be opened, if there is one. */
+function sessionObstacle({ hasQuorum, stops, members }: EnsembleStatus): string | undefined {
+  if (!hasQuorum || stops?.canCommit === false) return 'writes fail'
+  const isLimited = members.some(({ troubles }) => troubles?.connectionTrouble !== undefined)
+  return isLimited ? 'connections are refused' : undefined
 }
 
 async function checkZnodes(
@@ -113,9 +133,9 @@ async function checkZnodes(
   addresses: string | undefined,
   servers: ServerSettings,
   reported: readonly SizedValueOrList[],
-  isQuick: boolean,
-): Promise<readonly DoctorReport[]> {
-  const reports: DoctorReport[] = []
+  { isQuick, obstacle }: { readonly isQuick: boolean; readonly obstacle: string | undefined },
+): Promise<readonly Diagnosis[]> {
+  const reports: Diagnosis[] = []
   const sizes = 'ACLs, child lists, values and counters'
   try {
     const job = await world.job(addresses)
@@ -130,6 +150,10 @@ async function checkZnodes(
       reports.push(await skipCheckIfDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
     if (!(error instanceof ZkError)) throw error
+    if (obstacle !== undefined) {
+      const unchecked = [`znodes, because no session can be opened while ${obstacle}.`]
+      return [...reports, { findings: [], unchecked }]
+    }
     const text = `The znodes cannot be read: ${error.message}.`
     const remedy = 'Check -server, the credentials and the settings for TLS.'
     reports.push({
@@ -161,16 +185,22 @@ function sizeSources(
   }
 }
 
+interface Access {
+  /** The zoo.cfg that the user has named. */
+  readonly configText?: string | undefined
+  readonly auth?: string
+}
+
 async function examineListed(
   status: MemberStatus,
   adminPort: number,
   tls: TlsOptions | undefined,
-  configText: string | undefined,
+  access: Access,
 ): Promise<ExaminedMember> {
   const place = parseAddresses(status.server).servers[0]!
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [examined, certificate] = await Promise.all([
-    examine(status, admin, configText),
+    examine(status, admin, access),
     status.role === UNKNOWN_PORT_TEXT ? undefined : tls && shownCertificate(place, tls),
   ])
   return { ...examined, certificate }
@@ -180,13 +210,15 @@ async function examineListed(
 async function examine(
   status: MemberStatus,
   admin: string,
-  configText: string | undefined,
+  { configText, auth }: Access,
 ): Promise<ExaminedMember> {
+  let needsLogin = false
   const ask = async (command: string): Promise<AdminAnswer | undefined> => {
-    const answer = await askAdminServer(admin, command, ANSWER_MS)
+    const answer = await askWithLogin(admin, command, ANSWER_MS, auth).catch(() => undefined)
+    needsLogin ||= answer?.['needs_login'] === true
     return answer?.['error'] === null ? answer : undefined
   }
-  const configuration = await ask('configuration')
+  const configuration = (await ask('configuration')) ?? (needsLogin ? await ask('disk') : undefined)
   // Use the answers only if they come from this member. On a machine with several members, the
   // AdminServer at this port may belong to another one.
   const isOwn =
@@ -196,7 +228,16 @@ async function examine(
   const [monitor, properties, outlook, initial] = isOwn ? await Promise.all(commands.map(ask)) : []
   const text = initial?.['initial_configuration'] ?? configText
   const isPurging = outlook === undefined ? isPurgingIn(text) : outlook['purging'] === true
-  return { status, admin, monitor, properties, outlook, isPurging, certificate: undefined }
+  return {
+    status,
+    admin,
+    monitor,
+    properties,
+    outlook,
+    isPurging,
+    needsLogin,
+    certificate: undefined,
+  }
 }
 
 /**
@@ -234,7 +275,7 @@ function shownCertificate(
   })
 }
 
-function checkOwnCertificate(tls: TlsOptions | undefined): DoctorReport {
+function checkOwnCertificate(tls: TlsOptions | undefined): Diagnosis {
   const own = typeof tls?.cert === 'string' ? validityOf(new X509Certificate(tls.cert)) : undefined
   const finding = own && checkCertificate('The certificate of this client', own, Date.now())
   return { findings: finding === undefined ? [] : [finding], unchecked: [] }

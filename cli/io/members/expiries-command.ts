@@ -1,12 +1,15 @@
 /** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { expiriesText } from '../../expiries.ts'
 import type { ToolContext } from '../tool.ts'
+import { askWithLogin } from './admin-login.ts'
+import { adminAuth } from './member-commands.ts'
 import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
 
 const ROWS = '20'
@@ -23,11 +26,11 @@ export async function runExpiries(
     const { host } = parseAddresses(server).servers[0]!
     return printHostPort({ host, port: portForMember(ports, i) })
   })
+  const ask = (admin: string): Promise<AdminAnswer | undefined> =>
+    askWithLogin(admin, 'expiries', ADMIN_TIMEOUT_MS, adminAuth(settings)).catch(() => undefined)
   // Members on one machine may have led to the same AdminServer. Only one of them is checked then.
   const answers = await Promise.all(
-    admins.map(async (admin, i) =>
-      admins.indexOf(admin) === i ? await askAdminServer(admin, 'expiries') : undefined,
-    ),
+    admins.map(async (admin, i) => (admins.indexOf(admin) === i ? await ask(admin) : undefined)),
   )
   const known = answers
     .filter(answer => answer?.['error'] === null)

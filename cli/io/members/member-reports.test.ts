@@ -51,10 +51,10 @@ void test('a problem is shown with the id that the AdminServer states', async ()
   const full = { myid: 2, disk_trouble: 'it is full' }
   assert.match(
     await printed('status', { srvr: 'Mode: follower\n' }, full),
-    /^Member 2 reports a disk problem/m,
+    /^Problem: Member 2 has a disk problem/m,
   )
   const srvr = 'This ZooKeeper instance is not currently serving requests\n'
   const refused = (disks?: object) => printed('status', { srvr }, { refusal: 'foreign' }, disks)
-  assert.match(await refused({ myid: 3, voters: [1, 2, 3] }), /^Member 3 stays out/m)
-  assert.match(await refused(), /^The member of the AdminServer \S+ stays out/m)
+  assert.match(await refused({ myid: 3, voters: [1, 2, 3] }), /^Problem: Member 3 stays out/m)
+  assert.match(await refused(), /^Problem: The server \S+ stays out/m)
 })

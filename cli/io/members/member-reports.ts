@@ -7,71 +7,68 @@ import { formatBytes } from '../../../lib/base/amounts.ts'
 import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
-import { readDisks, readZabState, type ZabState } from '../../../lib/wire/admin-answers.ts'
+import {
+  type AdminAnswer,
+  monitorMode,
+  readDisks,
+  readZabState,
+} from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import { troublesOf } from '../../../lib/wire/findings/signs.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
-import type { MemberReplies } from '../../status.ts'
+import type { MemberReplies, MemberReports } from '../../status.ts'
 
 /**
- * A short timeout for a member that serves, so that a firewall in front of its AdminServer doesn't
- * slow `zk status` much.
+ * A short timeout for Apache's servers, which report no problems anyway. A firewall in front of the
+ * AdminServer then doesn't slow `zk status` much.
  */
 const SERVING_MS = 500
-const TEXT_MAX = 4000
-
-type Reports = Pick<
-  MemberReplies,
-  'refusal' | 'join' | 'disk' | 'memory' | 'split' | 'slow' | 'unchecked'
->
 
 /**
  * Collects a member's reports about its problems. `srvr` is the member's answer to that four-letter
  * word. It is '' if the client port hasn't answered, which can happen when the member is short of
- * memory.
+ * memory, or when this machine has reached `maxClientCnxns`. In the latter case, the result has a
+ * substitute for `srvr`.
  */
 export async function collectProblemReports(
   place: HostPort,
   adminPort: number,
   srvr: string,
   tls: TlsOptions | undefined,
-): Promise<Reports> {
+): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr' | 'adminPort'>>> {
   const admin = printHostPort({ host: place.host, port: adminPort })
   const isOut = saysNotServing(srvr)
-  const limitMs = isOut || srvr === '' ? ADMIN_TIMEOUT_MS : SERVING_MS
+  const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
+  const limitMs = isOurs || isOut || srvr === '' ? ADMIN_TIMEOUT_MS : SERVING_MS
   const answer = await askAdminServer(admin, 'zabstate', limitMs)
-  if (answer === undefined) {
-    const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
-    return isOurs ? await reportsOfMntr(place, admin, tls) : {}
-  }
+  if (answer === undefined) return isOurs ? await reportsOfMntr(place, admin, tls) : {}
   const state = readZabState(answer)
-  const id = state.id ?? (isOut ? await idOfMember(admin) : undefined)
-  const problems = reportedProblems(state, admin, id)
-  if (srvr === '') return { memory: problems.memory }
-  const reason = shortened(state.refusal ?? state.decision)
-  const split = shortened(state.split)
-  return {
-    ...(split === undefined ? {} : { split: { admin, id, reason: split } }),
-    ...(isOut && reason !== undefined ? { refusal: { admin, id, reason } } : {}),
-    ...(state.slow.length === 0 ? {} : { slow: state.slow }),
-    ...problems,
+  const source = { admin, id: state.id ?? (isOut ? await idOfMember(admin) : undefined) }
+  const troubles = troublesOf(state)
+  if (srvr !== '') {
+    return { source, troubles, refusal: isOut ? (state.refusal ?? state.decision) : undefined }
   }
+  const substitute = troubles.connectionTrouble && (await srvrOverHttp(admin, place.port))
+  if (substitute) return { source, troubles, srvr: substitute, adminPort }
+  return { source, troubles: omitUndefined({ memoryTrouble: troubles.memoryTrouble }) }
 }
 
-export function reportedProblems(
-  { setAside, diskProblem, lostFiles, memoryProblem, joinProblem }: ZabState,
-  admin: string,
-  id: number | undefined,
-): Pick<Reports, 'disk' | 'memory' | 'join'> {
-  const trouble = shortened(diskProblem ?? lostFiles)
-  const shortage = shortened(memoryProblem)
-  const obstacle = shortened(joinProblem)
-  return {
-    ...(obstacle === undefined ? {} : { join: { admin, id, reason: obstacle } }),
-    ...(setAside.length > 0 || trouble !== undefined
-      ? { disk: { admin, id, setAside, trouble } }
-      : {}),
-    ...(shortage === undefined ? {} : { memory: { admin, id, reason: shortage } }),
+/** Returns undefined unless the AdminServer belongs to a serving member with this client port. */
+async function srvrOverHttp(admin: string, clientPort: number): Promise<string | undefined> {
+  const answer = (await askAdminServer(admin, 'diagnostics')) ?? {}
+  const metrics = Object(answer['metrics']) as AdminAnswer
+  const mode = monitorMode(metrics)
+  const isOwn = [answer['client_port'], answer['secure_client_port']].includes(clientPort)
+  if (!isOwn || mode === undefined) return undefined
+  const fields = {
+    'Zookeeper version': answer['version'],
+    Connections: metrics['num_alive_connections'],
+    Zxid: answer['last_zxid'],
+    Mode: mode,
   }
+  return Object.entries(fields)
+    .map(([name, value]) => `${name}: ${String(value)}\n`)
+    .join('')
 }
 
 /**
@@ -92,7 +89,7 @@ async function reportsOfMntr(
   place: HostPort,
   admin: string,
   tls: TlsOptions | undefined,
-): Promise<Reports> {
+): Promise<MemberReports> {
   const server = printHostPort(place)
   const { text } = await askFourLetterWord(
     { ...place, address: place.host, name: server },
@@ -108,9 +105,5 @@ async function reportsOfMntr(
   }
   if (!(max > 0 && used >= max)) return { unchecked }
   const reason = `the tree needs ${formatBytes(used)} of ${formatBytes(max)}: writes that add data are refused`
-  return { unchecked, memory: { admin, server, reason } }
-}
-
-function shortened(text: string | undefined): string | undefined {
-  return text?.slice(0, TEXT_MAX)
+  return { unchecked, source: { admin }, troubles: { memoryTrouble: reason } }
 }

@@ -70,6 +70,10 @@ export async function ensembleStatus(
   const serving = first.filter(isServing)
   if (serving.length === 0) return judgeEnsembleStatus(first, known?.context ?? { gap: NOT_ALL })
   if (serving.every(({ srvr }) => isStandalone(srvr))) return judgeEnsembleStatus(first)
+  // This machine may be the one that has used up its connections, and then gets no session.
+  const isLimited = serving.some(({ troubles }) => troubles?.connectionTrouble !== undefined)
+  const limited = isLimited ? await askKnown(first, settings, adminPorts) : undefined
+  if (limited !== undefined) return judgeEnsembleStatus(limited.answers, limited.context)
   let membership: Membership
   try {
     membership = await membershipAt(serving.map(({ server }) => server).join(','), options)
@@ -77,7 +81,7 @@ export async function ensembleStatus(
     const gap = `these members do not list the others: ${(error as Error).message}`
     return judgeEnsembleStatus(first, {
       gap,
-      isRefusing: (error as Partial<ZkError>).code === 'connectionLoss',
+      isRefusing: !isLimited && (error as Partial<ZkError>).code === 'connectionLoss',
     })
   }
   if (membership.members.length === 0) return judgeEnsembleStatus(first)
@@ -418,7 +422,7 @@ async function askAll(
       const port = portForMember(given ?? [adminPort ?? usual], i)
       const reports = adminPorts && (await collectProblemReports(place, port, text, tls))
       const answer = { id, server: name, isVoter, srvr: text, adminPort, ...reports }
-      return text === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
+      return answer.srvr === '' ? { ...answer, failure: reason.replace(`${name}: `, '') } : answer
     }),
   )
 }

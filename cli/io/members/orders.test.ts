@@ -19,6 +19,7 @@ import { text } from 'node:stream/consumers'
 import { after, beforeEach, test } from 'node:test'
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
+import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { printDiskReport } from '../../../lib/wire/disk-report.ts'
 import { startEnsemble } from '../../../node/io/dev/testing.ts'
@@ -319,19 +320,22 @@ test('a member reports through the port that still answers', async () => {
   }
   changes[2] = { decision: 'choose', set_aside: ['/x'], memory_trouble: 'full' }
   const cases: [srvr: string, adminPort: number, string][] = [
-    [NOT_SERVING, ports[1]!, 'disk,memory,refusal'],
-    ['', ports[1]!, 'memory'],
-    ['Zookeeper version: 3-zkcluster\n', place.port, 'memory,unchecked'],
+    [NOT_SERVING, ports[1]!, 'memoryTrouble,refusal,setAside'],
+    ['', ports[1]!, 'memoryTrouble'],
+    ['Zookeeper version: 3-zkcluster\n', place.port, 'memoryTrouble,unchecked'],
     ['Zookeeper version: 3\n', place.port, ''],
   ]
   for (const [srvr, port, expected] of cases)
-    await until(
-      `it reports ${expected}`,
-      async () =>
-        Object.keys(await collectProblemReports(place, port, srvr, undefined))
-          .sort()
-          .join() === expected,
-    )
+    await until(`it reports ${expected}`, async () => {
+      const { troubles, refusal, unchecked } = await collectProblemReports(
+        place,
+        port,
+        srvr,
+        undefined,
+      )
+      const all = omitUndefined({ ...troubles, refusal, unchecked })
+      return Object.keys(all).sort().join() === expected
+    })
 })
 
 test('recover shows what each member says about itself, not what others have heard', async () => {

@@ -7,9 +7,10 @@ import {
   allVotersServe,
   type EnsembleStatus,
   statusExitCode,
-  statusText,
   transactionsBehind,
 } from '../../status.ts'
+import { diagnoseStatus } from '../../status-findings.ts'
+import { statusText } from '../../status-text.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminPortsOf, ensembleStatus } from './members.ts'
 import { withStopVerdicts } from './self-checks.ts'
@@ -51,9 +52,10 @@ export async function runStatus(
       const status = await examinedStatus(listed, ports, waitMs === undefined ? 'quick' : 'patient')
       const awaited = waitMs === undefined ? undefined : await stillAwaited(status, list)
       const text = statusText(status)
-      if (awaited === undefined) return { text, json: status, exitCode: statusExitCode(status) }
-      if (isLast())
-        return { text: `${text}\nGave up waiting for ${awaited}.`, json: status, exitCode: 1 }
+      const { findings, unchecked } = diagnoseStatus(status)
+      const json = { ...status, findings, unchecked }
+      if (awaited === undefined) return { text, json, exitCode: statusExitCode(status) }
+      if (isLast()) return { text: `${text}\nGave up waiting for ${awaited}.`, json, exitCode: 1 }
     }
     await sleep(STATUS_POLL_MS)
   }

@@ -1,6 +1,6 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { type AdminAnswer, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
@@ -14,8 +14,10 @@ import {
   type MemberSample,
 } from '../../top.ts'
 import type { ConnectionSettings } from '../settings.ts'
+import { askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'
 import { findClientAddresses, type MemberAddress } from './locate.ts'
+import { adminAuth } from './member-commands.ts'
 import {
   askSrvr,
   findAdminPorts,
@@ -100,7 +102,9 @@ export async function serverSource(
     ranking: async (by, count) => {
       const reported = live() === undefined ? undefined : await feed?.top(by, count)
       if (reported !== undefined) return reported
-      const answers = ensemble.members.map((each, i) => askTop(each.id ?? 0, adminOf(each, i)))
+      const answers = ensemble.members.map((each, i) =>
+        askTop(each.id ?? 0, adminOf(each, i), adminAuth(settings)),
+      )
       for (const { id, admin } of await unlisted()) answers.push(askTop(id, admin))
       return rankLoad(await Promise.all(answers), by, count)
     },
@@ -161,8 +165,10 @@ async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Mem
 async function askTop(
   id: number,
   admin: string | undefined,
+  auth?: string,
 ): Promise<readonly [number, AdminAnswer | undefined]> {
-  return [id, admin === undefined ? undefined : await askAdminServer(admin, 'top')]
+  if (admin === undefined) return [id, undefined]
+  return [id, await askWithLogin(admin, 'top', ADMIN_TIMEOUT_MS, auth).catch(() => undefined)]
 }
 
 export async function clusterSource(

@@ -15,9 +15,14 @@ import {
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
+import { troublesOf } from '../../../lib/wire/findings/signs.ts'
 import { parseZxid, reportedRole } from '../../admin-answers.ts'
-import { type EnsembleStatus, type MemberStatus, transactionsBehind } from '../../status.ts'
-import { reportedProblems } from './member-reports.ts'
+import {
+  type EnsembleStatus,
+  type MemberStatus,
+  printedReports,
+  transactionsBehind,
+} from '../../status.ts'
 import { portForMember } from './members.ts'
 
 /**
@@ -116,8 +121,7 @@ async function statusOf(
     zxid: state.lastZxid,
     behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
-    refusal: undefined,
-    ...(isAnswered && reportedProblems(state, admin, id)),
+    ...printedReports(isAnswered ? { source: { admin, id }, troubles: troublesOf(state) } : {}, id),
     unlisted: { admin: isAnswered ? admin : null },
   }
 }

@@ -1,26 +1,26 @@
 /** Collects the report of a ZkCluster through the Kubernetes API. */
 import { API_GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
-import {
-  type AdminAnswer,
-  type AdminAnswers,
-  asText,
-  readZabState,
-} from '../../../lib/wire/admin-answers.ts'
-import { mergedFindings } from '../../../lib/wire/slow-members.ts'
+import { type AdminAnswer, type AdminAnswers, asText } from '../../../lib/wire/admin-answers.ts'
+import type { Diagnosis } from '../../../lib/wire/findings/finding.ts'
 import { shownValue } from '../../../node/config/shown-settings.ts'
 import {
   THREAD_RESUMED_EVENT,
   THREAD_SPINNING_EVENT,
   THREAD_STUCK_EVENT,
 } from '../../../node/io/watchdog/protocol.ts'
-import { type ClusterStatus, conditionTexts, formatClusterStatus } from '../../cluster-status.ts'
-import { checkEnsemble, checkMembers, type ExaminedMember } from '../../doctor/members.ts'
-import { type DoctorReport, formatDoctorReport, mergeReports } from '../../doctor/report.ts'
+import {
+  asEnsembleStatus,
+  clusterOverview,
+  conditionFindings,
+  formatClusterStatus,
+  isMeantToServe,
+} from '../../cluster-status.ts'
+import { checkMembers, type ExaminedMember } from '../../doctor/members.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
 import { redactObject } from '../../report/redact.ts'
 import { formatStackFrames, logEntry } from '../../report/summary.ts'
+import type { EnsembleStatus } from '../../status.ts'
 import type { ZkClusterClient } from '../members/cluster.ts'
-import { reportedProblems } from '../members/member-reports.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'
 import { collectMember } from './member-files.ts'
 import { fileName } from './server-report.ts'
@@ -35,7 +35,7 @@ const RECENT_MS: number = 15 * 60_000
 interface Container {
   readonly name: string
   readonly restartCount?: number
-  readonly state?: { readonly waiting?: AdminAnswer }
+  readonly state?: { readonly waiting?: AdminAnswer; readonly running?: AdminAnswer }
   readonly lastState?: { readonly terminated?: AdminAnswer }
 }
 
@@ -88,11 +88,14 @@ export async function collectCluster(
         cluster.status(answers),
         ...members.map(({ pod }) => askOnce(pod)),
       ])
-      collection.status = formatClusterStatus(status)
-      collection.addText('status.txt', collection.status)
-      collection.problems.push(...conditionTexts(status.conditions))
-      collection.doctor = examineCluster(status, answers, diagnostics)
-      collection.addText('doctor.txt', formatDoctorReport(collection.doctor))
+      const ensemble = asEnsembleStatus(status)
+      if (isMeantToServe(status)) collection.status = ensemble
+      collection.overview = clusterOverview(status, [])
+      collection.addText('status.txt', formatClusterStatus(status))
+      collection.checks.unshift(
+        conditionFindings(status, collection.diagnosis.findings),
+        examineCluster(ensemble, answers, diagnostics),
+      )
     }),
     collection.step('The pods and their logs', async () => {
       // Don't rely on the ZkCluster's status, which is outdated if the operator is down.
@@ -102,7 +105,13 @@ export async function collectCluster(
         pods.flatMap(pod => {
           const { name: podName, labels } = pod.metadata
           const isMember = labels?.[`${API_GROUP}/backup-of`] === undefined
-          const logs = collectPod(collection, cluster, subjectOf(podName), pod)
+          const logs = collectPod(
+            collection,
+            cluster,
+            subjectOf(podName),
+            pod,
+            members.map(each => each.pod),
+          )
           return isMember && pod.status?.phase === 'Running' ? [logs, askOnce(podName)] : [logs]
         }),
       )
@@ -130,18 +139,26 @@ async function collectPod(
   cluster: ZkClusterClient,
   subject: ReportSubject,
   { metadata: { name, namespace }, spec, status = {} }: Pod,
+  members: readonly string[] = [],
 ): Promise<void> {
   const { conditions = [], containerStatuses = [], initContainerStatuses = [] } = status
+  const isMember = members.includes(name)
+  // A member's pod says why the member doesn't answer. Other pods have findings of their own.
+  const explain = (text: string): void => {
+    if (isMember) collection.explanations.set(name, text)
+    else collection.addFinding({ level: 'problem', check: 'kubernetes', text, remedy: '' })
+  }
   const unscheduled = conditions.find(
     each => each['type'] === 'PodScheduled' && each['status'] === 'False',
   )
   if (unscheduled !== undefined) {
-    collection.problems.push(`${name} cannot be scheduled: ${asText(unscheduled['message'])}`)
+    explain(`${name} cannot be scheduled: ${asText(unscheduled['message'])}`)
   }
   for (const container of [...initContainerStatuses, ...containerStatuses]) {
-    const text = containerText(container)
-    if (text !== undefined)
-      collection.problems.push(`The container ${container.name} of ${name} ${text}`)
+    const [isFailing, text] = containerText(container) ?? []
+    const said = `The container ${container.name} of ${name} ${text}`
+    if (isFailing === true) explain(said)
+    else if (text !== undefined) collection.history.push(said)
   }
   // Take only the log of our own container. A sidecar's log may hold secrets.
   const own = asText(spec.containers[0]?.['name']) ?? ''
@@ -154,7 +171,7 @@ async function collectPod(
       const last = text.split('\n').map(logEntry).findLast(isAboutProgress)
       if (query !== '' || last === undefined || last['event'] === THREAD_RESUMED_EVENT) return
       const what = `${String(last['activity'])}${formatStackFrames(last['stack'])}`
-      collection.problems.push(`${name} is stuck since ${String(last['ts'])}. It is ${what}.`)
+      explain(`${name} is stuck since ${String(last['ts'])}. It is ${what}.`)
     })
   if (spec.nodeName === undefined) return
   await Promise.all([
@@ -169,14 +186,19 @@ function isAboutProgress(entry: AdminAnswer | undefined): boolean {
   )
 }
 
-function containerText({ state, lastState, restartCount }: Container): string | undefined {
+/** Describes a container that has had trouble, and says whether that keeps it from running. */
+function containerText({
+  state,
+  lastState,
+  restartCount,
+}: Container): readonly [isFailing: boolean, text: string] | undefined {
   const { reason, exitCode, finishedAt } = lastState?.terminated ?? {}
   const waitsFor = asText(state?.waiting?.['reason'])
   const isRecent = Date.now() - Date.parse(String(finishedAt)) < RECENT_MS
   const ending = `has restarted ${restartCount} times. It last ended at ${String(finishedAt)} with ${String(reason)}, exit code ${String(exitCode)}.`
-  if (isRecent) return ending
+  if (isRecent) return [state?.running === undefined, ending]
   if (waitsFor === undefined) return undefined
-  return `is waiting (${waitsFor}). ${asText(state?.waiting?.['message']) ?? ''}`.trimEnd()
+  return [true, `is waiting (${waitsFor}). ${asText(state?.waiting?.['message']) ?? ''}`.trimEnd()]
 }
 
 function addEvents(
@@ -199,7 +221,7 @@ function addEvents(
     ({ type, time }) => type === 'Warning' && Date.now() - Date.parse(time) < RECENT_MS,
   )
   for (const { name, reason, message, time } of warnings.slice(-EVENTS_MAX)) {
-    collection.problems.push(`Event for ${name} at ${time} (${String(reason)}): ${String(message)}`)
+    collection.history.push(`Event for ${name} at ${time} (${String(reason)}): ${String(message)}`)
   }
 }
 
@@ -216,9 +238,8 @@ async function collectOperator(
     return found
   })
   if (pods.length === 0) {
-    collection.problems.push(
-      "No pod of the operator was found, so the ZkCluster's status may be outdated.",
-    )
+    const text = "No pod of the operator was found, so the ZkCluster's status may be outdated."
+    collection.addFinding({ level: 'problem', check: 'kubernetes', text, remedy: '' })
   }
   collection.addJson('operator/pods.json', pods.map(podFields))
   await Promise.all(
@@ -232,59 +253,18 @@ async function collectOperator(
 
 /** Runs the checks of `zk doctor` that need no session. */
 function examineCluster(
-  { members, hasQuorum, split, stops }: ClusterStatus,
+  { members }: EnsembleStatus,
   answers: ReadonlyMap<string, AdminAnswers>,
   diagnostics: ReadonlyMap<string, AdminAnswer | undefined>,
-): DoctorReport {
-  const states = new Map([...answers].map(([pod, { zabState }]) => [pod, readZabState(zabState)]))
-  const examined = members.map(({ id, pod, role, isVoter, refusal }): ExaminedMember => {
-    const state = states.get(pod)
-    const outlook = diagnostics.get(pod)?.['outlook'] as AdminAnswer | undefined
-    const status = {
-      id,
-      server: pod,
-      isVoter,
-      role,
-      zxid: undefined,
-      behind: undefined,
-      isServing: ['leader', 'follower', 'observer', 'standalone'].includes(role),
-      connections: undefined,
-      refusal: refusal === null ? undefined : { admin: pod, id, reason: refusal },
-      ...(state && reportedProblems(state, pod, id)),
-    }
+): Diagnosis {
+  const examined = members.flatMap((status): ExaminedMember[] => {
+    const { server: admin } = status
+    const { monitor } = answers.get(admin) ?? {}
+    const outlook = diagnostics.get(admin)?.['outlook'] as AdminAnswer | undefined
     const isPurging = outlook && outlook['purging'] === true
-    const { monitor } = answers.get(pod) ?? {}
-    return {
-      status,
-      admin: pod,
-      monitor,
-      outlook,
-      isPurging,
-      properties: undefined,
-      certificate: undefined,
-    }
+    const unknown = { properties: undefined, certificate: undefined }
+    return monitor === undefined ? [] : [{ status, admin, monitor, outlook, isPurging, ...unknown }]
   })
-  const statuses = examined.map(({ status }) => status)
-  const voters = statuses.filter(({ isVoter }) => isVoter)
-  const servingVoters = voters.filter(({ isServing }) => isServing).length
-  const ensemble = {
-    members: statuses,
-    voters: voters.length,
-    servingVoters,
-    // Believe the members rather than the operator, which may be down.
-    hasQuorum: stops !== undefined && answers.size === members.length ? stops.hasQuorum : hasQuorum,
-    margin: stops?.margin,
-    ...(stops && { stops }),
-    gap: undefined,
-    slow: mergedFindings([...states.values()].flatMap(({ slow }) => slow)),
-    ...(split !== undefined && { split }),
-  }
-  return mergeReports([
-    checkEnsemble(ensemble),
-    checkMembers(
-      examined.filter(({ monitor }) => monitor !== undefined),
-      Date.now(),
-    ),
-    { findings: [], unchecked: ['znodes, because --cluster opens no session.'] },
-  ])
+  const { findings, unchecked } = checkMembers(examined, Date.now())
+  return { findings, unchecked: [...unchecked, 'znodes, because --cluster opens no session.'] }
 }

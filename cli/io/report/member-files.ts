@@ -4,6 +4,7 @@ import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
+import { askWithLogin } from '../members/admin-login.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'
 
 /** Runs a command of one member's AdminServer. Rejects if no answer comes. */
@@ -16,18 +17,14 @@ const ADDRESSES_MAX = 50
 /** Only these commands are copied. Others, such as Apache's `system_properties`, show passwords. */
 const COPIED = ['zabstate', 'delays', 'expiries', 'disks', 'watch_summary', 'observers']
 
-export function adminCommandRunner(admin: string): AdminCommandRunner {
-  return async command => {
-    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_TIMEOUT_MS).catch(
-      (error: NodeJS.ErrnoException) => {
-        const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
-        const advice = error.name === 'AbortError' ? '; try zk report on that machine' : ''
-        throw new Error(`no AdminServer answers at ${admin} (${reason})${advice}`)
-      },
-    )
-    if (status === 200 && text.startsWith('{')) return JSON.parse(text) as AdminAnswer
-    throw new Error(`${admin} answers with the HTTP status ${status}`)
-  }
+export function adminCommandRunner(admin: string, auth: string | undefined): AdminCommandRunner {
+  return command =>
+    askWithLogin(admin, command, ANSWER_TIMEOUT_MS, auth).catch((error: NodeJS.ErrnoException) => {
+      if (error.name === 'Error' && error.code === undefined) throw error
+      const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
+      const advice = error.name === 'AbortError' ? '; try zk report on that machine' : ''
+      throw new Error(`no AdminServer answers at ${admin} (${reason})${advice}`)
+    })
 }
 
 /**
@@ -43,6 +40,7 @@ export async function collectMember(
   const { folder, name } = subject
   const diagnostics = await ask('diagnostics')
   const isOurs = diagnostics['error'] === null
+  const needsLogin = diagnostics['needs_login'] === true
   const first = isOurs ? diagnostics : await ask('configuration')
   const answeredId = first['server_id']
   if (id !== undefined && answeredId !== undefined && answeredId !== id) {
@@ -52,7 +50,12 @@ export async function collectMember(
     const { metrics, settings, ...state } = diagnostics
     subject.process = state['process'] as AdminAnswer
     for (const [file, value] of Object.entries({ state, settings, metrics })) {
-      collection.addJson(`${folder}/${file}.json`, value)
+      if (value !== undefined) collection.addJson(`${folder}/${file}.json`, value)
+    }
+    if (needsLogin) {
+      const advice =
+        'they need a login, so set ZK_ADMIN_AUTH. With --cluster, run zk report in a pod'
+      collection.gaps.push(`${name}'s log, settings and user names: ${advice}`)
     }
   } else {
     collection.addJson(`${folder}/settings.json`, first)
@@ -78,7 +81,8 @@ export async function collectMember(
     ...[...COPIED, 'top'].map(command => copy(command)),
     take('stats', answer => collection.addJson(`${folder}/clients.json`, clientsOf(answer))),
     isOurs
-      ? take('recent_log', ({ lines }) => {
+      ? !needsLogin &&
+        take('recent_log', ({ lines }) => {
           collection.addLog(subject, 'log.jsonl', asList(lines, asText).join('\n'))
         })
       : copy('monitor', 'metrics'),

@@ -7,7 +7,9 @@ import { formatBytes } from '../../../lib/base/amounts.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
+import { formatDoctorReport } from '../../doctor/report.ts'
 import { CommandError } from '../../errors.ts'
+import { SessionAliases } from '../../report/session-aliases.ts'
 import { summaryText } from '../../report/summary.ts'
 import { packTar } from '../../report/tar.ts'
 import { findEnsemble } from '../members/members.ts'
@@ -58,9 +60,17 @@ export async function runReport(
   const hasEnded = await collection.within(endMs - WRITING_MS - Date.now(), work)
   world.signal.throwIfAborted()
   const title = `Report of ${escapeName(target)} at ${time.replace('T', ' ')} UTC`
-  const summary = summaryText(collection, title, Date.now())
+  if (collection.status !== undefined) {
+    collection.addText('doctor.txt', formatDoctorReport(collection.diagnosis))
+  }
   const sorted = [...collection.files].sort(([a], [b]) => a.localeCompare(b))
-  const files = new Map([['summary.txt', `${summary}\n`], ...sorted])
+  const texts = [
+    ['summary.txt', `${summaryText(collection, title, Date.now())}\n`] as const,
+    ...sorted,
+  ]
+  const aliases = new SessionAliases(texts.map(([, text]) => text))
+  const files = new Map(texts.map(([path, text]) => [path, aliases.apply(text)]))
+  const summary = files.get('summary.txt')!.trimEnd()
   const archive = gzipSync(Buffer.concat(packTar(folder, files, beganMs)))
   if (output === '-') await new Promise(done => process.stdout.write(archive, done))
   else writeFileSync(output, archive, { flag: 'wx', mode: 0o600 })

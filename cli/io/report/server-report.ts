@@ -4,11 +4,11 @@ import { formatDuration } from '../../../lib/base/amounts.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, parseMembership, printHostPort } from '../../../lib/wire/config-string.ts'
 import { threadWait } from '../../../node/io/watchdog/thread-state.ts'
-import { checkEnsemble } from '../../doctor/members.ts'
-import { formatDoctorReport } from '../../doctor/report.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
 import { formatStackFrames, logEntry } from '../../report/summary.ts'
-import { type MemberStatus, statusText, UNKNOWN_PORT_TEXT } from '../../status.ts'
+import { type MemberStatus, UNKNOWN_PORT_TEXT } from '../../status.ts'
+import { diagnoseStatus } from '../../status-findings.ts'
+import { quorumText, statusTable, statusText } from '../../status-text.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
 import { adminAuth } from '../members/member-commands.ts'
 import {
@@ -58,11 +58,11 @@ export async function collectServers(
   const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await examinedStatus(listed, ports, 'quick')
-  collection.status = statusText(status)
-  collection.addText('status.txt', collection.status)
+  const verdict = quorumText(status, diagnoseStatus(status).outage)
+  collection.status = status
+  collection.overview = [...statusTable(status), '', verdict].join('\n')
+  collection.addText('status.txt', statusText(status))
   collection.addJson('status.json', status)
-  // These findings stay if the time doesn't suffice for all checks.
-  collection.doctor = checkEnsemble(status)
   const members = status.members.map(async (member, i) => {
     const { id, unlisted } = member
     const place = parseAddresses(member.server).servers[0]!
@@ -79,14 +79,16 @@ export async function collectServers(
         each => each.adminPort !== undefined && each.server.startsWith(`${place.host}:`),
       )
       if (member.role.startsWith('not reachable') && isShared) throw new Error('it does not answer')
-      const isOurs =
-        (await collectMember(collection, subject, id, adminCommandRunner(admin))) !== undefined
+      // Any machine can connect as an observer, so one without a server line gets no credentials.
+      const auth = unlisted === undefined ? adminAuth(world.settings) : undefined
+      const ask = adminCommandRunner(admin, auth)
+      const stated = member.troubles?.claimedId ?? id
+      const isOurs = (await collectMember(collection, subject, stated, ask)) !== undefined
       if (profileSeconds === 0) return
       await collection.step(`${name}'s profiles`, async () => {
         if (!isOurs) throw new Error('its version cannot record them')
-        // Anybody can connect as an observer, so one without a server line gets no credentials.
-        if (unlisted !== undefined) throw new Error('it has no server line; name it with -server')
-        await collectProfiles(collection, subject, admin, profileSeconds, adminAuth(world.settings))
+        if (auth === undefined) throw new Error('it has no server line; name it with -server')
+        await collectProfiles(collection, subject, admin, profileSeconds, auth)
       })
     })
     if (unlisted === undefined && member.role !== UNKNOWN_PORT_TEXT) {
@@ -105,8 +107,7 @@ export async function collectServers(
     const explained = unchecked.map(text =>
       text.replace('of --quick', 'reading all znodes adds load'),
     )
-    collection.doctor = { findings, unchecked: explained }
-    collection.addText('doctor.txt', formatDoctorReport(collection.doctor))
+    collection.checks.push({ findings, unchecked: explained })
   })
   const journal = collection.step('The journal', async () => {
     const hosts = status.members.map(each => parseAddresses(each.server).servers[0]!.host)
@@ -172,7 +173,7 @@ function stuckAt(
 async function inspectProcess(
   collection: EvidenceCollector,
   subject: ReportSubject,
-  { id, role }: MemberStatus,
+  { id, role, server }: MemberStatus,
   place: HostPort,
 ): Promise<void> {
   const { name, folder } = subject
@@ -185,6 +186,7 @@ async function inspectProcess(
   if (!role.startsWith('not reachable')) return
   const stuck = addresses.length > 0 ? stuckAt(place, await stuckMembers(), id) : undefined
   const state = pid === undefined ? '' : threadWait(pid).state
+  const explain = (text: string): void => void collection.explanations.set(server, text)
   if (stuck !== undefined) {
     collection.addLog(subject, 'log.jsonl', stuck.lines.join('\n'))
     collection.addJson(`${folder}/stuck.json`, {
@@ -192,10 +194,10 @@ async function inspectProcess(
       ...stuck.stall,
       stack: stuck.stack,
     })
-    collection.problems.push(`${name} ${stuckText(stuck)}. See ${folder}/stuck.json and log.jsonl.`)
+    explain(`${name} ${stuckText(stuck)}. See ${folder}/stuck.json and log.jsonl.`)
   } else if (/^t$/i.test(state)) {
-    collection.problems.push(
-      `${name} is paused: its process ${pid} was stopped by SIGSTOP, Ctrl-Z or a debugger.`,
+    explain(
+      `${name} does not answer, because it is paused: its process ${pid} was stopped by SIGSTOP, Ctrl-Z or a debugger.`,
     )
   } else if (role.includes('no answer') && (await acceptsConnections(place))) {
     const seen = pid === undefined ? undefined : threadWait(pid)
@@ -203,12 +205,9 @@ async function inspectProcess(
       seen === undefined
         ? 'Its log says where: run zk report on its machine, or add the log with --log'
         : `Its process ${pid} is in the state ${seen.state}, at ${seen.file ?? seen.kernelFunction ?? 'its own code'}`
-    collection.problems.push(
-      `${name} accepts connections, but does not answer. It is probably stuck or paused. ${hint}.`,
+    explain(
+      `${name} does not answer, although it accepts connections. It is probably stuck or paused. ${hint}.`,
     )
-  } else if (role.includes('ECONNREFUSED') || role.includes('refused')) {
-    const advice = 'Its log says why it has ended: add that with --log'
-    collection.problems.push(`${name} is not running, or not on port ${place.port}. ${advice}.`)
   }
 }
 

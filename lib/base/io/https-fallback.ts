@@ -44,7 +44,10 @@ class HttpsFallback {
     } catch (error) {
       // A port that is closed or speaks no TLS may be a plain one after a restart.
       if (/^(ECONNREFUSED|EPROTO)$/.test(codeOf(error))) this.#secure.delete(address)
-      else if (isTlsFailure(error) || this.#secure.has(address)) {
+      else if (
+        isTlsFailure(error) ||
+        (this.#secure.has(address) && codeOf(error) !== 'ABORT_ERR')
+      ) {
         const { reason, message } = error as Error & { readonly reason?: string }
         this.#secure.set(address, reason ?? message)
       }

@@ -67,7 +67,18 @@ export async function askHttp(
   auth?: string,
   json?: object,
 ): Promise<HttpAnswer> {
-  return await HTTPS_FALLBACK.request(url, (at, tls) => sendHttp(at, tls, limitMs, auth, json))
+  const type = json && { 'content-type': 'application/json' }
+  const how =
+    auth === undefined ? {} : { method: 'POST', headers: { authorization: auth, ...type } }
+  return await HTTPS_FALLBACK.request(url, (at, tls) =>
+    sendHttp(at, { ...tls, ...how }, limitMs, json),
+  )
+}
+
+/** Sends a GET with `auth` as its Authorization header. */
+export async function askHttpAs(url: string, limitMs: number, auth: string): Promise<HttpAnswer> {
+  const headers = { authorization: auth }
+  return await HTTPS_FALLBACK.request(url, (at, tls) => sendHttp(at, { ...tls, headers }, limitMs))
 }
 
 interface HttpAnswer {
@@ -77,10 +88,9 @@ interface HttpAnswer {
 
 async function sendHttp(
   url: string,
-  tls: RequestOptions,
+  options: RequestOptions,
   limitMs: number,
-  auth: string | undefined,
-  json: object | undefined,
+  json?: object,
 ): Promise<HttpAnswer> {
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
   // Load the module without an import, because an import would also load the fetch client, which
@@ -88,11 +98,8 @@ async function sendHttp(
   // `getBuiltinModule` and which `zk` must support.
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
-  const type = json && { 'content-type': 'application/json' }
-  const how =
-    auth === undefined ? {} : { method: 'POST', headers: { authorization: auth, ...type } }
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(url, { ...tls, ...how, signal: AbortSignal.timeout(limitMs) }, resolve)
+    request(url, { ...options, signal: AbortSignal.timeout(limitMs) }, resolve)
       .on('error', reject)
       .end(json && JSON.stringify(json))
   })

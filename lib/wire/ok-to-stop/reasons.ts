@@ -127,16 +127,19 @@ export function connectionReasons(
       kind: 'connection',
       member: from,
       text: `${cannot} to ${target}: ${why}.`,
-      remedy: connectionRemedy(why),
+      remedy:
+        specificRemedy(why) ??
+        'Check the firewall and the addresses, for both ports of the server.N lines.',
     }
   })
 }
 
-function connectionRemedy(failure: string): string {
+/** The remedy for a failed connection, if its cause is known. */
+export function specificRemedy(failure: string): string | undefined {
   if (/certificate|TLS|SSL/i.test(failure)) {
     return 'Renew the certificates, or correct the TLS settings. Running members load renewed files within seconds, unless sslQuorumReloadCertFiles is false.'
   }
   if (/SASL|Kerberos/.test(failure)) return "Check both members' JAAS files and SASL settings."
   if (/resolved/.test(failure)) return 'Repair DNS, or correct the name in the server.N line.'
-  return 'Check the firewall and the addresses, for both ports of the server.N lines.'
+  return undefined
 }

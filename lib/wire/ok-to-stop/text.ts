@@ -1,6 +1,6 @@
 /** Puts verdicts into words. The text may quote files and other members, so callers escape it. */
 import { type StopReason, stopSubject } from './reasons.ts'
-import { isRefusedByFault, type StopVerdict, type StopVerdicts } from './verdict.ts'
+import type { StopVerdict } from './verdict.ts'
 
 const COSTS: Readonly<Record<StopVerdict['costs'][number], string>> = {
   data: 'data could be lost',
@@ -25,16 +25,4 @@ export function reasonLines(reasons: readonly StopReason[]): readonly string[] {
     ...reasons.filter(reason => reason.remedy === remedy).map(({ text }) => text),
     `  ${remedy}`,
   ])
-}
-
-/** Names the members that a fault keeps from stopping, or returns undefined if there are none. */
-export function refusalSummary({ members }: StopVerdicts): string | undefined {
-  const ids = members.filter(isRefusedByFault).map(({ id }) => id)
-  const [first, ...more] = ids
-  if (first === undefined) return undefined
-  const who =
-    more.length === 0
-      ? stopSubject(first, members.length === 1).toLowerCase()
-      : `member ${ids.slice(0, -1).join(', ')} or ${ids.at(-1)}`
-  return `It is not safe to stop ${who}.`
 }

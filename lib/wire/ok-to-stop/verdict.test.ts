@@ -6,7 +6,7 @@ import type { EnsembleEvidence, MemberEvidence } from './facts.ts'
 import { encodeSelfCheckFrame, readSelfCheckFrame } from './messages.ts'
 import type { PeerCheck, SelfCheck } from './self-check.ts'
 import { healthyChecks } from './testing/checks.ts'
-import { refusalSummary, stopHeadline } from './text.ts'
+import { stopHeadline } from './text.ts'
 import { isRefusedByFault, judgeStops } from './verdict.ts'
 
 type Change = (check: SelfCheck) => SelfCheck | undefined
@@ -243,9 +243,8 @@ test('the margin counts the voters that can really fail, or those that are missi
 
 test('a small ensemble is no fault, and a fault is named once', () => {
   assert.ok(!judgeStops(ensemble(2)).members.some(isRefusedByFault))
-  assert.equal(refusalSummary(judgeStops(ensemble(2))), undefined)
   const verdicts = judgeStops(ensemble(3, [on([1], { logProblem: 'its disk is full' })]))
-  assert.equal(refusalSummary(verdicts), 'It is not safe to stop member 2 or 3.')
+  assert.deepEqual(verdicts.members.map(isRefusedByFault), [false, true, true])
   assert.deepEqual(
     verdicts.faults.map(({ text }) => text),
     ['Member 1 cannot write: its disk is full.'],

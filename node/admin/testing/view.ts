@@ -286,6 +286,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     shedConnections: async () => 0,
     withdraw: () => {},
     isWithdrawn: () => false,
+    strains: () => ({}),
     load: () => ({
       utilization: 0.42,
       writeUtilization: 0.1,

@@ -12,7 +12,7 @@ import {
 import { javaAddress } from '../../auth/ip.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { ConfigFindings } from '../../config/problems.ts'
-import { linkHost, listenAddresses } from '../links/link-listener.ts'
+import { foreignAddressAdvice, linkHost, listenAddresses } from '../links/link-listener.ts'
 import { listeningSockets } from '../process/socket-table.ts'
 import { portHolders } from './port-holders.ts'
 
@@ -53,7 +53,8 @@ export async function describePorts(
     }
     earlier.push(bound)
     if (await isForeign(bound.host)) {
-      const advice = purpose === ELECTIONS ? ', or set quorumListenOnAllIPs=true' : ''
+      const advice =
+        purpose === ELECTIONS ? `, or ${foreignAddressAdvice(config.quorum?.serverId)}` : ''
       const text = `Port ${port} (${purpose}) cannot be opened, because ${bound.host} is not an address of this machine. Correct the address${advice}.`
       report(isNeeded, text)
     }

@@ -76,7 +76,11 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
     })
   }
   for (const member of members) start(member)
-  printAddresses(members, options)
+  const observers = options.observers === 1 ? '1 observer' : `${options.observers} observers`
+  print('')
+  print(`${options.voters} voters and ${observers} are starting,`)
+  print(`their data and logs are in ${resolve(options.dataDir)}`)
+  print('')
   const watch = setInterval(() => void report(members), POLL_MS)
   const stop = (): void => {
     if (isStopping) return
@@ -180,13 +184,9 @@ function launch(member: LaptopMember): ChildProcess {
   return child
 }
 
-function printAddresses(members: readonly LaptopMember[], options: LaptopOptions): void {
+function printAddresses(members: readonly LaptopMember[]): void {
   const hosts = members.map(member => `127.0.0.1:${portOf(member, 'client')}`).join(',')
   const first = members[0]!
-  print('')
-  const observers = options.observers === 1 ? '1 observer' : `${options.observers} observers`
-  print(`${options.voters} voters and ${observers} are starting,`)
-  print(`their data and logs are in ${resolve(options.dataDir)}`)
   print('')
   print(`connect:  ${connectCommand(hosts)}`)
   print(`look:     http://127.0.0.1:${portOf(first, 'admin')}/dashboard/`)
@@ -200,8 +200,12 @@ function printAddresses(members: readonly LaptopMember[], options: LaptopOptions
 
 let lastReport = ''
 let isAsking = false
+let hasServed = false
 
-/** Prints the role of each member when one of them changes. */
+/**
+ * Prints the role of each member when one of them changes. It says how to connect only once the
+ * members serve, because a command that is copied earlier would fail.
+ */
 async function report(members: readonly LaptopMember[]): Promise<void> {
   if (isAsking) return
   isAsking = true
@@ -210,6 +214,10 @@ async function report(members: readonly LaptopMember[]): Promise<void> {
   if (line === lastReport) return
   lastReport = line
   print(line)
+  if (hasServed || /starts|is looking|does not answer/.test(line) || !/leads|serves/.test(line))
+    return
+  hasServed = true
+  printAddresses(members)
 }
 
 async function stateOf(member: LaptopMember): Promise<string> {

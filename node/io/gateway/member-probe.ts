@@ -8,12 +8,15 @@ import { hostAndPort } from '../../../lib/base/java-format.ts'
 import {
   type AdminAnswer,
   type AdminAnswers,
+  asNumber,
   type ConnectedObserver,
+  monitorMode,
   readObservers,
   readZabState,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
 import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
+import { standaloneText } from '../../../lib/wire/findings/diagnose.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
   type KnownMember,
@@ -31,6 +34,7 @@ import { systemClock } from '../clock.ts'
 import { ObserverReports } from './observer-reports.ts'
 
 const ANSWER_MS = 900
+const STANDALONE_ID = 0
 /**
  * A request rate is computed from two readings of a member's request counters. The readings must be
  * at least this far apart, because a shorter interval would contain too few requests.
@@ -57,6 +61,8 @@ export class MemberProbe {
    * outdated. The member is then queried again as soon as that answer arrives.
    */
   readonly #asking = new Map<number, boolean>()
+  /** The id of a server that runs at a member's address in its place, if there is one. */
+  readonly #answeringIds = new Map<number, number | undefined>()
   /** Members whose last query timed out. */
   readonly #late = new Set<number>()
 
@@ -179,10 +185,14 @@ export class MemberProbe {
     // Check that the answers come from the expected member. If several members share a machine, a
     // different member may be listening at this address. Look at two answers, because a member
     // without a leader reports its id only in the answer to the command `disk`.
-    const isOwn = [readZabState(zabState ?? {}).id, disk?.['server_id']].every(
-      id => id === undefined || id === known.id,
+    const otherId = [readZabState(zabState ?? {}).id, asNumber(disk?.['server_id'])].find(
+      id => id !== undefined && id !== known.id,
     )
-    if (!isOwn) return undefined
+    const isAlone = monitorMode(monitor ?? {}) === 'standalone'
+    // If the other member serves, it is our address for this member that is wrong.
+    const isOut = monitorMode(monitor ?? {}) === undefined
+    this.#answeringIds.set(known.id, isAlone ? STANDALONE_ID : isOut ? otherId : undefined)
+    if (isAlone || otherId !== undefined) return undefined
     if (observers !== undefined) this.#observers.set(known.id, readObservers(observers))
     return monitor && zabState && disk && { monitor, zabState, disk }
   }
@@ -221,6 +231,14 @@ export class MemberProbe {
     const client = this.#clientAddressOf(member)
     const role = client === undefined ? 'unknown' : await roleBySrvr(client)
     const silent = { ...known, admin: null }
+    const claimedId = this.#answeringIds.get(known.id)
+    if (claimedId !== undefined && (this.#urls.has(known.id) || !this.#sharesMachine(member))) {
+      const fault =
+        claimedId === STANDALONE_ID
+          ? { split: standaloneText(known.address ?? `member ${known.id}`) }
+          : { claimedId }
+      return { ...silentMember(silent, 'looking', null), ...fault }
+    }
     if (role === 'hung') return { ...silentMember(silent, 'down', null), isHung: true }
     const reason = role === 'down' ? null : `${NO_ADMIN_SERVER} at ${known.admin}`
     return this.#withLead(silentMember(silent, role, reason))
@@ -257,17 +275,19 @@ export class MemberProbe {
    */
   #clientAddressOf(member: MemberView): HostAndPort | undefined {
     const { id, clientAddress, quorumAddresses } = member
-    const { members = [], peerId } = this.#view.quorum() ?? {}
-    const isShared = members.some(
-      other => other.id !== id && machineOf(other) === machineOf(member),
-    )
-    if (clientAddress === undefined && id !== peerId && isShared) return undefined
+    const isOwn = id === this.#view.quorum()?.peerId
+    if (clientAddress === undefined && !isOwn && this.#sharesMachine(member)) return undefined
     const { host, port } = clientAddress ?? {
       host: ANY_HOST,
       port: this.#view.configuration().clientPort,
     }
     if (port < 0) return undefined
     return { host: isAnyHost(host) ? (quorumAddresses[0]?.host ?? 'localhost') : host, port }
+  }
+
+  #sharesMachine(member: MemberView): boolean {
+    const { members = [] } = this.#view.quorum() ?? {}
+    return members.some(other => other.id !== member.id && machineOf(other) === machineOf(member))
   }
 }
 

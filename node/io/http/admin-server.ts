@@ -16,6 +16,7 @@ import {
   runCommand,
   SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
+import { DETAILS_PARAMETER, detailsOfCommand } from '../../admin/details.ts'
 import { PROCESS_COMMANDS } from '../../admin/diagnostics.ts'
 import { OK_TO_STOP_COMMAND, okToStopFields } from '../../admin/ok-to-stop.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
@@ -48,6 +49,8 @@ export interface AdminServerOptions extends AdminGuardOptions {
   readonly process?: ProcessSources | undefined
   /** `admin.commandURL`, such as `/commands`. */
   readonly commandUrl: string
+  /** `admin.loginForDetails`. */
+  readonly needsLoginForDetails?: boolean
   /** Serves the dashboard. It is set only if the dashboard uses the AdminServer's port. */
   readonly gateway?: Gateway | undefined
 }
@@ -120,6 +123,10 @@ class AdminHttp {
       return sendWholeAnswer(response, METHOD_ANSWERS.get(method) ?? 501)
     }
     if (name === '' && method !== 'POST') return this.#list(response)
+    if (this.#options.needsLoginForDetails === true) {
+      const refused = this.#refuseDetails(name, request, query)
+      if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
+    }
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
     const sources = PROCESS_COMMANDS.includes(name) ? this.#options.process : undefined
     if (sources !== undefined) return this.#lookInside(name, sources, request, response, query)
@@ -142,6 +149,20 @@ class AdminHttp {
     const refused = known?.isChange === true ? this.#refuseRemote(known.name, request) : undefined
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     return this.#send(response, runCommand(name, view, query))
+  }
+
+  /** Refuses a command that has only details, and tells other commands to leave theirs out. */
+  #refuseDetails(
+    name: string,
+    request: IncomingMessage,
+    query: Map<string, string>,
+  ): HttpRefusal | undefined {
+    const details = detailsOfCommand(findCommand(name)?.name ?? name)
+    const refused = details && this.#guard.authorize(request)
+    if (refused === undefined) return undefined
+    if (details === 'all') return { ...refused, error: `${refused.error} (admin.loginForDetails)` }
+    query.set(DETAILS_PARAMETER, 'false')
+    return undefined
   }
 
   #send(response: ServerResponse, pieces: TextPieces): Promise<void> {
@@ -253,7 +274,7 @@ class AdminHttp {
     if (name !== 'profile') {
       const fields =
         name === 'diagnostics'
-          ? diagnosticsAnswer(view, sources)
+          ? diagnosticsAnswer(view, sources, query)
           : { lines: sources.recentLog.lines() }
       return this.#send(response, commandAnswer(name, Object.entries(fields), null))
     }

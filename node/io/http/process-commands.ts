@@ -4,6 +4,7 @@ import { cpus, hostname, loadavg, release, type } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { QueryParameters } from '../../admin/command.ts'
+import { DETAILS_HIDDEN, showsDetails } from '../../admin/details.ts'
 import { identityFields, stateFields } from '../../admin/diagnostics.ts'
 import type { JsonObject } from '../../admin/json.ts'
 import type { AdminView } from '../../admin/view.ts'
@@ -23,11 +24,15 @@ export interface ProcessSources {
   readonly recentLog: RecentLog
 }
 
-export function diagnosticsAnswer(view: AdminView, { config }: ProcessSources): JsonObject {
+export function diagnosticsAnswer(
+  view: AdminView,
+  { config }: ProcessSources,
+  query: QueryParameters,
+): JsonObject {
   return {
     ...identityFields(view),
     process: processFields(),
-    settings: shownSettings(config),
+    ...(showsDetails(query) ? { settings: shownSettings(config) } : DETAILS_HIDDEN),
     ...stateFields(view),
   }
 }

@@ -71,3 +71,14 @@ export async function linkHost(host: string, log?: Log): Promise<string | undefi
   }
   return at
 }
+
+/**
+ * Says what to do if the member's `server.N` line has an address that this machine lacks. The myid
+ * comes first, because a cloned machine that listens on all addresses takes another member's place.
+ */
+export function foreignAddressAdvice(myid: number | undefined): string {
+  return (
+    `check that myid ${myid} belongs to this machine, because a cloned machine has the myid of its ` +
+    `original. Only if server.${myid} really means this machine, as behind NAT, set quorumListenOnAllIPs=true`
+  )
+}

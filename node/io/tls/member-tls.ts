@@ -2,6 +2,7 @@
  * Loads the TLS settings of all ports. This module is slow to import, so it is imported only if TLS
  * is configured.
  */
+import type { RequestOptions } from 'node:https'
 import type { Socket } from 'node:net'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
 import type { AdminView, CertificateView } from '../../admin/view.ts'
@@ -18,6 +19,8 @@ export interface MemberSecurity {
   /** The TLS port for clients, or undefined if they can only use plaintext. */
   readonly clients: TlsPort | undefined
   readonly admin: TlsPort | undefined
+  /** The present settings for HTTPS requests to the AdminServers of other members. */
+  readonly adminClient?: (() => RequestOptions) | undefined
   readonly metrics: TlsPort | undefined
   /**
    * Returns the subject under which a client certificate may use the AdminServer, or undefined if
@@ -54,6 +57,7 @@ export async function loadMemberTls(
     links: hasLinks && peer !== undefined ? secureLinks(peer, quorum.tls, log) : PLAINTEXT,
     clients: own && tlsPort(own, log),
     admin: admin.hasTls && peer ? tlsPort(peer, log, adminRules) : undefined,
+    adminClient: admin.hasTls && peer ? () => requestOptionsOf(peer) : undefined,
     metrics:
       metrics &&
       tlsPort(metrics, log, {
@@ -71,6 +75,13 @@ export async function loadMemberTls(
         ),
       ),
   }
+}
+
+function requestOptionsOf({ options, authorities, config }: TlsCredentials): RequestOptions {
+  const { key, cert } = options
+  const ca = authorities.length === 0 ? {} : { ca: authorities.map(String) }
+  const name = config.hostnameVerification ? {} : { checkServerIdentity: () => undefined }
+  return { key, cert, ...ca, ...name }
 }
 
 function firstToEnd(all: readonly TlsCredentials[]): CertificateView | undefined {

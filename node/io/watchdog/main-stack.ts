@@ -17,10 +17,19 @@ const CAPTURE = `(() => {
 const OWN_LINES = 3
 
 /**
+ * V8 doesn't support running JavaScript in an interrupt (nodejs/node#65028). These major versions
+ * of Node.js have passed the stress test in main-stack.test.ts, and no others get a stack.
+ */
+export const TESTED_NODE_VERSIONS: readonly number[] = [24, 26]
+
+/**
  * Resolves to the frames, innermost first. There are none if the thread is between two tasks. If
  * the thread is in a system call, this waits until that call returns.
  */
-export function mainStack(): Promise<readonly string[]> {
+export function mainStack(version: string = process.versions.node): Promise<readonly string[]> {
+  if (!TESTED_NODE_VERSIONS.includes(Number.parseInt(version, 10))) {
+    return Promise.reject(new Error(`taking stacks has not been tested on Node.js ${version}`))
+  }
   // The session uses a channel within the process, and opens no port.
   const session = new (process.getBuiltinModule('node:inspector').Session)()
   session.connectToMainThread()

@@ -44,7 +44,7 @@ export interface MainThreadStall {
   readonly untilMs: number | undefined
 }
 
-const [LAST_BEAT, STALL_FROM, STALL_UNTIL] = [0, 1, 2]
+const [LAST_BEAT, STALL_FROM, STALL_UNTIL, LAST_LOOK, PAUSE_FROM, PAUSE_UNTIL] = [0, 1, 2, 3, 4, 5]
 
 /** The main thread's signs of progress, in shared memory. */
 export class MainThreadHeartbeats {
@@ -52,7 +52,7 @@ export class MainThreadHeartbeats {
   readonly #times: BigInt64Array
   readonly #timeoutMs: number
 
-  constructor(timeoutMs: number, memory: SharedArrayBuffer = new SharedArrayBuffer(3 * 8)) {
+  constructor(timeoutMs: number, memory: SharedArrayBuffer = new SharedArrayBuffer(6 * 8)) {
     this.memory = memory
     this.#times = new BigInt64Array(memory)
     this.#timeoutMs = timeoutMs
@@ -73,6 +73,27 @@ export class MainThreadHeartbeats {
       Atomics.store(this.#times, STALL_FROM, BigInt(lastMs))
     }
     Atomics.store(this.#times, LAST_BEAT, BigInt(nowMs))
+  }
+
+  /** Called by the watchdog. If it is late too, the whole process was paused. */
+  look(nowMs: number): void {
+    const lastMs = this.#get(LAST_LOOK)
+    if (lastMs > 0 && nowMs - lastMs >= 2 * HEARTBEAT_MS) {
+      Atomics.store(this.#times, PAUSE_FROM, BigInt(lastMs))
+      Atomics.store(this.#times, PAUSE_UNTIL, BigInt(nowMs))
+    }
+    Atomics.store(this.#times, LAST_LOOK, BigInt(nowMs))
+  }
+
+  /** How much of the time since `sinceMs` belongs to the latest pause of the whole process. */
+  pausedMs(sinceMs: number, nowMs: number): number {
+    const lastMs = this.#get(LAST_LOOK)
+    // After a pause, the main thread may run again before the watchdog does.
+    const isUnseen = lastMs > 0 && nowMs - lastMs >= 2 * HEARTBEAT_MS
+    const [fromMs, untilMs] = isUnseen
+      ? [lastMs, nowMs]
+      : [this.#get(PAUSE_FROM), this.#get(PAUSE_UNTIL)]
+    return Math.max(0, untilMs - Math.max(fromMs, sinceMs))
   }
 
   /** The first known stall that began after `afterMs`. */

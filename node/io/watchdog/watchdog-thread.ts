@@ -81,6 +81,7 @@ function check(): void {
   const nowMs = sharedNowMs()
   base.pausedMs += Math.max(0, nowMs - checkedAtMs - HEARTBEAT_MS)
   checkedAtMs = nowMs
+  beats.look(nowMs)
   if (episode !== undefined) {
     if (beats.lastMs > episode.fromMs) endEpisode(episode)
     else if (episode.hasSignal()) void logStack()

@@ -7,7 +7,12 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
-import { THREAD_RESUMED_EVENT, THREAD_STACK_EVENT, THREAD_STUCK_EVENT } from './protocol.ts'
+import {
+  MainThreadHeartbeats,
+  THREAD_RESUMED_EVENT,
+  THREAD_STACK_EVENT,
+  THREAD_STUCK_EVENT,
+} from './protocol.ts'
 import { activityDuringStall } from './thread-state.ts'
 
 const SLOW = { tags: ['slow'], timeout: 120_000 }
@@ -115,4 +120,14 @@ for (const [name, runMs, queuedMs, state, expected] of [
 void test('a starved thread that has spent a second in one task is computing', () => {
   const wait = { state: 'R', file: undefined, kernelFunction: undefined }
   assert.equal(activityDuringStall(40_000, { runMs: 1100, queuedMs: 38_000 }, wait, 0), 'computing')
+})
+
+void test('a pause of the whole process is known before and after the watchdog has seen it', () => {
+  const beats = new MainThreadHeartbeats(3000)
+  for (const nowMs of [750, 1000]) beats.look(nowMs)
+  assert.equal(beats.pausedMs(0, 1200), 0)
+  assert.equal(beats.pausedMs(1100, 9000), 7900)
+  beats.look(9000)
+  assert.equal(beats.pausedMs(1100, 9100), 7900)
+  assert.equal(beats.pausedMs(9050, 9100), 0)
 })

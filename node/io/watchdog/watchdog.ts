@@ -22,6 +22,7 @@ export class Watchdog {
   readonly #recentLog: RecentLog
   readonly #log: Log
   #worker: Worker | undefined = undefined
+  #beats: MainThreadHeartbeats | undefined = undefined
   #identity: string | undefined = undefined
 
   /** With a `timeoutMs` of 0, the watchdog is off, and its methods do nothing. */
@@ -39,6 +40,12 @@ export class Watchdog {
   logStack(): void {
     this.#startThread()
     this.#post('stack')
+  }
+
+  /** For how long the whole process was paused within the last `withinMs`, as far as is known. */
+  pausedMs(withinMs: number): number {
+    const nowMs = sharedNowMs()
+    return this.#beats?.pausedMs(nowMs - withinMs, nowMs) ?? 0
   }
 
   /** Allows `zk report` to ask the watchdog while the member is stuck. */
@@ -77,7 +84,8 @@ export class Watchdog {
       onError(error)
       return
     }
-    this.#worker.on('error', onError)
+    this.#beats = beats
+    this.#worker.on('error', onError).on('exit', () => (this.#beats = undefined))
     this.#worker.on('message', ([level, line]: MessageFromWatchdog) =>
       this.#recentLog.add(level, line),
     )

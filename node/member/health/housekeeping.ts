@@ -16,6 +16,7 @@ import { DiskSpaceWatch } from './disk-space-watch.ts'
 import { DiskStallWatch, type DiskStallWatchOptions } from './disk-stall-watch.ts'
 import { MemoryReport } from './memory-report.ts'
 import { SetAsideWatch } from './set-aside-watch.ts'
+import { SlowDiskWatch } from './slow-disk.ts'
 
 interface HousekeepingPorts {
   readonly disk: Disk
@@ -73,6 +74,7 @@ interface Lead {
 export class Housekeeping {
   readonly space: DiskSpaceWatch
   readonly stall: DiskStallWatch
+  readonly slowDisk: SlowDiskWatch
   readonly memory: MemoryReport
   readonly setAside: SetAsideWatch
   #leadsOthers = false
@@ -123,6 +125,7 @@ export class Housekeeping {
       thresholdMs: storage.fsyncWarningThresholdMs,
       excusedMs: () => lead.excusedWriteMs?.() ?? 0,
     })
+    this.slowDisk = new SlowDiskWatch(() => pipeline.ports.clock.monotonicMs())
     this.memory = new MemoryReport(pipeline, ports.log)
     this.setAside = new SetAsideWatch(ports.disk, dirs, pipeline.ports.clock, ports.log)
   }

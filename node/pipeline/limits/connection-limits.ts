@@ -12,6 +12,11 @@ import type { MemoryBudget } from '../memory/budget.ts'
  */
 const HANDSHAKE_BYTES: number = 64 << 10
 
+/** Clients retry every few seconds, so an older refusal only counts if the limit is reached. */
+const REFUSING_MS = 10_000
+
+const MEMORY_IS_SHORT = 'memory is short'
+
 type Limits = Pick<
   Config['limits'],
   'maxClientConnections' | 'maxConnections' | 'outstandingHandshakes'
@@ -23,8 +28,10 @@ export class ConnectionLimits {
   readonly #memory: MemoryBudget
   readonly #metrics: Metrics
   readonly #warnings: WarningLimiter
+  readonly #clock: Clock
   readonly #total = new Map<Listener, number>()
   readonly #byAddress = new Map<Listener, Map<string, number>>()
+  #refused: { readonly reason: string; readonly atMs: number } | undefined = undefined
 
   /** TLS handshakes in progress. */
   handshakes = 0
@@ -38,6 +45,7 @@ export class ConnectionLimits {
     this.#limits = limits
     this.#memory = memory
     this.#metrics = metrics
+    this.#clock = clock
     this.#warnings = new WarningLimiter(log, clock)
   }
 
@@ -46,22 +54,38 @@ export class ConnectionLimits {
     const reason = this.refusal(listener, address)
     if (reason === undefined) return true
     this.#metrics.connection_rejected.value++
+    if (reason !== MEMORY_IS_SHORT) this.#refused = { reason, atMs: this.#clock.monotonicMs() }
     this.#warnings.warn('connection rejected', { client: address, reason })
     return false
   }
 
   /** Returns the reason to refuse a connection, or undefined if it is admitted. */
   refusal(listener: Listener, address: string): string | undefined {
+    const reached = this.#reachedLimit(listener, address)
+    return reached ?? (this.#memory.admitsConnection(address) ? undefined : MEMORY_IS_SHORT)
+  }
+
+  /** Names a limit that keeps clients from connecting now. */
+  get problem(): string | undefined {
+    for (const [listener, addresses] of this.#byAddress) {
+      for (const address of addresses.keys()) {
+        const reached = this.#reachedLimit(listener, address)
+        if (reached !== undefined) return reached
+      }
+    }
+    const { reason, atMs = 0 } = this.#refused ?? {}
+    return this.#clock.monotonicMs() - atMs < REFUSING_MS ? reason : undefined
+  }
+
+  #reachedLimit(listener: Listener, address: string): string | undefined {
     const { maxClientConnections, maxConnections } = this.#limits
     const total = this.#total.get(listener) ?? 0
     if (maxConnections > 0 && total >= maxConnections) {
       return `maxCnxns=${maxConnections} reached`
     }
     const own = this.#ofAddress(listener, address)
-    if (maxClientConnections > 0 && own >= maxClientConnections) {
-      return `maxClientCnxns=${maxClientConnections} reached by ${address}`
-    }
-    return this.#memory.admitsConnection(address) ? undefined : 'memory is short'
+    const isReached = maxClientConnections > 0 && own >= maxClientConnections
+    return isReached ? `maxClientCnxns=${maxClientConnections} reached by ${address}` : undefined
   }
 
   get isBusyShakingHands(): boolean {

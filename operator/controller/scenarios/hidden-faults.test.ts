@@ -4,7 +4,6 @@
  */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
-import { KINDS } from '../../api/kinds.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { numberAt, objectAt, textAt } from '../../api/read.ts'
 import { Administrator } from '../testing/administrator.ts'

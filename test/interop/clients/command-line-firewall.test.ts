@@ -34,7 +34,7 @@ void test('a member that cannot follow names the connection', { skip }, async ()
       const warning = new RegExp(`"cannot join the ensemble".*${words}`)
       await until(`the log says: ${words}`, async () => !!member.logged(warning), 60_000)
       const { out } = await typed(`127.0.0.1:${member.port}`, ['doctor --quick'])
-      assert.match(out, new RegExp(`Member 1 does not serve, because .*${words}`))
+      assert.match(out, new RegExp(`Member 1 cannot join: .*${words}`))
     }
     await cables.machine(member.id).drop([])
     await ensemble.awaitServing()

@@ -5,11 +5,11 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import type { DoctorReport } from '../../../cli/doctor/report.ts'
 import type { SubtreeUsage } from '../../../cli/du.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect, op } from '../../../client/io/index.ts'
 import { adler32 } from '../../../lib/base/adler32.ts'
+import type { Diagnosis } from '../../../lib/wire/findings/finding.ts'
 import { sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { createRecord } from '../../../lib/wire/records/create.ts'
@@ -143,7 +143,7 @@ for (const kind of serverKinds()) {
       properties,
       ...`-server 127.0.0.1:${securePort} doctor --quick --json --admin-port ${unused}`.split(' '),
     ])
-    const { findings, unchecked } = JSON.parse(secure.stdout) as DoctorReport
+    const { findings, unchecked } = JSON.parse(secure.stdout) as Diagnosis
     assert.match(findings[0]?.text ?? '', /^The certificate of the server .* expires in 5 hours/)
     assert.ok(findings.some(({ text }) => text.endsWith('quotas are not enforced.')))
     assert.match(unchecked.join('\n'), /the AdminServer does not answer[^]*--quick/)

@@ -104,6 +104,7 @@ void describe('zk report', () => {
       'PLANTED',
       hashOf(SUPER),
       hashOf('bob:PLANTED-digest'),
+      ...clients.map(zk => BigInt.asUintN(64, zk.session!.id).toString(16)),
       certificate.key.split('\n')[1]!,
       ...passwords.flatMap(each => [each.toString('hex'), each.toString('base64'), each.join()]),
     ]
@@ -155,7 +156,7 @@ void describe('zk report', () => {
       /Member 1 has been stuck .* computing in \S*spinForever .*?\((lib\/\S+\.ts):(\d+)\)/
     const [, file = '', line] = where.exec(summary) ?? assert.fail(summary)
     assert.match(readFileSync(file, 'utf8').split('\n')[Number(line) - 1]!, /toISOString/)
-    assert.match(summary, /Member 2 is paused/)
+    assert.match(summary, /Member 2 does not answer, because it is paused/)
     assert.match(summary, /No quorum was found, so clients cannot write/)
     assert.match(files['members/3/state.json']!, /"is_serving": false/)
     assert.match(files['members/1/log.jsonl']!, /"starting"/)

@@ -332,11 +332,28 @@ void describe('the dashboard in a browser', () => {
       socket.send(JSON.stringify({ type: 'state', self: 1, members, events: [] }))
     })
     await stuck.goto(`${scene.urlOf(own)}/dashboard/#/load`)
-    await stuck.getByText('No quorum: members 1 and 2 refuse to join.').waitFor()
-    equal(await stuck.locator('details pre').first().innerText(), refusal)
-    await stuck.getByText('Member 3 has set data aside.').waitFor()
-    await stuck.getByText('/data/aside').waitFor()
-    await stuck.getByText(`Member 3 is short of memory: ${HOSTILE}.`).waitFor()
+    const refused = stuck.getByRole('alert').filter({ hasText: 'Members 1 and 2 stay out' })
+    ok((await refused.innerText()).includes(refusal.slice(1)))
+    await stuck.getByText('No quorum was found').waitFor()
+    await stuck
+      .getByRole('alert')
+      .filter({ hasText: 'short of memory' })
+      .getByText(HOSTILE)
+      .waitFor()
+    await stuck.getByRole('link', { name: 'Ensemble' }).click()
+    await stuck.getByText('Member 3 has set data aside. /data/aside').waitFor()
+  })
+
+  void test('the User column fits on a screen of 1360 pixels', async t => {
+    const laptop = await scene.browser.newPage({ viewport: { width: 1360, height: 768 } })
+    t.after(() => laptop.close())
+    await laptop.goto(`${scene.urlOf(own)}/dashboard/#/sessions`)
+    const panel = laptop.getByRole('region', { name: 'Sessions' })
+    await panel.locator('tbody tr').first().waitFor()
+    const user = await panel.getByRole('columnheader', { name: 'User' }).boundingBox()
+    const whole = await panel.boundingBox()
+    // A Kerberos principal needs about this much.
+    ok(user!.x + 120 <= whole!.x + whole!.width)
   })
 
   void test('a card shows the utilization, and a long host name on one line', async t => {
@@ -439,15 +456,16 @@ void describe('the dashboard in a browser', () => {
     const alert = page.getByRole('alert').filter({ hasText: 'Member 4 has a disk problem' })
     disks.of(observer).fillUpTo(1 << 20)
     try {
-      for (const view of ['Top', 'Znodes', 'Ensemble']) {
+      for (const view of ['Top', 'Znodes']) {
         await page.getByRole('link', { name: view, exact: true }).click()
         await alert.getByText(`the disk of ${observer.dataDir}`).waitFor()
       }
+      await page.getByRole('link', { name: 'Ensemble', exact: true }).click()
       await page.getByRole('heading', { name: 'Member 4 has a disk problem.' }).waitFor()
     } finally {
       disks.of(observer).freeSpace()
     }
-    await alert.waitFor({ state: 'detached' })
+    await page.getByText('Member 4 has a disk problem').waitFor({ state: 'detached' })
   })
 
   void test('every view says that there is no quorum while two voters are frozen', async () => {
@@ -456,7 +474,7 @@ void describe('the dashboard in a browser', () => {
     try {
       for (const view of ['Load', 'Top', 'Znodes', 'Sessions', 'Ensemble']) {
         await page.getByRole('link', { name: view }).click()
-        await page.getByText('No quorum: 1 of 3 voters is responding').waitFor()
+        await page.getByText('No quorum was found').waitFor()
         await page.getByText(`No quorum, member ${own.id}`).waitFor()
       }
     } finally {

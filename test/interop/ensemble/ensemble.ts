@@ -57,6 +57,8 @@ export interface EnsembleOptions {
   readonly isEdited?: boolean
   /** Each member has `clientPort`, and the server lines have no client address. */
   readonly hasClientPortKey?: boolean
+  /** The host of the client addresses in the server lines. The default is 127.0.0.1. */
+  readonly clientHost?: string
 }
 
 export type Mode = 'leader' | 'follower' | 'observer' | 'read-only'
@@ -386,6 +388,7 @@ function makeServer(
   checkout?: string,
 ): Server {
   const { cfg, keepConfig, packaging, route, hasClientPortKey = false } = options
+  const clientAddress = hasClientPortKey ? '' : `;${options.clientHost ?? '127.0.0.1'}:$1`
   const jvm = { ...options.jvm, ...place.plan.jvm }
   const known = places.filter(other => other.plan.joins !== true || other.id === place.id)
   const settings = {
@@ -397,7 +400,7 @@ function makeServer(
     ...Object.fromEntries(
       known
         .map(other => serverLine(other, route?.addressesOf(place.id, other)))
-        .map(([key, line]) => [key, hasClientPortKey ? line.replace(/;.*/, '') : line]),
+        .map(([key, line]) => [key, line.replace(/;.*:(\d+)$/, clientAddress)]),
     ),
     // Apache reads the role from peerType and refuses a server line that contradicts it.
     ...(place.plan.role === 'observer' ? { peerType: 'observer' } : {}),

@@ -93,7 +93,12 @@ void test('the commands of the manual lead back to Apache', async t => {
     await assertAllRunApache()
     assert.deepEqual([await contentOf(zk, '/orders'), await contentOf(zk, '/lock')], [orders, lock])
     for (const id of IDS) await zk.delete(`/before-${id}`)
-    assert.match(await shell.run(`curl -s ${at(1, 8080)}/commands/system_properties`), /4194304/)
+    assert.match(
+      await shell.run(
+        `curl -s -H 'Authorization: digest super:password' ${at(1, 8080)}/commands/system_properties`,
+      ),
+      /4194304/,
+    )
   })
   await zk.close()
 

@@ -140,7 +140,7 @@ function outageOf({ victimId, fault, culprit, watch, ...named }: Slowdown): Outa
           if (kind === 'apache') return { pauseMs, needless: [] }
           let said = ''
           await msUntil(async () => culprit.test((said = await doctorSays(ensemble))))
-          const isRight = culprit.test(said) && !/No quorum|reports a disk problem/.test(said)
+          const isRight = culprit.test(said) && !/No quorum|a disk problem/.test(said)
           return { pauseMs, needless: isRight ? [] : [`zk doctor says: ${said}`] }
         } finally {
           await end()

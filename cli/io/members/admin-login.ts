@@ -1,0 +1,25 @@
+/** Reads what `admin.loginForDetails` protects. */
+import { askHttp, askHttpAs, commandUrl } from '../../../lib/base/io/query-member.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
+
+/**
+ * Runs a reading command, and repeats it with `auth` if the member asks for a login. Other members
+ * never get the credentials. If the login is refused, the answer has `needs_login`. Rejects if no
+ * AdminServer answers.
+ */
+export async function askWithLogin(
+  admin: string,
+  command: string,
+  limitMs: number,
+  auth: string | undefined,
+): Promise<AdminAnswer> {
+  const url = commandUrl(admin, command)
+  const read = ({ status, text }: { status: number; text: string }): AdminAnswer => {
+    if (status === 401 || status === 403) return { error: 'a login is needed', needs_login: true }
+    if (status === 200 && text.startsWith('{')) return JSON.parse(text) as AdminAnswer
+    throw new Error(`${admin} answers with the HTTP status ${status}`)
+  }
+  const answer = read(await askHttp(url, limitMs))
+  if (answer['needs_login'] !== true || auth === undefined) return answer
+  return read(await askHttpAs(url, limitMs, auth))
+}

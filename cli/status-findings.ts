@@ -1,0 +1,83 @@
+/** Describes a status in the terms of `diagnose`, and lists what `zk` couldn't check. */
+import { diagnose, type EnsembleDiagnosis } from '../lib/wire/findings/diagnose.ts'
+import type { EnsembleSigns, MemberSigns, MemberState } from '../lib/wire/findings/signs.ts'
+import { type EnsembleStatus, type MemberStatus, UNKNOWN_PORT_TEXT, UNREACHABLE } from './status.ts'
+
+/** Why members don't answer, by their `server`, as far as their processes or pods show it. */
+export type Explanations = ReadonlyMap<string, string>
+
+export function diagnoseStatus(
+  status: EnsembleStatus,
+  explanations: Explanations = new Map(),
+): EnsembleDiagnosis {
+  return { ...diagnose(signsOf(status, explanations)), unchecked: gapsOf(status) }
+}
+
+export function signsOf(
+  { members, hasQuorum, margin, gap, stops, split }: EnsembleStatus,
+  explanations: Explanations = new Map(),
+): EnsembleSigns {
+  const signs = members.map((member): MemberSigns => {
+    const { id, isVoter, role, server, refusal, troubles } = member
+    return {
+      ...troubles,
+      id,
+      name: nameOf(member),
+      isVoter,
+      state: stateOf(member),
+      failure: role.startsWith(UNREACHABLE) ? role.slice(UNREACHABLE.length) : undefined,
+      explanation: explanations.get(server),
+      refusal: refusal?.reason,
+    }
+  })
+  return { members: signs, hasQuorum, margin, isComplete: gap === undefined, stops, split }
+}
+
+export function nameOf({ id, reportedId = id, pod, server }: MemberStatus): string {
+  const known = id ?? reportedId
+  if (known === undefined) return `the server ${server}`
+  return pod === undefined ? `member ${known}` : `member ${known} (${pod})`
+}
+
+function stateOf({ isServing, role }: MemberStatus): MemberState {
+  if (isServing) return 'serving'
+  if (role === UNKNOWN_PORT_TEXT) return 'unknown'
+  // The operator's word for a member that doesn't answer is `unreachable`.
+  if (role === 'unreachable' || role === 'gives no answer') return 'silent'
+  if (!role.startsWith(UNREACHABLE)) return 'out'
+  if (role.includes('ECONNREFUSED')) return 'down'
+  return /no answer|ETIMEDOUT|UNREACH|ENOTFOUND|EAI_/.test(role) ? 'silent' : 'closing'
+}
+
+function gapsOf({ members, gap, stops, hasQuorum, split }: EnsembleStatus): readonly string[] {
+  const silent = members.filter(({ unlisted }) => unlisted?.admin === null)
+  const ofStops = (hasQuorum && split === undefined ? (stops?.members ?? []) : [])
+    .filter(({ id }) => !silent.some(member => member.id === id))
+    .flatMap(({ unchecked }) => unchecked.map(text => `${text}.`))
+  const isLeaderUnasked = members.some(({ role, unchecked }) => role === 'leader' && unchecked)
+  const gaps = [
+    ...(gap === undefined ? [] : [`the list of members; ${gap}.`]),
+    ...skippedChecks(members),
+    ...(isLeaderUnasked && members.every(({ unlisted }) => unlisted === undefined)
+      ? ["observers without a server line, because the leader's AdminServer could not be queried."]
+      : []),
+    ...silent.map(
+      ({ id, server }) =>
+        `observer ${id}. It is connected from ${server}, but its AdminServer does not answer there; see --admin-port.`,
+    ),
+    ...ofStops,
+  ]
+  return [...new Set(gaps)]
+}
+
+function skippedChecks(members: readonly MemberStatus[]): readonly string[] {
+  const all = members.flatMap(({ unchecked }) => unchecked ?? [])
+  return [...new Set(all.map(({ what }) => what))].map(what => {
+    const own = all.filter(each => each.what === what)
+    const admins = [...new Set(own.map(({ admin }) => admin))].join(', ')
+    const failure = own[0]?.httpsFailure
+    return failure === undefined
+      ? `${what}. No AdminServer answered in time at ${admins}. It may be disabled, listen only on localhost, or need --admin-port.`
+      : `${what}. HTTPS to ${admins} has failed (${failure}). The stores of -client-configuration must fit the ssl.quorum stores, which the AdminServer uses.`
+  })
+}

@@ -1,0 +1,138 @@
+/** Describes the members in the terms of `diagnose`, which `zk` uses too. */
+import { checkDiskSpace, checkTreeMemory } from '../../lib/wire/findings/capacity.ts'
+import { diagnose, reportedSplitText } from '../../lib/wire/findings/diagnose.ts'
+import { type Finding, mergeDiagnoses } from '../../lib/wire/findings/finding.ts'
+import { SLOW_FLUSH_MS } from '../../lib/wire/findings/members.ts'
+import type { MemberSigns, MemberState } from '../../lib/wire/findings/signs.ts'
+import { type Member, NO_ADMIN_SERVER } from '../../lib/wire/live.ts'
+import type { ChartSample, LiveEnsembleState } from './live.ts'
+import { formatFigure } from './load.ts'
+import { stopVerdicts, wouldBeQuorum } from './quorum.ts'
+import { sizeWarning } from './sizes.ts'
+
+/** An election is a problem after this many samples, which are taken once a second. */
+const ELECTION_SAMPLES = 5
+/** How many samples are used to judge a disk's flush time. */
+const FSYNC_SAMPLES = 10
+const SLOW_LOOP_MS = 200
+
+export interface LiveFindings {
+  readonly findings: readonly Finding[]
+  readonly hasQuorum: boolean
+  /** Whether writes fail, or two ensembles accept them. */
+  readonly isOutage: boolean
+}
+
+/** There are no findings while the page has no current data, or during an ordinary election. */
+export function liveFindings(live: LiveEnsembleState): LiveFindings {
+  const { link, members } = live
+  const quorum = link === 'live' && members.length > 0 ? quorumOf(live) : 'electing'
+  if (quorum === 'electing') return { findings: [], hasQuorum: true, isOutage: false }
+  const verdicts = stopVerdicts(live)
+  const witness = members.find(({ split }) => split !== undefined)
+  const hasQuorum = quorum === 'present'
+  const present = diagnose({
+    members: members.map(member => signsOf(member, live.samples)),
+    hasQuorum,
+    margin: verdicts.margin,
+    isComplete: true,
+    stops: {
+      ...verdicts,
+      // Voters that only this member can't reach don't stop writes.
+      canCommit: verdicts.canCommit || !verdicts.hasQuorum,
+      // The page has newer figures for the lag than the self-checks.
+      faults: verdicts.faults.filter(({ kind }) => kind !== 'behind'),
+    },
+    split: witness && reportedSplitText(`Member ${witness.id}`, witness.split ?? ''),
+  })
+  const coming = [...members.flatMap(capacityFindings), sizeWarning(members) ?? []].flat()
+  const { findings } = mergeDiagnoses([present, { findings: coming, unchecked: [] }])
+  return { findings, hasQuorum, isOutage: present.outage !== undefined }
+}
+
+function quorumOf(live: LiveEnsembleState): 'present' | 'lost' | 'electing' {
+  const { members, samples } = live
+  const hasLeader = (some: readonly Member[]): boolean =>
+    some.some(({ role }) => role === 'leading')
+  // While there is a leader, a voter that appears to be down doesn't count as absent, because it
+  // may just be behind a firewall. If too many voters had really failed, the leader would have
+  // stepped down. A hung voter does count as absent, because the leader doesn't notice it until
+  // syncLimit has passed.
+  const absent = members.filter(member =>
+    hasLeader(members)
+      ? member.isHung === true
+      : ['down', 'unknown'].includes(member.role) || refusalOf(member) !== undefined,
+  )
+  if (!wouldBeQuorum(live, absent)) return 'lost'
+  if (hasLeader(members)) return 'present'
+  const leaderless = samples
+    .slice(-ELECTION_SAMPLES)
+    .filter(sample => sample.members.length > 0 && !hasLeader(sample.members))
+  // A member reports a problem with joining only if that has lasted.
+  const isExplained = members.every(each => each.role !== 'looking' || hasReason(each))
+  return leaderless.length === ELECTION_SAMPLES || isExplained ? 'lost' : 'electing'
+}
+
+function hasReason({ joinTrouble, diskTrouble }: Member): boolean {
+  return (joinTrouble ?? diskTrouble) !== undefined
+}
+
+/** The reason that the member itself gives for not serving. */
+function refusalOf({ refusal }: Member): string | undefined {
+  return refusal === null || refusal.startsWith(NO_ADMIN_SERVER) ? undefined : refusal
+}
+
+function signsOf(member: Member, samples: readonly ChartSample[]): MemberSigns {
+  const lagMs = member.eventLoopMs.p99 ?? 0
+  const flushMs = recentFlushMs(member, samples)
+  return {
+    // Apache's members report no troubles, but their metrics show these two.
+    ...(lagMs > SLOW_LOOP_MS && {
+      loadTrouble: `requests wait up to ${formatFigure(lagMs, 'ms')} for its CPU`,
+    }),
+    ...(flushMs > SLOW_FLUSH_MS && { slowFlushMs: flushMs }),
+    ...member,
+    name: memberNameOf(member.id),
+    state: stateOf(member),
+    refusal: refusalOf(member),
+  }
+}
+
+function stateOf({ role, isHung }: Member): MemberState {
+  if (role === 'down') return isHung === true ? 'silent' : 'down'
+  if (role === 'unknown') return role
+  return role === 'looking' ? 'out' : 'serving'
+}
+
+/**
+ * Returns the median of a member's recent flush times, or 0 if there were no flushes. The median
+ * ignores a single slow flush on a busy disk.
+ */
+function recentFlushMs(member: Member, samples: readonly ChartSample[]): number {
+  const earlier = samples.slice(-FSYNC_SAMPLES).flatMap(({ members }) => members)
+  const reports = new Set([member, ...earlier.filter(({ id }) => id === member.id)])
+  const times = [...reports].flatMap(({ fsyncMs }) => fsyncMs.recent ?? []).sort((a, b) => a - b)
+  return times[(times.length - 1) >> 1] ?? 0
+}
+
+function capacityFindings({ id, disk, diskTrouble, memory, memoryTrouble }: Member): Finding[] {
+  const name = memberNameOf(id)
+  const space = { sizeBytes: disk.sizeBytes ?? 0, freeBytes: disk.freeBytes ?? 0 }
+  const tree = { usedBytes: memory?.treeBytes ?? 0, maxBytes: memory?.treeMaxBytes ?? 0 }
+  return [
+    memoryTrouble === undefined ? checkTreeMemory(name, tree) : undefined,
+    diskTrouble === undefined ? checkDiskSpace(name, space) : undefined,
+  ].filter(each => each !== undefined)
+}
+
+/** Returns a member's name. A standalone server has the id 0. */
+export function memberNameOf(id: number): string {
+  return id === 0 ? 'this server' : `member ${id}`
+}
+
+/** Splits a finding into its first statement, and the details with the remedy. */
+export function headlineOf({ text, remedy }: Finding): readonly [string, string] {
+  const [, head = '', rest = ''] = /^(.*?)(?:[.:] (.*)|\.?)$/s.exec(text) ?? []
+  const details = rest.replace(/^[a-z]+\b(?![./=])/, word => word[0]!.toUpperCase() + word.slice(1))
+  return [`${head}.`, `${details} ${remedy}`.trim()]
+}

@@ -1,0 +1,238 @@
+/** The findings about single members, from the most basic cause to the least. */
+import { formatCount } from '../../base/amounts.ts'
+import { type CheckName, capitalize, type Finding, joinNames } from './finding.ts'
+import type { EnsembleSigns, MemberSigns } from './signs.ts'
+
+/** A disk counts as slow if its writes to the transaction log usually take longer than this. */
+export const SLOW_FLUSH_MS = 100
+
+export const TREE_REMEDY =
+  'Give the members more memory, or delete znodes that you are sure their application no longer needs. `zk du` shows the largest subtrees, and `zk top` the clients that write.'
+export const WATCHES_REMEDY =
+  'Find the client of that session in the Sessions view of the dashboard, or with the AdminServer command /commands/connections. If it leaks watches, restart it. If it needs that many, as a large Pinot controller can, make sure that the members have enough memory.'
+
+/** These phrases in a member's report tell the kinds of memory shortage apart. */
+export const SHORTAGES = {
+  tree: 'the tree needs',
+  watches: 'new watches are refused',
+  clients: 'have lowered the limit',
+} as const
+
+/** A leader says this about the disks of other members. */
+const OTHER_DISKS = 'writes are refused until voters'
+
+interface Rule {
+  readonly check: CheckName
+  /** What is said about one member, and about several. */
+  readonly says: readonly [string, string]
+  /** The details for a member, which may be empty, or undefined if the rule doesn't apply to it. */
+  readonly detail: (member: MemberSigns, ensemble: EnsembleSigns) => string | undefined
+  readonly remedy: string | ((text: string, ensemble: EnsembleSigns) => string)
+  /** `absence` is a problem only if the ensemble can't do without another voter. */
+  readonly level: Finding['level'] | 'absence'
+}
+
+const absent =
+  (state: MemberSigns['state']): Rule['detail'] =>
+  member =>
+    member.state === state && !hasKnownCause(member) ? (member.failure ?? '') : undefined
+
+/** The reasons why members don't work at all. */
+const FAILURES: readonly Rule[] = [
+  {
+    check: 'quorum',
+    says: ['has the wrong myid', 'have the wrong myid'],
+    detail: ({ id, claimedId }) =>
+      claimedId === undefined
+        ? undefined
+        : `the server at the address of server.${id} says that it is member ${claimedId}`,
+    remedy:
+      'That machine may be a clone. Stop it, empty its data directories, and give it its own myid. It then copies the data from the leader.',
+    level: 'problem',
+  },
+  {
+    check: 'disk',
+    says: ['has a disk problem', 'have a disk problem'],
+    detail: ({ diskTrouble }, { members }) => {
+      const isOwn = (text: string | undefined): boolean => text?.startsWith(OTHER_DISKS) === false
+      const isSaid = !isOwn(diskTrouble) && members.some(each => isOwn(each.diskTrouble))
+      return isSaid ? undefined : diskTrouble
+    },
+    remedy: (_, { stops }) =>
+      stops?.faults.some(({ kind }) => kind === 'lastCopy') === true
+        ? "Don't restart anything, because the last copy of the data may be in memory. Save it first (docs/troubleshooting/deleted-files.md)."
+        : 'Repair or enlarge the disk before you restart any other member.',
+    level: 'problem',
+  },
+  {
+    check: 'quorum',
+    says: ['stays out of the ensemble', 'stay out of the ensemble'],
+    detail: ({ refusal, claimedId }) => (claimedId === undefined ? refusal : undefined),
+    remedy: '',
+    // The member may hold writes that the others lack.
+    level: 'problem',
+  },
+  {
+    check: 'quorum',
+    says: ['is down', 'are down'],
+    detail: absent('down'),
+    remedy: 'Read the end of the log, which says why a member has stopped, and start it again.',
+    level: 'absence',
+  },
+  {
+    check: 'quorum',
+    says: ['does not answer', 'do not answer'],
+    detail: absent('silent'),
+    remedy:
+      'Check the machine, its name and the firewalls. If the process is paused or stuck, `zk report` on that machine shows where.',
+    level: 'absence',
+  },
+  {
+    check: 'connections',
+    says: ['ends the connections from this machine', 'end the connections from this machine'],
+    detail: absent('closing'),
+    remedy: text =>
+      /certificate|TLS|SSL|alert|version number/i.test(text)
+        ? "Check this client's TLS settings, and the certificates on both sides."
+        : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The port may also expect TLS, or belong to a proxy whose server is down.',
+    level: 'problem',
+  },
+  {
+    check: 'quorum',
+    says: ['cannot join', 'cannot join'],
+    detail: (member, ensemble) =>
+      isOutByItself(member, ensemble) ? member.joinTrouble : undefined,
+    remedy: '',
+    level: 'absence',
+  },
+  {
+    check: 'quorum',
+    says: ['does not serve', 'do not serve'],
+    detail: (member, ensemble) =>
+      ensemble.hasQuorum && isOutByItself(member, ensemble) && member.joinTrouble === undefined
+        ? ''
+        : undefined,
+    remedy: 'It may still be starting or synchronising. If this lasts, its log says why.',
+    level: 'absence',
+  },
+  {
+    check: 'memory',
+    says: ['is short of memory', 'are short of memory'],
+    detail: ({ memoryTrouble }) => memoryTrouble,
+    remedy: text =>
+      [
+        ...(text.includes(SHORTAGES.tree) ? [TREE_REMEDY] : []),
+        ...(text.includes(SHORTAGES.watches) ? [WATCHES_REMEDY] : []),
+        ...(text.includes(SHORTAGES.clients) ? ['Check the clients at that address.'] : []),
+      ].join(' ') ||
+      'Remove that cause, or give the members more memory (docs/troubleshooting/memory.md).',
+    level: 'problem',
+  },
+  {
+    check: 'connections',
+    says: ['refuses new connections', 'refuse new connections'],
+    detail: ({ connectionTrouble }) => connectionTrouble,
+    remedy:
+      'An application may be leaking connections, so check how many it needs, and restart it. If many clients share one address, raise the limit.',
+    level: 'problem',
+  },
+]
+
+const LOAD: Rule = {
+  check: 'load',
+  says: ['is under heavy load', 'are under heavy load'],
+  detail: ({ loadTrouble }) => loadTrouble,
+  remedy:
+    '`zk top` shows the busiest clients and paths. Stop a client that has gone wild, or give the members more CPU.',
+  level: 'warning',
+}
+
+const LATER: readonly Rule[] = [
+  {
+    check: 'disk',
+    says: ['has a slow disk', 'have a slow disk'],
+    detail: ({ id, slowFlushMs, diskTrouble }, { members }) => {
+      // A process that keeps pausing also takes long to see its writes end.
+      const slow = members.flatMap(member => member.slow ?? [])
+      const isPausing = slow.some(({ kind, member }) => kind === 'cpu' && member === id)
+      const isSlow = slowFlushMs !== undefined && diskTrouble === undefined && !isPausing
+      return isSlow ? `a flush takes ${formatCount(Math.round(slowFlushMs))} ms` : undefined
+    },
+    remedy: 'Every write waits for a flush. Consider a dedicated disk for dataLogDir.',
+    level: 'warning',
+  },
+  {
+    check: 'disk',
+    says: ['has set data aside', 'have set data aside'],
+    detail: ({ setAside }) => setAside?.join(', '),
+    remedy:
+      'It may hold writes that the ensemble lacks. Read it with `zk log`, and save the writes that you need. Then delete only that folder.',
+    level: 'warning',
+  },
+]
+
+export function memberFailures(ensemble: EnsembleSigns): readonly Finding[] {
+  const explained = ensemble.members.flatMap((member): Finding[] => {
+    const { explanation: text } = member
+    if (text === undefined) return []
+    return [{ level: levelOfAbsence([member], ensemble), check: 'quorum', text, remedy: '' }]
+  })
+  return [...explained, ...FAILURES.flatMap(rule => apply(rule, ensemble))]
+}
+
+/** The load is a problem if it `hasEffects` on the members. */
+export function loadFindings(ensemble: EnsembleSigns, hasEffects: boolean): readonly Finding[] {
+  return apply(hasEffects ? { ...LOAD, level: 'problem' } : LOAD, ensemble)
+}
+
+export function memberWarnings(ensemble: EnsembleSigns): readonly Finding[] {
+  return LATER.flatMap(rule => apply(rule, ensemble))
+}
+
+/** Makes one finding for all members to which the rule applies. */
+function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
+  const hits = ensemble.members.flatMap(member => {
+    const detail = rule.detail(member, ensemble)?.replace(/\.$/, '')
+    return detail === undefined ? [] : [{ member, detail }]
+  })
+  // Several addresses can lead to one member.
+  const details = new Map(hits.map(({ member, detail }) => [member.name, detail]))
+  const [first, ...others] = new Set(details.values())
+  if (first === undefined) return []
+  const head = `${capitalize(joinNames([...details.keys()]))} ${rule.says[details.size > 1 ? 1 : 0]}`
+  const each = [...details].flatMap(([name, detail]) => detail && `${capitalize(name)}: ${detail}.`)
+  const said = others.length > 0 ? [`${head}.`, ...each] : [`${head}${first && `: ${first}`}.`]
+  const members = hits.map(({ member }) => member)
+  const isLast = ensemble.margin === 0 && ensemble.hasQuorum && members.some(isMissingVoter)
+  const text = [...said, isLast && 'If one more voter fails, writes stop.']
+    .filter(Boolean)
+    .join(' ')
+  const level = rule.level === 'absence' ? levelOfAbsence(members, ensemble) : rule.level
+  const remedy = typeof rule.remedy === 'string' ? rule.remedy : rule.remedy(text, ensemble)
+  return [{ level, check: rule.check, text, remedy }]
+}
+
+function isMissingVoter({ isVoter, state }: MemberSigns): boolean {
+  return isVoter && state !== 'serving' && state !== 'closing'
+}
+
+function levelOfAbsence(
+  members: readonly MemberSigns[],
+  { hasQuorum, margin }: EnsembleSigns,
+): Finding['level'] {
+  return !hasQuorum || (margin === 0 && members.some(isMissingVoter)) ? 'problem' : 'warning'
+}
+
+function hasKnownCause(member: MemberSigns): boolean {
+  const { explanation, claimedId, diskTrouble, refusal, memoryTrouble, state } = member
+  const ofClosing = state === 'closing' ? (memoryTrouble ?? member.connectionTrouble) : undefined
+  return (explanation ?? claimedId ?? diskTrouble ?? refusal ?? ofClosing) !== undefined
+}
+
+/** Whether a member's absence needs an explanation, because the other findings don't give one. */
+function isOutByItself(member: MemberSigns, { members, hasQuorum }: EnsembleSigns): boolean {
+  if (member.state !== 'out' || hasKnownCause(member)) return false
+  const voters = members.filter(({ isVoter }) => isVoter)
+  const lost = voters.filter(each => hasKnownCause(each) || /down|silent/.test(each.state))
+  return hasQuorum || lost.length < voters.length / 2
+}

@@ -1,0 +1,84 @@
+/** The TLS settings of commands that act as clients, in the form that zkCli.sh takes them. */
+import { X509Certificate } from 'node:crypto'
+import type { ConnectionOptions, TLSSocket } from 'node:tls'
+import type { StoreConfig } from '../../config/config.ts'
+import { splitWords } from '../../config/jvm-flags.ts'
+import { Secret } from '../../config/secret.ts'
+import { withShellFiles } from '../image/shell-files.ts'
+import { isWithinValidity, judgeCertificate } from './certificate-path.ts'
+import { issuersOf } from './peer-certificates.ts'
+import { readKeyStore, readTrustStore } from './stores.ts'
+import { OPENSSL_STRENGTH } from './weakness.ts'
+
+type ClientStores = Pick<ConnectionOptions, 'key' | 'cert' | 'ca' | 'checkServerIdentity'> & {
+  /** Returns the reason to refuse a server's certificate, if there is one. */
+  readonly objectionTo?: (socket: TLSSocket) => string | undefined
+}
+
+/** The -D options in CLIENT_JVMFLAGS and JVMFLAGS. */
+export function clientFlags(
+  env: Readonly<Record<string, string | undefined>>,
+): ReadonlyMap<string, string> {
+  const properties = new Map<string, string>()
+  const flags = withShellFiles(
+    new Map(Object.entries(env).map(([name, text]) => [name, text ?? ''])),
+  )
+  for (const variable of ['CLIENT_JVMFLAGS', 'JVMFLAGS']) {
+    for (const word of splitWords(flags.get(variable) ?? '') ?? []) {
+      const [, key, value = ''] = /^-D([^=]+)=(.*)$/s.exec(word) ?? []
+      if (key !== undefined) properties.set(key, value)
+    }
+  }
+  return properties
+}
+
+/** Loads the stores that the keys `zookeeper.ssl.*` name. */
+export async function storesOf(properties: ReadonlyMap<string, string>): Promise<ClientStores> {
+  const store = (kind: string): StoreConfig | undefined => {
+    const valueOf = (name: string): string | undefined => {
+      return properties.get(`zookeeper.ssl.${kind}.${name}`)
+    }
+    const path = valueOf('location')
+    const password = valueOf('password')
+    if (path === undefined) return undefined
+    return {
+      path,
+      password: password === undefined ? undefined : new Secret(password),
+      passwordPath: valueOf('passwordPath'),
+      // This type is only a default. The real type of the key store is detected from the file's
+      // first bytes.
+      type: 'PEM',
+    }
+  }
+  const keyStore = store('keyStore')
+  const trustStore = store('trustStore')
+  const identities = keyStore === undefined ? [] : await readKeyStore(keyStore)
+  const identity =
+    identities.find(({ certificates: [own = ''] }) => isWithinValidity(new X509Certificate(own))) ??
+    identities[0]
+  const isNameChecked = properties.get('zookeeper.ssl.hostnameVerification') !== 'false'
+  return {
+    ...(identity && { key: identity.key, cert: identity.certificates.join('\n') }),
+    ...(trustStore && trustIn(await readTrustStore(trustStore))),
+    ...(isNameChecked ? {} : { checkServerIdentity: () => undefined }),
+  }
+}
+
+/**
+ * Returns TLS options that trust these CAs. If several CAs have the name of a certificate's issuer,
+ * all of them are tried, as the members and zkCli.sh do. OpenSSL alone would try only one, and
+ * could refuse a valid certificate.
+ */
+function trustIn(certificates: readonly string[]): ClientStores {
+  const authorities = certificates.map(pem => new X509Certificate(pem))
+  return {
+    ca: [...certificates],
+    objectionTo: socket => {
+      const certificate = socket.getPeerX509Certificate()
+      if (certificate === undefined) return 'the server shows none'
+      const trust = { authorities, strength: OPENSSL_STRENGTH }
+      const verdict = judgeCertificate(certificate, issuersOf(certificate), trust, 'server')
+      return 'rejection' in verdict ? verdict.rejection : undefined
+    },
+  }
+}

@@ -1,0 +1,227 @@
+/** Three voters, an observer and an administrator, each on a machine of its own. */
+import { execFile } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { connect, type ZkClient } from '../../../client/io/index.ts'
+import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
+import type { Subject } from '../../../tools/test-helpers/certificates.ts'
+import {
+  Ensemble,
+  type Member,
+  OUR_OBSERVER,
+  OURS,
+  type Place,
+  type Settings,
+} from '../ensemble/ensemble.ts'
+import { Cables, hostOf } from '../faults/cables.ts'
+import { SmallDisks } from '../faults/disks.ts'
+import type { Namespace } from '../harness/namespace.ts'
+import { AUTHORITY } from '../harness/tls-files.ts'
+import { needProgram } from '../peers/command.ts'
+
+const IDS = [1, 2, 3, 4]
+const ADMINISTRATOR = 99
+const SUPER = 'super:password-of-super'
+export const PAGE_LOGIN = 'viewer:password-of-the-page'
+const MEMBER_PASSWORD = 'password-of-the-ensemble'
+
+/** The members find each other by name, through a hosts file each. */
+class NamedMachines extends Cables {
+  readonly #site: Site
+
+  constructor(site: Site) {
+    super(1)
+    this.#site = site
+  }
+
+  override addressesOf(_from: number, { id, ports }: Place): readonly QuorumAddress[] {
+    return [{ host: `zk${id}`, quorumPort: ports.quorum, electionPort: ports.election }]
+  }
+
+  override prefixOf(id: number): readonly string[] {
+    const ownHosts = ['sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"']
+    const hosts = this.#site.file(`hosts-${id}`)
+    return [...super.prefixOf(id), 'unshare', '--mount', ...ownHosts, hosts]
+  }
+}
+
+export class Site {
+  /** Whether the ensemble follows the manual's security advice. */
+  readonly isSecured: boolean
+  readonly #folder = mkdtempSync(join(tmpdir(), 'zkcluster-incidents-'))
+  readonly machines: Cables = new NamedMachines(this)
+  readonly disks: SmallDisks = new SmallDisks(256 << 20)
+  /** What must end before the members do. */
+  readonly cleanups: AsyncDisposableStack = new AsyncDisposableStack()
+  ensemble!: Ensemble
+  leader!: Member
+  /** The follower that gets a fault, if only one member does. */
+  sick!: Member
+  other!: Member
+  observer!: Member
+
+  constructor(isSecured: boolean) {
+    this.isSecured = isSecured
+  }
+
+  async start(settings: Settings = {}): Promise<void> {
+    await needProgram('nft', ['nftables'])
+    for (const id of [...IDS, ADMINISTRATOR]) {
+      this.writeHosts(id, IDS)
+      this.writeCertificate(id)
+      this.writeJaas(id, MEMBER_PASSWORD)
+    }
+    const cfg: Record<string, Settings[string]> = {
+      tickTime: 2000,
+      initLimit: 10,
+      syncLimit: 5,
+      forceSync: 'yes',
+      maxClientCnxns: 60,
+      'autopurge.purgeInterval': 1,
+      '4lw.commands.whitelist': 'srvr',
+      'admin.enableServer': true,
+      'admin.serverAddress': '0.0.0.0',
+      'dashboard.enabled': true,
+      ...(this.isSecured && this.#security()),
+      ...settings,
+    }
+    const plans = IDS.map(id => ({
+      ...(id === 4 ? OUR_OBSERVER : OURS),
+      ...(this.isSecured && {
+        cfg: this.#stores(['ssl.', 'ssl.quorum.'], id),
+        jvm: { 'java.security.auth.login.config': this.file(`jaas-${id}`) },
+      }),
+    }))
+    const { machines, disks } = this
+    const route = Object.assign(machines, {
+      prepare: async (places: readonly Place[]): Promise<void> => {
+        await Cables.prototype.prepare.call(machines, places)
+        await machines.attach(ADMINISTRATOR, places)
+        const scheme = this.isSecured ? 'https' : 'http'
+        const urls = places.map(({ id, ports }) => `${id}=${scheme}://zk${id}:${ports.admin}`)
+        cfg['dashboard.members'] = urls.join()
+      },
+    })
+    const options = { route, disks, cfg, keepConfig: true, clientHost: '0.0.0.0' }
+    this.ensemble = await Ensemble.start(plans, options)
+    this.leader = await this.ensemble.leader()
+    const others = this.ensemble.members.filter(each => each !== this.leader)
+    ;[this.sick, this.other, this.observer] = others as [Member, Member, Member]
+  }
+
+  #security(): Settings {
+    mkdirSync(this.file('login'))
+    const [username = '', password = ''] = PAGE_LOGIN.split(':')
+    for (const [name, text] of Object.entries({ username, password })) {
+      writeFileSync(this.file(`login/${name}`), text)
+    }
+    writeFileSync(this.file('ca.pem'), AUTHORITY.certificate)
+    const digest = createHash('sha1').update(SUPER).digest('base64')
+    return {
+      'fips-mode': false,
+      sslQuorum: true,
+      'quorum.auth.enableSasl': true,
+      'quorum.auth.learnerRequireSasl': true,
+      'quorum.auth.serverRequireSasl': true,
+      // `zk` uses TLS. The test itself watches the members without it.
+      'client.portUnification': true,
+      'admin.forceHttps': true,
+      'admin.needClientAuth': true,
+      'admin.loginForDetails': true,
+      'dashboard.credentials': this.file('login'),
+      'DigestAuthenticationProvider.superDigest': `super:${digest}`,
+    }
+  }
+
+  #stores(prefixes: readonly string[], id: number): Readonly<Record<string, string>> {
+    return Object.fromEntries(
+      prefixes.flatMap(prefix => [
+        [`${prefix}keyStore.location`, this.file(`key-${id}.pem`)],
+        [`${prefix}trustStore.location`, this.file('ca.pem')],
+      ]),
+    )
+  }
+
+  file(name: string): string {
+    return join(this.#folder, name)
+  }
+
+  machineOf({ id }: Member): Namespace {
+    return this.machines.machine(id)
+  }
+
+  writeHosts(id: number, known: readonly number[]): void {
+    const lines = known.map(each => `${hostOf(each, 1)} zk${each}\n`)
+    writeFileSync(this.file(`hosts-${id}`), `127.0.0.1 localhost\n${lines.join('')}`)
+  }
+
+  writeCertificate(id: number, changes: Partial<Subject> = {}): void {
+    const names = { hosts: [`zk${id}`], addresses: ['127.0.0.1', hostOf(id, 1)] }
+    const subject = { name: `zk${id}`, days: 365, ...names, ...changes }
+    const { key, certificate } = AUTHORITY.issue(subject)
+    writeFileSync(this.file(`key-${id}.pem`), key + certificate)
+  }
+
+  writeJaas(id: number, ownPassword: string): void {
+    const module = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
+    const server = `QuorumServer { ${module} user_member="${MEMBER_PASSWORD}"; };`
+    const learner = `QuorumLearner { ${module} username="member" password="${ownPassword}"; };`
+    writeFileSync(this.file(`jaas-${id}`), `${server}\n${learner}\n`)
+  }
+
+  editConfig({ server }: Member, edit: (text: string) => string): void {
+    writeFileSync(server.configFile, edit(readFileSync(server.configFile, 'utf8')))
+  }
+
+  /** The administrator's key and CA. */
+  get tls(): { readonly key: string; readonly cert: string; readonly ca: string } {
+    const own = readFileSync(this.file(`key-${ADMINISTRATOR}.pem`), 'utf8')
+    return { key: own, cert: own, ca: AUTHORITY.certificate }
+  }
+
+  /** Opens a session that the member sees as coming from its own machine. */
+  async session({ port }: Member): Promise<ZkClient> {
+    const zk = await connect(`127.0.0.1:${port}`)
+    this.cleanups.defer(() => zk.close().catch(() => undefined))
+    return zk
+  }
+
+  /** The arguments that run a program on the administrator's machine. */
+  get prefix(): readonly string[] {
+    return this.machines.prefixOf(ADMINISTRATOR)
+  }
+
+  /** Runs the real `zk` on the administrator's machine. */
+  zk(...args: readonly string[]): Promise<{ readonly out: string; readonly exitCode: number }> {
+    const voters = this.ensemble.members.slice(0, 3).map(({ id, port }) => `zk${id}:${port}`)
+    const entry = join(import.meta.dirname, '../../../cli/io/zk.ts')
+    const [program, ...line] = [...this.prefix, process.execPath, entry]
+    const properties = {
+      'zookeeper.client.secure': true,
+      ...this.#stores(['zookeeper.ssl.'], ADMINISTRATOR),
+    }
+    const flags = Object.entries(properties).map(([key, value]) => `-D${key}=${value}`)
+    const secured = { CLIENT_JVMFLAGS: flags.join(' '), ZK_AUTH: `digest:${SUPER}` }
+    const env = { ...process.env, ...(this.isSecured && secured) }
+    return new Promise(resolve => {
+      execFile(
+        program,
+        [...line, '-server', voters.join(), ...args],
+        { env },
+        (error, out, err) => {
+          resolve({ out: out || err, exitCode: Number(error?.code ?? 0) })
+        },
+      )
+    })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // A process can't end while it waits for its disk.
+    for (const member of this.ensemble?.members ?? []) this.disks.of(member).speedUp()
+    await this.cleanups.disposeAsync()
+    await this.ensemble?.stop()
+    rmSync(this.#folder, { recursive: true, force: true })
+  }
+}

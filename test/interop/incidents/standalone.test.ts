@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { test } from 'node:test'
+import { connect } from '../../../client/io/index.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { Server } from '../harness/server.ts'
+import { pause } from '../harness/wait.ts'
+
+test('a standalone server that is paused does not blame its disk', async t => {
+  const [port = 0, adminPort = 0] = await freePorts(2)
+  const server = new Server('ours', { cfg: { forceSync: 'yes' } }, port, adminPort)
+  await server.start()
+  t.after(() => server.stop())
+  await using zk = await connect(server.connectString)
+  // The watchdog starts two seconds after the server.
+  await pause(3000)
+  const end = new AbortController()
+  const writing = (async () => {
+    while (!end.signal.aborted) await zk.setData('/', 'value')
+  })()
+  // Most of these pauses begin during a write.
+  for (let i = 0; i < 4; i++) {
+    await pause(400)
+    await server.suspend()
+    await pause(1500)
+    server.resume()
+  }
+  end.abort()
+  await writing
+  assert.doesNotMatch(server.log, /slow write|does not end/)
+})
+
+test('admin.loginForDetails hides the log, the settings and the user names', async t => {
+  const [port = 0, adminPort = 0] = await freePorts(2)
+  const cfg = {
+    'admin.enableServer': true,
+    'admin.loginForDetails': true,
+    'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update('super:secret').digest('base64')}`,
+    snapCount: 123_456,
+  }
+  const server = new Server('ours', { cfg }, port, adminPort)
+  await server.start()
+  t.after(() => server.stop())
+  await using zk = await connect(server.connectString, {
+    auth: [{ scheme: 'digest', auth: 'alice:x' }],
+  })
+  await zk.setAcl('/', [{ scheme: 'auth', id: '', perms: 31 }])
+  const ask = async (command: string, authorization?: string): Promise<string> => {
+    await zk.exists('/zookeeper')
+    const headers = authorization === undefined ? {} : { authorization }
+    return (await fetch(`http://127.0.0.1:${adminPort}/commands/${command}`, { headers })).text()
+  }
+  await ask('top')
+  await pause(1100)
+  for (const [command, detail] of [
+    ['top', /alice/],
+    ['cons?users=true&details=true', /alice/],
+    ['diagnostics', /123456/],
+    ['icfg', /123456/],
+    ['sysp', /123456/],
+    ['conf', /tick_time/],
+    ['env', /host\.name/],
+    ['recent_log', /starting/],
+  ] as const) {
+    assert.match(await ask(command, 'digest super:secret'), detail, command)
+    for (const login of [undefined, 'digest bob:x']) {
+      assert.doesNotMatch(await ask(command, login), detail, command)
+    }
+  }
+  assert.match(await ask('monitor'), /standalone/)
+})
