@@ -118,17 +118,26 @@ function problemFields(view: AdminView): ProblemFields {
   return fields
 }
 
-/** The self-check tells a failed handshake or name lookup from a firewall, which consensus can't. */
+/**
+ * Adds what only the self-check knows. It tells a failed handshake or name lookup from a firewall,
+ * and notices a cut that leaves the old election connection open.
+ */
 function joinProblemOf(view: AdminView): string | undefined {
-  const { joinProblem, peerId } = view.quorum() ?? {}
-  if (joinProblem === undefined) return undefined
+  const { joinProblem, peerId, phase, refusal } = view.quorum() ?? {}
+  const isLooking = phase === 'election' && refusal === undefined
+  if (joinProblem === undefined && !isLooking) return undefined
   const { check } = view.selfChecks.evidence().members.find(({ id }) => id === peerId) ?? {}
-  for (const { id, now } of check?.peers ?? []) {
+  const failures = (check?.role === 'none' ? check.peers : []).flatMap(({ id, now }) => {
     const failure = [now.election, now.quorum].find(reach => typeof reach === 'string')
-    const remedy = failure && specificRemedy(failure)
-    if (remedy) return `its connections to member ${id} fail: ${failure}. ${remedy}`
-  }
-  return joinProblem
+    if (failure === undefined) return []
+    return [
+      { text: `its connections to member ${id} fail: ${failure}`, remedy: specificRemedy(failure) },
+    ]
+  })
+  const specific = failures.find(({ remedy }) => remedy !== undefined)
+  if (specific !== undefined) return `${specific.text}. ${specific.remedy}`
+  if (joinProblem !== undefined || failures.length === 0) return joinProblem
+  return `${failures.map(({ text }) => text).join(', and ')}. Check that no firewall blocks these ports in either direction`
 }
 
 function slowFields(view: AdminView): JsonObject {

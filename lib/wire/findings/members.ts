@@ -58,10 +58,10 @@ const FAILURES: readonly Rule[] = [
       const isSaid = !isOwn(diskTrouble) && members.some(each => isOwn(each.diskTrouble))
       return isSaid ? undefined : diskTrouble
     },
-    remedy: (_, { stops }) =>
+    remedy: (text, { stops }) =>
       stops?.faults.some(({ kind }) => kind === 'lastCopy') === true
         ? "Don't restart anything, because the last copy of the data may be in memory. Save it first (docs/troubleshooting/deleted-files.md)."
-        : 'Repair or enlarge the disk before you restart any other member.',
+        : `${text.includes('lost files') ? 'Repair this' : 'Repair or enlarge the disk'} before you restart any other member.`,
     level: 'problem',
   },
   {
@@ -92,9 +92,9 @@ const FAILURES: readonly Rule[] = [
     says: ['ends the connections from this machine', 'end the connections from this machine'],
     detail: absent('closing'),
     remedy: text =>
-      /certificate|TLS|SSL|alert|version number/i.test(text)
+      /certificate|alert|version number/i.test(text)
         ? "Check this client's TLS settings, and the certificates on both sides."
-        : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The port may also expect TLS, or belong to a proxy whose server is down.',
+        : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The port may also disagree with this client about TLS, or belong to a proxy whose server is down.',
     level: 'problem',
   },
   {

@@ -105,7 +105,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   },
   'observer-cut-off-from-leader': {
     plant: site => site.machineOf(site.observer).drop([from(site.leader)]),
-    first: 'Member 4 cannot join.*(leader|member) $leader at',
+    first: 'Member 4 cannot join.*(leader|member) $leader ',
     pageOf: 'other',
   },
   'observer-cannot-reach-quorum-port': {
