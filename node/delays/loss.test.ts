@@ -3,10 +3,14 @@ import { test } from 'node:test'
 import { LossCounter } from './loss.ts'
 
 /** Plays one ping a second, and returns whether the link is lossy in the end. */
-function isLossy(seconds: number, excessAt: (second: number) => number, doubtAt = -1): boolean {
+function isLossy(
+  seconds: number,
+  excessAt: (second: number) => number,
+  isPausing = false,
+): boolean {
   const counter = new LossCounter()
   for (let second = 0; second < seconds; second++) {
-    if (second === doubtAt) counter.doubt(second * 1000)
+    if (isPausing && second % 20 < 6) counter.doubt(6000, second * 1000)
     counter.add(excessAt(second), second * 1000)
   }
   return counter.isLossy(seconds * 1000)
@@ -27,5 +31,5 @@ test('one interruption, outages and pauses of a process are no packet loss', () 
   equal(isLossy(40, interrupted), false)
   const outages = (second: number): number => 20 * everyTenth(second)
   equal(isLossy(60, outages), false)
-  equal(isLossy(60, everyTenth, 30), false)
+  equal(isLossy(60, everyTenth, true), false)
 })

@@ -12,30 +12,34 @@ const WINDOW_MS = 120_000
 const LOSSES_LEAST = 4
 /** A link counts as repaired after this long without a loss. */
 const QUIET_MS = 45_000
+/** Each reason for doubt can explain this many late round trips. */
+const EXPLAINED_BY_DOUBT = 2
 
 export class LossCounter {
   readonly #losses = new RecentSamples(WINDOW_MS)
+  readonly #doubts = new RecentSamples(WINDOW_MS)
   #wasLate = false
-  #doubtedUntilMs = Number.NEGATIVE_INFINITY
 
   /** `excessMs` is the time that a round trip has taken on top of the link's distance. */
   add(excessMs: number, nowMs: number): void {
     const isLate = excessMs >= RETRANSMISSION_MS.least
     // One interruption delays several pings in a row, and counts once.
-    const isNew = isLate && !this.#wasLate && excessMs <= RETRANSMISSION_MS.most
-    if (isNew && nowMs >= this.#doubtedUntilMs) this.#losses.add(1, nowMs)
+    if (isLate && !this.#wasLate && excessMs <= RETRANSMISSION_MS.most) this.#losses.add(1, nowMs)
     this.#wasLate = isLate
   }
 
-  /** Call this while pauses of a process or heavy traffic can explain late round trips. */
-  doubt(nowMs: number): void {
-    this.#doubtedUntilMs = nowMs + QUIET_MS
+  /**
+   * Call this while pauses of a process or heavy traffic can explain late round trips. The members
+   * report averages, so one pause gives reason for doubt during `lastsMs`.
+   */
+  doubt(lastsMs: number, nowMs: number): void {
+    if (this.#doubts.since(nowMs - lastsMs + 1).length === 0) this.#doubts.add(1, nowMs)
   }
 
   isLossy(nowMs: number): boolean {
+    const explained = EXPLAINED_BY_DOUBT * this.#doubts.since(nowMs - WINDOW_MS).length
     return (
-      nowMs >= this.#doubtedUntilMs &&
-      this.#losses.since(nowMs - WINDOW_MS).length >= LOSSES_LEAST &&
+      this.#losses.since(nowMs - WINDOW_MS).length >= LOSSES_LEAST + explained &&
       this.#losses.since(nowMs - QUIET_MS).length > 0
     )
   }

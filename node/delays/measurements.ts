@@ -24,7 +24,7 @@ const REOPEN_EVERY = 5
 /** The maximum number of members to track. No real ensemble has this many. */
 const PEERS_MAX = 1024
 /** A process whose timers are this late on average can delay a ping as much as a lost packet. */
-const PAUSING_FROM_MS = 15
+const PAUSING_FROM_MS = 25
 
 /** The network operations that are needed to measure the links between members. */
 export interface DelayNetwork {
@@ -164,7 +164,8 @@ export class DelayMeasurements {
     const peer = this.#peer(from)
     peer.heard = { report, atMs: nowMs }
     peer.meter.heard(nowMs)
-    if (explainsDelays(report) || explainsDelays(this.#own)) peer.meter.loss.doubt(nowMs)
+    if (explainsDelays(report) || explainsDelays(this.#own))
+      peer.meter.loss.doubt(DELAY_WINDOW_MS, nowMs)
     if (isAnswer) peer.meter.answered(sequence, nowMs)
     else this.#network.tell(from, encodeDelayFrame({ isAnswer: true, sequence, report: this.#own }))
   }
