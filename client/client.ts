@@ -192,6 +192,10 @@ export class ZkClient {
 
   // ----------------------------------------------------------------------------------- writing
 
+  /**
+   * Creates a znode, and returns its path and its stat. Rejects with `nodeExists` if the znode
+   * exists, and with `noNode` if its parent is missing and the option `parents` is off.
+   */
   async create(
     path: string,
     data: znodes.Data = null,
@@ -228,6 +232,10 @@ export class ZkClient {
     return await createOrSet(this, path, data, options)
   }
 
+  /**
+   * Deletes a znode. Rejects with `noNode` if it is missing, and with `notEmpty` if it has children
+   * and the option `recursive` is off.
+   */
   async delete(path: string, options: DeleteOptions = NO_OPTIONS): Promise<void> {
     const asked = { operation: 'delete', path }
     checkOptions(options, OPTION_RULES.delete, asked, arguments[2])
@@ -237,6 +245,9 @@ export class ZkClient {
     else await this.#ask('delete', path, fields, options)
   }
 
+  /**
+   * Replaces the data of a znode, and returns its new stat. Rejects with `noNode` if it is missing.
+   */
   async setData(path: string, data: znodes.Data, options: Versioned = NO_OPTIONS): Promise<Stat> {
     const asked = { operation: 'setData', path }
     checkOptions(options, OPTION_RULES.versioned, asked, arguments[3])
@@ -355,6 +366,7 @@ export class ZkClient {
     return stat
   }
 
+  /** Returns the data and the stat of a znode. Rejects with `noNode` if it is missing. */
   async getData(path: string, options: Watched = NO_OPTIONS): Promise<znodes.ZnodeData> {
     checkOptions(options, OPTION_RULES.watched, { operation: 'getData', path }, arguments[2])
     return await sendRead(this.#driver, this.#chroot, GET_DATA, path, options)
@@ -370,6 +382,7 @@ export class ZkClient {
     return znodes.parseZnodeJson(await this.getData(path, options), asked) as T | undefined
   }
 
+  /** Lists the children of a znode. Rejects with `noNode` if it is missing. */
   async getChildren(path: string, options: Watched = NO_OPTIONS): Promise<Children> {
     checkOptions(options, OPTION_RULES.watched, { operation: 'getChildren', path }, arguments[2])
     return await sendRead(this.#driver, this.#chroot, GET_CHILDREN, path, options)
@@ -455,6 +468,7 @@ export class ZkClient {
     return await this.withChroot('').getData(CONFIG_PATH, options)
   }
 
+  /** Returns the identities that the server has accepted for this connection. */
   async whoAmI(options: Abortable = NO_OPTIONS): Promise<readonly Identity[]> {
     checkOptions(options, ABORTABLE_RULES, { operation: 'whoAmI', path: undefined }, arguments[1])
     const infos = await this.#ask('whoAmI', undefined, {}, options)

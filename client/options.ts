@@ -22,7 +22,10 @@ export interface Abortable {
 }
 
 export interface Versioned extends Abortable {
-  /** The expected version. The request fails with `badVersion` if the znode has a different one. */
+  /**
+   * The expected version. The request fails with `badVersion` if the znode has a different one.
+   * Default: any version.
+   */
   readonly version?: number | undefined
 }
 

@@ -3,6 +3,8 @@ import { isAbsolute, relative } from 'node:path'
 import { summaryPages } from '../test/bench/summary.ts'
 import { installHelm } from '../test/interop/peers/helm.ts'
 import { chartFiles } from './generators/gen-charts.ts'
+import { CLIENT_API_PATH, renderClientApi } from './generators/gen-client-api.ts'
+import { COMMANDS_PATH, renderCommands } from './generators/gen-commands.ts'
 import { generatedFiles, inRepository, staleFiles, writeFiles } from './generators/gen-crd.ts'
 import { CONFIGURATION_PATH, renderConfiguration } from './generators/gen-docs.ts'
 import { installFiles, staleInstallFiles } from './generators/gen-install.ts'
@@ -22,6 +24,8 @@ update(generatedFiles())
 update(monitoringFiles())
 update(chartFiles())
 update([[CONFIGURATION_PATH, renderConfiguration()]])
+update([[COMMANDS_PATH, renderCommands()]])
+update([[CLIENT_API_PATH, renderClientApi()]])
 update(summaryPages())
 // This step comes after the chart's files were written, because Helm renders them. Helm is needed
 // only if the chart has changed.

@@ -1,18 +1,9 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { spelledOptions } from '../help.ts'
 import { COMMAND_FORMS, COMMAND_GROUPS, COMMAND_NAMES, PROGRAM_USAGE } from './command-catalog.ts'
 import { typed } from './testing/run.ts'
-
-test('the documentation lists every command', () => {
-  const page = join(import.meta.dirname, '..', '..', 'docs', 'reference', 'cli.md')
-  const [, list = ''] = readFileSync(page, 'utf8').split('## All commands\n')
-  const named = [...list.matchAll(/`([\w-]+)`/g)].map(([, name = '']) => name)
-  assert.deepEqual(named, COMMAND_NAMES)
-})
 
 test('help describes one command, without a connection', async () => {
   for (const line of ['help cp', 'cp --help', 'cp -h', 'cp /a --help']) {

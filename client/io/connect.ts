@@ -40,6 +40,7 @@ export interface ConnectOptions {
   readonly connectTimeoutMs?: number | undefined
   /**
    * How the client chooses a server: the name of a strategy, or a function that sorts the servers.
+   * Default: `random`.
    */
   readonly strategy?: StrategyName | Choose | Strategy | undefined
   /**

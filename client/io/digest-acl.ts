@@ -8,7 +8,7 @@ import { SYSTEM_PORTS } from './ports.ts'
 /**
  * Returns the ACL entry for a user of the scheme `digest`, with the password hashed as servers
  * expect it. Throws ZkError if the password is missing, for example because an environment variable
- * isn't set.
+ * isn't set. `perms` defaults to `Perms.all`.
  */
 export function digestAcl(user: string, password: string, perms: number = Perms.all): AclEntry {
   if (typeof user !== 'string' || typeof password !== 'string') {

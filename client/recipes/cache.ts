@@ -38,6 +38,7 @@ interface Content {
 
 const NOTHING: Content = { value: undefined, names: [] }
 
+/** A copy of a subtree in memory, which keeps itself up to date. Create it with `Cache.open`. */
 export class Cache {
   readonly #zk: ZkClient
   readonly #root: string

@@ -61,8 +61,8 @@ export class Counter {
   }
 
   /**
-   * Adds a whole number, which may be negative. Returns the new value. If the signal aborts the
-   * call, nothing was added.
+   * Adds a whole number, which may be negative and defaults to 1. Returns the new value. If the
+   * signal aborts the call, nothing was added.
    */
   async add(amount: number = 1, options: Waiting = {}): Promise<number> {
     const signal = checkedSignalOf(options, 'add', this.#path)

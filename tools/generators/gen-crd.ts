@@ -15,6 +15,7 @@ import { ZK_CLUSTER } from '../../operator/api/zk-cluster.ts'
 import { ZK_NODE } from '../../operator/api/zk-node.ts'
 import { ZK_OBSERVERS } from '../../operator/api/zk-observers.ts'
 import { ZK_USER } from '../../operator/api/zk-user.ts'
+import { renderStatusPage } from './status-page.ts'
 
 const RESOURCES: readonly ResourceDefinition[] = [
   ZK_CLUSTER,
@@ -35,6 +36,7 @@ export function generatedFiles(): ReadonlyMap<string, string> {
   files.set('manifests/argocd/argocd-cm.yaml', HEAD + healthChecks())
   files.set('operator/api/types.ts', renderTypes(RESOURCES))
   files.set('docs/reference/custom-resources.md', renderApiDocs(RESOURCES, API_VERSION))
+  files.set('docs/reference/status.md', renderStatusPage(RESOURCES))
   return files
 }
 

@@ -8,10 +8,10 @@ test('docs/reference/configuration.md matches the table of keys; npm run generat
   equal(readFileSync(CONFIGURATION_PATH, 'utf8'), renderConfiguration())
 })
 
-test('every key begins a row or a line of a list', () => {
+test('every key is in the first cell of a row', () => {
   const page = renderConfiguration()
   ok(CONFIG_KEYS.length > 0)
-  const firstCells = page.match(/^\| [^|]+|^`[^`]+`,?$/gm)?.join('') ?? ''
+  const firstCells = page.match(/^\| [^|]+/gm)?.join('') ?? ''
   const listed = [...firstCells.matchAll(/`(?:-D)?([^`=]+)[^`]*`/g)].map(([, name]) => name)
   for (const { name } of CONFIG_KEYS) ok(listed.includes(name), name)
 })

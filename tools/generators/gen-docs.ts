@@ -5,7 +5,8 @@ import { BITNAMI_GROUPS } from '../../node/config/image/bitnami-zoo-cfg.ts'
 import { OFFICIAL_IMAGE_VARIABLES } from '../../node/config/image/official.ts'
 import { type Key, type KeyType, keysInTable } from '../../node/config/key.ts'
 import { UNUSED_KEYS } from '../../node/config/keys/unused.ts'
-import { KEY_TABLES } from '../../node/config/keys.ts'
+import { DOCUMENTED_NAMES, KEY_TABLES } from '../../node/config/keys.ts'
+import { markdownTable, markdownRow as row } from './markdown.ts'
 
 export const CONFIGURATION_PATH: string = fileURLToPath(
   new URL('../../docs/reference/configuration.md', import.meta.url),
@@ -60,7 +61,8 @@ the last value applies. A comment must be on its own line. Integer properties ca
 in hexadecimal or octal. Configuration files can be in UTF-8 or UTF-16, and can have up to 1,048,576
 characters.
 
-Some of Apache's keys [have no effect](#keys-without-effect) or [are refused](#refused-keys).
+Some of Apache's keys [have no effect](#keys-without-effect) or [are refused](#refused-keys), and Apache's
+documentation [spells some keys differently](#other-spellings) from its code.
 `
 
 /** Returns the whole page. */
@@ -82,13 +84,14 @@ export function renderConfiguration(): string {
     renderUnused(
       'Keys without effect',
       'warned',
-      'zkcluster accepts these keys of Apache ZooKeeper, but ignores them. Most of them tune threads and queues that it does not have. If you change one from its default, a warning explains why it has no effect.',
+      'zkcluster accepts these keys of Apache ZooKeeper, but ignores them. It logs a warning if you change one from its default.',
     ),
     renderUnused(
       'Refused keys',
       'refused',
-      'A member refuses to start if you change one of these keys from its default, because it supports neither certificate revocation nor Java classes.',
+      'A member refuses to start if you change one of these keys from its default.',
     ),
+    renderSpellings(),
   )
   return parts.join('\n')
 }
@@ -187,17 +190,27 @@ function describeKey(key: Key, meanings: ReadonlyMap<string, string>): string {
   return row(typeName(key.type, key.unit), key.default === '' ? '-' : `\`${key.default}\``, meaning)
 }
 
-/** Lists the keys with their defaults. The member's own message gives the reason for each. */
+/** Keys with the same reason share a row. */
 function renderUnused(title: string, use: Key['use'], introduction: string): string {
-  const settings = UNUSED_KEYS.filter(key => key.use === use).map(
-    ({ name, source, default: value }) =>
-      `\`${source === 'jvm' ? '-D' : ''}${name}${value === '' ? '' : `=${value}`}\``,
-  )
-  return `## ${title}\n\n${introduction}\n\n${settings.join(',\n')}\n`
+  const setting = ({ name, source, default: value }: Key): string =>
+    `\`${source === 'jvm' ? '-D' : ''}${name}${value === '' ? '' : `=${value}`}\``
+  const keys = UNUSED_KEYS.filter(key => key.use === use)
+  const rows = [...Map.groupBy(keys, key => key.reason)].map(([reason, group]) => [
+    group.map(setting).join(', '),
+    reason,
+  ])
+  const table = markdownTable(['keys, with their defaults', 'reason'], rows)
+  return `## ${title}\n\n${introduction}\n\n${table}\n`
 }
 
-function row(...cells: readonly string[]): string {
-  return `| ${cells.map(cell => cell.replaceAll('|', '\\|')).join(' | ')} |`
+function renderSpellings(): string {
+  const rows = [...DOCUMENTED_NAMES].map(names => names.map(name => `\`${name}\``))
+  return [
+    '## Other spellings\n',
+    "The documentation of Apache ZooKeeper 3.9 describes some keys under names that its code never reads. These names don't work in zkcluster either, and a member logs a warning with the right name.\n",
+    markdownTable(["name in Apache's documentation", 'name to use in zoo.cfg'], rows),
+    '',
+  ].join('\n')
 }
 
 const TYPE_NAMES: Readonly<Record<KeyType['kind'], string>> = {

@@ -15,16 +15,25 @@ export interface Acl {
 
 /** The metadata of a znode. The fields are in wire order, and take 68 bytes. */
 export interface Stat {
+  /** The zxid (transaction id) that created the znode. */
   readonly czxid: bigint
+  /** The zxid that last changed its data. */
   readonly mzxid: bigint
+  /** When the znode was created, in milliseconds since 1970. */
   readonly ctime: number
+  /** When its data was last changed, in milliseconds since 1970. */
   readonly mtime: number
+  /** How often its data has been changed. */
   readonly version: number
+  /** How often its list of children has been changed. */
   readonly cversion: number
+  /** How often its ACL has been changed. */
   readonly aversion: number
+  /** The id of the session that owns an ephemeral znode, and 0 for a persistent one. */
   readonly ephemeralOwner: bigint
   readonly dataLength: number
   readonly numChildren: number
+  /** The zxid that last added or removed a child. */
   readonly pzxid: bigint
 }
 
