@@ -140,6 +140,6 @@ export function specificRemedy(failure: string): string | undefined {
     return 'Renew the certificates, or correct the TLS settings. Running members load renewed files within seconds, unless sslQuorumReloadCertFiles is false.'
   }
   if (/SASL|Kerberos/.test(failure)) return "Check both members' JAAS files and SASL settings."
-  if (/resolved/.test(failure)) return 'Repair DNS, or correct the name in the server.N line.'
+  if (/resolved|getaddrinfo/.test(failure)) return 'Repair DNS, or correct the name in the server.N line.'
   return undefined
 }

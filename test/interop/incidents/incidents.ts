@@ -200,7 +200,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   // apache/solr-operator#577
   'names-gone-from-dns': {
     plant: site => restart(site.sick, () => site.writeHosts(site.sick.id, [site.sick.id])),
-    first: 'Member $sick cannot join.*cannot be resolved',
+    first: 'Member $sick cannot join.*Repair DNS',
   },
   'typo-in-zoo-cfg': {
     plant: site =>
@@ -215,7 +215,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
         zk.create('/big-', new Uint8Array(900_000), { sequential: true })
       while (await create().catch(() => undefined));
     },
-    first: 'Member.* short of memory.*the tree needs',
+    first: 'Member.* short of memory.*tree needs',
   },
   // jcustenborder/puppet-confluent#84
   'server-lines-lost': {
@@ -234,7 +234,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'expired-certificate': {
     needsSecurity: true,
     plant: site => site.writeCertificate(site.sick.id, { days: -1 }),
-    first: '[Mm]ember $sick.*certificate (has )?expired',
+    first: '[Mm]ember $sick.*certificate(: CN=zk$sick is valid from .* until| has expired| expired)',
   },
   'wrong-password': {
     needsSecurity: true,

@@ -39,7 +39,7 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
     // A healthy ensemble must look healthy at once.
     const endMs = performance.now() + (first === undefined ? 0 : limitMs)
     let said = await ask()
-    while (!pattern.test(said) && performance.now() < endMs) said = await pause(2000).then(ask)
+    while (!pattern.test(said) && performance.now() < endMs) said = await pause(4000).then(ask)
     assert.ok(pattern.test(said), `${tool} says "${said}" instead of ${pattern}`)
     return said
   }
