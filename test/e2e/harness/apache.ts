@@ -3,10 +3,12 @@
  * lay them out: the same objects, labels, owners, folders, users, ids and default settings. A
  * scenario that uses this file names the add-on `apache`.
  */
+
 import { createHash } from 'node:crypto'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { connect } from '../../../client/io/index.ts'
 import { poll } from '../../interop/harness/wait.ts'
 import { apply, command, kubectl, read, written } from './kube.ts'
 import { PRAVEGA_JOIN, PRAVEGA_READY } from './pravega-scripts.ts'
@@ -543,4 +545,20 @@ function servicePorts(ports: Readonly<Record<string, number>>): readonly object[
 function budget(metadata: object, matchLabels: Labels): object {
   const spec = { maxUnavailable: 1, selector: { matchLabels } }
   return { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec }
+}
+
+export const NON_ASCII_PATH = '/größe-服务'
+
+/** Apache runs on Java 17 without a locale here, so it hashes this znode differently than we do. */
+export async function createNonAsciiZnode({ namespace, pods }: ApacheEnsemble): Promise<void> {
+  const address = await kubectl(
+    '-n',
+    namespace,
+    'get',
+    'pod',
+    pods[0]!,
+    '-o=jsonpath={.status.podIP}',
+  )
+  await using zk = await connect(`${address}:2181`)
+  await zk.create(NON_ASCII_PATH, 'value')
 }

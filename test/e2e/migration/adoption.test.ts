@@ -13,7 +13,9 @@ import {
   type ApacheOptions,
   apacheImage,
   awaitApache,
+  createNonAsciiZnode,
   inApache,
+  NON_ASCII_PATH,
   removeApache,
   startApache,
 } from '../harness/apache.ts'
@@ -176,6 +178,7 @@ async function withSite(
   using terminal = new Terminal(old.namespace)
   const site = new Site(old, terminal)
   try {
+    await createNonAsciiZnode(old)
     await work(site)
     site.say('done')
   } catch (error) {
@@ -208,6 +211,8 @@ void describe('adoption', { concurrency: true }, () => {
       for (const step of [LABEL, VALUES, BY_CHART, CHECK, REMOVE]) await site.type(step)
       site.say(`no writes for ${await site.clientsWrite()} ms`)
       assert.match(await site.zk('config'), /^server\.23=zookeeper-2\./m)
+      assert.match(await site.zk('get', NON_ASCII_PATH), /^value$/m)
+      assert.doesNotMatch(await site.type('kubectl logs zookeeper-0'), /set aside|"level":"error"/)
 
       await site.replaces('zookeeper-1', () =>
         site.type(`kubectl delete pvc data-zookeeper-1 data-log-zookeeper-1 --wait=false

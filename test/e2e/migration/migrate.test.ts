@@ -16,6 +16,7 @@ import {
   type ApacheOptions,
   apacheMode,
   awaitApache,
+  createNonAsciiZnode,
   forgetReconfig,
   removeApache,
   startApache,
@@ -269,6 +270,7 @@ void describe('live migration', () => {
   let running: ApacheEnsemble | undefined
   const start = async (options: ApacheOptions): Promise<ApacheEnsemble> => {
     running = await startApache(options)
+    await createNonAsciiZnode(running)
     return running
   }
   const cleanUp = async (): Promise<void> => {
