@@ -7,6 +7,8 @@
 const LONG_HEX = /\b0x([0-9a-f]{11,16})\b/gi
 /** Apache's AdminServer prints ids as decimal numbers. */
 const DECIMAL = /(session[\w ]{0,12}"?[:= ]+)("?)(-?\d{13,19})\b\2/gi
+/** Solr and Helix name znodes after their sessions, in decimal and in hexadecimal. */
+const IN_PATH = /(?<=[/_]|\w-)(?:(-?\d{17,19})|([0-9a-f]{14,16}))(?![0-9a-z])/gi
 /** The text before a number that is certainly a zxid. After a restore, zxids are just as long. */
 const BEFORE_ZXID = /zxid\w*\\?"?[:= ]+\\?"?$/i
 
@@ -29,6 +31,9 @@ export class SessionAliases {
     return text
       .replace(LONG_HEX, number =>
         this.#epochs.has(BigInt(number) >> 32n) ? number : this.#aliasOf(BigInt(number)),
+      )
+      .replace(IN_PATH, (_, decimal: string | undefined, hex: string | undefined) =>
+        this.#aliasOf(BigInt.asUintN(64, BigInt(decimal ?? `0x${hex}`))),
       )
       .replace(DECIMAL, (_, before: string, quote: string, id: string) => {
         const mark = quote || (before.includes('"') ? '"' : '')

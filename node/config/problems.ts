@@ -61,7 +61,9 @@ export class ConfigFindings {
   }
 }
 
-/** Formats `key=value` for a message. */
+const SECOND_SECRET = /((?:password|secret|digest|token)\w* ?[=:]).*/is
+
+/** Formats `key=value` for a message. A value may contain a second setting, such as a password. */
 export function formatSetting(key: string, value: string): string {
-  return `${key}=${cutText(value, SHOWN_VALUE_MAX)}`
+  return `${key}=${cutText(value.replace(SECOND_SECRET, '$1…'), SHOWN_VALUE_MAX)}`
 }

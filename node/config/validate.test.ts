@@ -403,3 +403,9 @@ test('an empty address is the local machine, as in Java', () => {
   for (const address of addresses) equal(address?.host, '127.0.0.1')
   match(config?.warnings.join('\n') ?? '', /^clientPortAddress is empty/m)
 })
+
+test('a password on the line of another setting stays out of the error', () => {
+  const { problems } = judge(`${BASE}tickTime=2000 ssl.keyStore.password=hush`)
+  match(problems.join(), /^tickTime=2000 ssl.keyStore.password=…/)
+  ok(!problems.join().includes('hush'))
+})
