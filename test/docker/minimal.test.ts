@@ -29,6 +29,7 @@ void test('an ensemble is healthy, takes a login, and gives up its files', async
   const member = (id: number) => ({
     image: MINIMAL,
     read_only: true,
+    tmpfs: ['/tmp'],
     environment: {
       ZOO_MY_ID: id,
       ZOO_SERVERS: [1, 2, 3].map(each => `server.${each}=zoo${each}:2888:3888;2181`).join(' '),
@@ -38,6 +39,7 @@ void test('an ensemble is healthy, takes a login, and gives up its files', async
   const project = new Project(t).define(three(member))
   await project.up()
   assert.match(await project.zk('zoo1', 'status --wait 60'), /3 of 3 voters serve; 1 of them/)
+  assert.match(await project.zk('zoo1', 'report'), /^Wrote \/tmp\/zk-report-/m)
   await project.zk('zoo1', 'create /closed kept ip:192.0.2.1:cdrwa')
   await assert.rejects(project.zk('zoo2', 'get /closed'))
   const login = ['env', 'ZK_AUTH=digest:super:secret']

@@ -1,6 +1,7 @@
 /** `zk report`: writes one archive with everything that is needed to understand an incident. */
 import { accessSync, constants, existsSync, writeFileSync } from 'node:fs'
-import { basename, dirname } from 'node:path'
+import { tmpdir } from 'node:os'
+import { basename, dirname, join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { parseAddresses } from '../../../client/addresses.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
@@ -44,7 +45,7 @@ export async function runReport(
   const beganMs = Date.now()
   const time = new Date(beganMs).toISOString().slice(0, 19)
   const folder = `zk-report-${time.replace(/[-:]/g, '')}Z`
-  const output = values.get('output') ?? `${folder}.tar.gz`
+  const output = values.get('output') ?? defaultOutput(`${folder}.tar.gz`)
   checkOutput(output, isShell)
   const collection = new EvidenceCollector()
   const { target, collect } = await sourceOf(given, world, places, profileSeconds)
@@ -94,10 +95,22 @@ function checkOutput(output: string, isShell: boolean): void {
   const advice =
     'choose another file with --output, or write to the standard output with --output -'
   if (existsSync(output)) throw new CommandError(`${escapeName(output)} exists already`, advice)
-  try {
-    accessSync(dirname(output), constants.W_OK)
-  } catch {
+  if (!isWritable(dirname(output))) {
     throw new CommandError(`${escapeName(output)} cannot be written`, advice)
+  }
+}
+
+/** In a container, the working directory is often `/`, where only root can write. */
+function defaultOutput(name: string): string {
+  return isWritable('.') || !isWritable(tmpdir()) ? name : join(tmpdir(), name)
+}
+
+function isWritable(folder: string): boolean {
+  try {
+    accessSync(folder, constants.W_OK)
+    return true
+  } catch {
+    return false
   }
 }
 
