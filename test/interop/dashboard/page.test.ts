@@ -352,8 +352,9 @@ void describe('the dashboard in a browser', () => {
     await panel.locator('tbody tr').first().waitFor()
     const user = await panel.getByRole('columnheader', { name: 'User' }).boundingBox()
     const whole = await panel.boundingBox()
-    // A Kerberos principal needs about this much.
-    ok(user!.x + 120 <= whole!.x + whole!.width)
+    ok(user!.x + user!.width <= whole!.x + whole!.width)
+    // The other columns leave room for a Kerberos principal.
+    ok(whole!.width > 1100)
   })
 
   void test('a card shows the utilization, and a long host name on one line', async t => {

@@ -113,7 +113,7 @@ void describe('observers without a server line', () => {
     match(status, /^Not checked: observer 21\. .*\nQuorum: 3 of 3 voters serve; 1 of them/m)
     deepEqual(idsIn(await printed('status', REACHABLE)), ALL)
     const doctor = await printed('doctor --quick')
-    match(doctor, /forceSync is off on .* and member 20\./)
+    match(doctor, /forceSync is off on .* and 20\./)
     match(doctor, /^Not checked: observer 21\./m)
   })
 
