@@ -49,7 +49,8 @@ function stateOf({ isServing, role }: MemberStatus): MemberState {
   return /no answer|ETIMEDOUT|UNREACH|ENOTFOUND|EAI_/.test(role) ? 'silent' : 'closing'
 }
 
-function gapsOf({ members, gap, stops, hasQuorum, split }: EnsembleStatus): readonly string[] {
+function gapsOf(status: EnsembleStatus): readonly string[] {
+  const { members, gap, stops, hasQuorum, split, sessionFailure } = status
   const silent = members.filter(({ unlisted }) => unlisted?.admin === null)
   const ofStops = (hasQuorum && split === undefined ? (stops?.members ?? []) : [])
     .filter(({ id }) => !silent.some(member => member.id === id))
@@ -57,6 +58,9 @@ function gapsOf({ members, gap, stops, hasQuorum, split }: EnsembleStatus): read
   const isLeaderUnasked = members.some(({ role, unchecked }) => role === 'leader' && unchecked)
   const gaps = [
     ...(gap === undefined ? [] : [`the list of members; ${gap}.`]),
+    ...(sessionFailure === undefined
+      ? []
+      : [`whether clients can open sessions, because zk could not: ${sessionFailure}.`]),
     ...skippedChecks(members),
     ...(isLeaderUnasked && members.every(({ unlisted }) => unlisted === undefined)
       ? ["observers without a server line, because the leader's AdminServer could not be queried."]

@@ -50,6 +50,7 @@ export function quorumText(status: EnsembleStatus, outage: Finding | undefined):
   const isObserver = (id: number): boolean => members.some(each => each.id === id && !each.isVoter)
   const answers = stops?.members.filter(({ id }) => !isObserver(id)) ?? []
   const isCertain =
+    status.sessionFailure === undefined &&
     members.every(({ unchecked }) => unchecked === undefined) &&
     answers.every(({ answer }) => answer !== 'unknown')
   const scope = isCertain ? '' : ', as far as could be checked'

@@ -135,6 +135,8 @@ export interface EnsembleStatus {
   readonly stops?: StopVerdicts
   /** Explains why `members` may be incomplete, if that is the case. */
   readonly gap: string | undefined
+  /** Why `zk` could open no session, if it has found the members through their AdminServers. */
+  readonly sessionFailure?: string
   /** Set if the members have split into two ensembles. The text describes the evidence. */
   readonly split?: string
   /** The members and links that are slow. Absent if there are none. */

@@ -423,7 +423,8 @@ export class Server {
         id: this.config.quorum?.serverId ?? 0,
         role: () => {
           const mode = this.view.mode()
-          return this.view.isServing() && mode !== 'read-only' ? mode : 'none'
+          const takesPart = this.view.isServing() || this.view.quorum()?.onlyLeads === true
+          return takesPart && mode !== 'read-only' ? mode : 'none'
         },
         appliedZxid: () => this.pipeline.database.lastZxid,
         describe: () => this.ensemble?.describe(),

@@ -17,6 +17,8 @@ export type ZabStateFields = {
   readonly zab_epoch?: number
   readonly zab_counter?: number
   readonly appointed?: true
+  /** The member leads, but accepts no clients because of `leaderServes=no`. */
+  readonly only_leads?: true
   readonly refusal?: string
 }
 

@@ -512,12 +512,10 @@ export class MemberView implements AdminView {
   quorum(): QuorumView | undefined {
     const { quorum } = this.#config
     if (quorum === undefined || this.#ensemble === undefined) return undefined
-    return quorumView(
-      quorum,
-      this.#ensemble,
-      this.#pipeline.leaderSyncs.size,
-      this.#ports.clock.monotonicMs(),
-    )
+    const nowMs = this.#ports.clock.monotonicMs()
+    const view = quorumView(quorum, this.#ensemble, this.#pipeline.leaderSyncs.size, nowMs)
+    const isLeader = view.role === 'leading' && view.phase === 'broadcast'
+    return isLeader && !this.#config.client.leaderServes ? { ...view, onlyLeads: true } : view
   }
 
   resetObserverConnectionStats(): void {

@@ -190,7 +190,13 @@ function zabState(view: AdminView): ZabStateFields {
   const quorum = view.quorum()
   if (quorum === undefined || !view.isServing()) {
     const refusal = quorum?.refusal
-    return { voting: false, zabstate: '', ...(refusal === undefined ? {} : { refusal }) }
+    const onlyLeads = quorum?.onlyLeads === true && { only_leads: true as const }
+    return {
+      voting: false,
+      zabstate: '',
+      ...(refusal === undefined ? {} : { refusal }),
+      ...onlyLeads,
+    }
   }
   const self = quorum.members.find(member => member.id === quorum.peerId)
   const zxid = view.lastProcessedZxid()

@@ -496,6 +496,8 @@ export interface QuorumView {
   readonly refusal: string | undefined
   /** The connection that keeps this member from joining the ensemble, and what to check. */
   readonly joinProblem: string | undefined
+  /** True if the member is the established leader, and `leaderServes=no` keeps clients away. */
+  readonly onlyLeads?: boolean
   /** True if the member is waiting for an administrator, and `zk recover` would end that wait. */
   readonly awaitsDecision: boolean
   /**

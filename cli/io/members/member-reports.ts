@@ -27,8 +27,8 @@ const SERVING_MS = 500
 /**
  * Collects a member's reports about its problems. `srvr` is the member's answer to that four-letter
  * word. It is '' if the client port hasn't answered, which can happen when the member is short of
- * memory, or when this machine has reached `maxClientCnxns`. In the latter case, the result has a
- * substitute for `srvr`.
+ * memory, or when this machine has reached `maxClientCnxns`. In the latter case, and for a leader
+ * with `leaderServes=no`, the result has a substitute for `srvr`.
  */
 export async function collectProblemReports(
   place: HostPort,
@@ -45,6 +45,8 @@ export async function collectProblemReports(
   const state = readZabState(answer)
   const source = { admin, id: state.id ?? (isOut ? await idOfMember(admin) : undefined) }
   const troubles = troublesOf(state)
+  const leading = answer['only_leads'] === true && (await srvrOverHttp(admin, place.port, 'leader'))
+  if (leading) return { source, troubles, srvr: leading }
   if (srvr !== '') {
     return { source, troubles, refusal: isOut ? (state.refusal ?? state.decision) : undefined }
   }
@@ -54,15 +56,19 @@ export async function collectProblemReports(
 }
 
 /** Returns undefined unless the AdminServer belongs to a serving member with this client port. */
-async function srvrOverHttp(admin: string, clientPort: number): Promise<string | undefined> {
+async function srvrOverHttp(
+  admin: string,
+  clientPort: number,
+  knownMode?: string,
+): Promise<string | undefined> {
   const answer = (await askAdminServer(admin, 'diagnostics')) ?? {}
   const metrics = Object(answer['metrics']) as AdminAnswer
-  const mode = monitorMode(metrics)
+  const mode = knownMode ?? monitorMode(metrics)
   const isOwn = [answer['client_port'], answer['secure_client_port']].includes(clientPort)
   if (!isOwn || mode === undefined) return undefined
   const fields = {
     'Zookeeper version': answer['version'],
-    Connections: metrics['num_alive_connections'],
+    Connections: metrics['num_alive_connections'] ?? 0,
     Zxid: answer['last_zxid'],
     Mode: mode,
   }

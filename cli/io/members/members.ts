@@ -60,7 +60,8 @@ export async function ensembleStatus(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
-  if (zooCfg !== undefined) return await statusByFile(fromFile(zooCfg), settings, adminPorts)
+  if (zooCfg !== undefined)
+    return await statusByFile(fromFile(zooCfg, usesTls(settings)), settings, adminPorts)
   const { server, options } = settings
   const tls = tlsOptionsOf(options)
   const given = namedIn(server)
@@ -78,6 +79,9 @@ export async function ensembleStatus(
   try {
     membership = await membershipAt(serving.map(({ server }) => server).join(','), options)
   } catch (error) {
+    const listed = await askKnown(first, settings, adminPorts)
+    const sessionFailure = (error as Error).message
+    if (listed) return { ...judgeEnsembleStatus(listed.answers, listed.context), sessionFailure }
     const gap = `these members do not list the others: ${(error as Error).message}`
     return judgeEnsembleStatus(first, {
       gap,
@@ -85,7 +89,7 @@ export async function ensembleStatus(
     })
   }
   if (membership.members.length === 0) return judgeEnsembleStatus(first)
-  const listed = memberAddressesOf(membership, given[0]?.place.port)
+  const listed = memberAddressesOf(membership, given[0]?.place.port, tls !== undefined)
   const members = await findClientAddresses(listed, settings, i =>
     portForMember(adminPorts ?? [], i),
   )
@@ -122,7 +126,7 @@ async function askKnown(
   const text = asText(answer?.['membership'])
   if (text === undefined) return undefined
   const membership = withOwnHost(parseMembership(text, true), place.host)
-  const listed = memberAddressesOf(membership, place.port)
+  const listed = memberAddressesOf(membership, place.port, usesTls(settings))
   const members = await findClientAddresses(listed, settings, i =>
     portForMember(adminPorts ?? [], i),
   )
@@ -162,7 +166,7 @@ async function statusByFile(
   if (source === undefined || filed.split !== undefined) return filed
   const stated = await membershipAt(source.server, options).catch(() => undefined)
   if (stated === undefined || stated.members.length === 0) return filed
-  const present = memberAddressesOf(stated, ensemble.members[0]?.place.port)
+  const present = memberAddressesOf(stated, ensemble.members[0]?.place.port, tls !== undefined)
   const added = present.filter(({ id }) => !members.some(member => member.id === id))
   const all =
     added.length === 0
@@ -244,12 +248,12 @@ export async function findEnsemble(
   { server, options }: ConnectionSettings,
   zooCfg: string | undefined,
 ): Promise<MemberList> {
-  if (zooCfg !== undefined) return fromFile(zooCfg)
+  if (zooCfg !== undefined) return fromFile(zooCfg, usesTls({ options }))
   const given = namedIn(server)
   const unnamed = { members: given, hasGroups: false, adminPort: ADMIN_PORT }
   try {
     const { members, groups } = await membershipAt(server, options)
-    const named = memberAddressesOf({ members }, given[0]?.place.port)
+    const named = memberAddressesOf({ members }, given[0]?.place.port, usesTls({ options }))
     const [only] = given.length === 1 && named.length > 0 ? given : []
     const isAlone =
       only !== undefined && isStandalone((await askSrvr(only.place, tlsOptionsOf(options))).text)
@@ -266,6 +270,10 @@ const OUTSIDE = 'the addresses that members have for clients cannot be reached f
 
 export function tlsOptionsOf({ tls }: ConnectOptions): TlsOptions | undefined {
   return typeof tls === 'object' ? tls : undefined
+}
+
+function usesTls({ options }: Pick<ConnectionSettings, 'options'>): boolean {
+  return tlsOptionsOf(options) !== undefined
 }
 
 async function membershipAt(addresses: string, options: ConnectOptions): Promise<Membership> {
@@ -293,13 +301,19 @@ export function withOwnHost(membership: Membership, host: string): Membership {
 
 /**
  * Returns the members with their client addresses. `port` is used for `server.N` lines without a
- * client port.
+ * client port. With TLS, it is also used for lines without a TLS port, unless it is the port of one
+ * of the lines. That port then accepts TLS, whereas `secureClientPort` opens one that no line has.
  */
 export function memberAddressesOf(
   { members }: Pick<Membership, 'members'>,
   port: number | undefined,
+  isSecure: boolean = false,
 ): readonly MemberAddress[] {
-  return members.map(({ id, addresses, clientAddress, role }) => {
+  const isInLines = port === undefined || members.some(each => each.clientAddress?.port === port)
+  return members.map(({ id, addresses, clientAddress: plain, secureClientAddress, role }) => {
+    const clientAddress = isSecure
+      ? (secureClientAddress ?? (isInLines ? plain : undefined))
+      : plain
     const host = addresses[0]?.host ?? ''
     const place = clientAddress ?? { host, port: port ?? 0 }
     return {
@@ -311,7 +325,7 @@ export function memberAddressesOf(
   })
 }
 
-function fromFile(path: string): MemberList {
+function fromFile(path: string, isSecure: boolean = false): MemberList {
   const { entries } = parseProperties(readText(path))
   const dynamic = entries.get('dynamicConfigFile')
   const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
@@ -324,14 +338,16 @@ function fromFile(path: string): MemberList {
     const text = entries.get(key)
     return text === undefined ? undefined : parseIntegerArgument(key, text, 1, 0xffff)
   }
-  const port = numberOf('clientPort') ?? numberOf('secureClientPort')
+  const [plain, secure] = [numberOf('clientPort'), numberOf('secureClientPort')]
+  const port = isSecure ? (secure ?? plain) : (plain ?? secure)
   const host = entries.get('clientPortAddress') ?? 'localhost'
   if (membership.members.length === 0 && port === undefined) {
     throw new CommandError(`${path} names neither members nor a clientPort`, 'is it a zoo.cfg?')
   }
   const alone = { id: undefined, place: { host, port: port ?? 0 }, isVoter: true }
   return {
-    members: membership.members.length === 0 ? [alone] : memberAddressesOf(membership, port),
+    members:
+      membership.members.length === 0 ? [alone] : memberAddressesOf(membership, port, isSecure),
     hasGroups: membership.groups.length > 0,
     adminPort: numberOf('admin.serverPort') ?? ADMIN_PORT,
   }

@@ -94,7 +94,7 @@ const FAILURES: readonly Rule[] = [
     remedy: text =>
       /certificate|alert|version number/i.test(text)
         ? "Check this client's TLS settings, and the certificates on both sides."
-        : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The port may also disagree with this client about TLS, or belong to a proxy whose server is down.',
+        : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The member may also be out of file descriptors, or its port may disagree with this client about TLS, or belong to a proxy whose server is down.',
     level: 'problem',
   },
   {

@@ -17,7 +17,8 @@ export const PORT_TEST_ID = -1_000_001
 
 /** Begins the question on a quorum port, and the answer. No packet type has this first byte. */
 const PORT_TEST_MARK = 0x7a6b_7074
-const PORT_ANSWER_BYTES = 11
+/** The answer is padded to more than a jumbo frame, so that it fails if large packets get lost. */
+const PORT_ANSWER_BYTES = 10_000
 
 /** A member with optional SASL waits for eight bytes, to see whether they begin a login. */
 export function quorumPortQuestion(): Uint8Array {
@@ -41,14 +42,17 @@ export interface PortAnswer {
 export function encodePortAnswer(answer: PortAnswer): Uint8Array {
   const writer = new Writer(PORT_ANSWER_BYTES).int(PORT_TEST_MARK).int(answer.id)
   writer.boolean(answer.isQuorumPortOpen).boolean(answer.callsWithTls)
-  return writer.boolean(answer.callsWithSasl).written()
+  const fields = writer.boolean(answer.callsWithSasl).written()
+  const padded = new Uint8Array(PORT_ANSWER_BYTES)
+  padded.set(fields)
+  return padded
 }
 
-/** Later versions may append fields. */
+/** Later versions may put further fields into the padding. */
 export function readPortAnswer(bytes: Uint8Array): PortAnswer | 'incomplete' | 'foreign' {
-  if (bytes.length < PORT_ANSWER_BYTES) return 'incomplete'
   const reader = new Reader(bytes)
-  if (reader.int() !== PORT_TEST_MARK) return 'foreign'
+  if (bytes.length >= 4 && reader.int() !== PORT_TEST_MARK) return 'foreign'
+  if (bytes.length < PORT_ANSWER_BYTES) return 'incomplete'
   return {
     id: reader.int(),
     isQuorumPortOpen: reader.boolean(),

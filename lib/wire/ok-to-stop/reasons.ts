@@ -129,7 +129,7 @@ export function connectionReasons(
       text: `${cannot} to ${target}: ${why}.`,
       remedy:
         specificRemedy(why) ??
-        'Check the firewall and the addresses, for both ports of the server.N lines.',
+        'Check the firewall and the addresses, for both ports of the server.N lines. If connections open and then hang, check any proxy and the MTU.',
     }
   })
 }
@@ -140,6 +140,7 @@ export function specificRemedy(failure: string): string | undefined {
     return 'Renew the certificates, or correct the TLS settings. Running members load renewed files within seconds, unless sslQuorumReloadCertFiles is false.'
   }
   if (/SASL|Kerberos/.test(failure)) return "Check both members' JAAS files and SASL settings."
-  if (/resolved|getaddrinfo/.test(failure)) return 'Repair DNS, or correct the name in the server.N line.'
+  if (/resolved|getaddrinfo/.test(failure))
+    return 'Repair DNS, or correct the name in the server.N line.'
   return undefined
 }

@@ -31,7 +31,7 @@ export interface StopVerdict {
   readonly costs: readonly ('data' | 'writes' | 'member')[]
   /** It is empty unless the answer is "no". */
   readonly reasons: readonly StopReason[]
-  /** What couldn't be checked, as phrases. It is empty unless the answer is "unknown". */
+  /** What couldn't be checked, as phrases. With a "no", it only concerns the member's start. */
   readonly unchecked: readonly string[]
 }
 
@@ -109,6 +109,8 @@ function judgeStop(facts: EnsembleFacts, id: PeerId, canCommit: boolean): StopVe
       ...(back.answer === false ? (['member'] as const) : []),
     ],
     reasons: distinct(reasons),
+    // A small ensemble always gets a "no", which must not hide a doubt about the start.
+    unchecked: startGapOf(facts, id),
   }
 }
 
@@ -315,16 +317,19 @@ function gapsOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
   const silent = [...new Set([...facts.rule.voters, id])].filter(each => {
     return facts.check(each) === undefined && (each === id || facts.serves(each) !== false)
   })
-  const { startUnchecked } = facts.check(id) ?? {}
   const hasOracle = oraclePartners(facts, new Set([id])).some(each => !facts.check(each)?.oracle)
   const gaps = [
     ...(silent.length === 0 ? [] : [noSelfCheckText(silent, facts.ids.length === 1)]),
-    ...(startUnchecked === undefined
-      ? []
-      : [`the start of member ${id}, because ${startUnchecked}`]),
+    ...startGapOf(facts, id),
     ...(hasOracle ? ['whether the oracle would let the other voter continue'] : []),
   ]
   return gaps.length > 0 ? gaps : [CONNECTIONS_CHANGING]
+}
+
+function startGapOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
+  const { startUnchecked } = facts.check(id) ?? {}
+  const who = facts.ids.length === 1 ? 'the server' : `member ${id}`
+  return startUnchecked === undefined ? [] : [`the start of ${who}, because ${startUnchecked}`]
 }
 
 function noSelfCheckText(ids: readonly PeerId[], isAlone: boolean): string {

@@ -65,6 +65,7 @@ export class ClientListener {
       }
       member.metrics.connection_rejected.value++
       const reason = `the process may have ${descriptors.max} files and sockets open (ulimit -n)`
+      member.pipeline.limits.connections.noteRefusal(reason)
       warnings.warn('connection rejected', { reason })
     })
     const host = await bindHost(options.host)

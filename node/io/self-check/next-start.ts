@@ -40,6 +40,7 @@ export class NextStart {
   readonly #server: Server
   readonly #config: NextConfig
   readonly #keys: NextKeys
+  readonly #acceptedClients: MemberKeys['security']['acceptedClients']
   readonly #disk = new FileDisk()
   readonly #isPod: boolean
   readonly #verifier: FileVerifier
@@ -49,6 +50,7 @@ export class NextStart {
     this.#running = settings.config
     this.#isPod = settings.pod !== undefined
     this.#server = server
+    this.#acceptedClients = keys.security.acceptedClients
     this.#config = new NextConfig(settings)
     this.#keys = new NextKeys(settings.config, keys)
     this.#verifier = new FileVerifier({
@@ -60,6 +62,15 @@ export class NextStart {
   }
 
   async check(isRequested: boolean): Promise<NextStartFindings> {
+    const findings = await this.#check(isRequested)
+    // A new process has all its descriptors again, so a restart is the cure.
+    const isExhausted = /\bEMFILE\b/.test(findings.startProblem ?? '')
+    return isExhausted
+      ? { startUnchecked: 'it has no file descriptor left to read its files' }
+      : findings
+  }
+
+  async #check(isRequested: boolean): Promise<NextStartFindings> {
     const changed = await changedSettingsFile(this.#running)
     if (changed !== undefined) {
       return { startUnchecked: `${changed} has changed; run \`zkcluster --check\` on that machine` }
@@ -83,6 +94,10 @@ export class NextStart {
     if (startProblem !== undefined) return { startProblem, next }
     if (this.#needsNewVoters(config)) {
       return { startUnchecked: 'its zoo.cfg lists new voters, and needs them for a quorum', next }
+    }
+    if (this.#acceptedClients?.areAllRefusedBy(keys.security.acceptedClients) === true) {
+      const startUnchecked = 'its trust store no longer accepts the certificates of its TLS clients'
+      return { startUnchecked, next }
     }
     const [, program = ''] = process.argv
     if ((await changedAtMs(program)) !== undefined) return { next }
@@ -189,11 +204,13 @@ export class NextStart {
   /** Clients keep their old connections after a certificate has expired, but can't reconnect. */
   #clientCertificateProblem({ security }: MemberKeys): string | undefined {
     const invalidity = certificateInvalidity(security, 'clients')
-    if (invalidity === undefined) return undefined
+    const hasPort = security.clients !== undefined
+    if (hasPort && invalidity === undefined) return undefined
     const [client] = this.#server.view.connections(true)
-    return (
-      client && `its TLS clients could not connect again, because its certificate ${invalidity}`
-    )
+    const reason = hasPort
+      ? `its certificate ${invalidity}`
+      : 'its zoo.cfg has no TLS port any more'
+    return client && `its TLS clients could not connect again, because ${reason}`
   }
 }
 

@@ -9,6 +9,7 @@ import type { AdminView, CertificateView } from '../../admin/view.ts'
 import type { Config, TlsConfig } from '../../config/config.ts'
 import { type LinkSecurity, PLAINTEXT } from '../links/link-security.ts'
 import { peerSubject } from '../net/peer-subject.ts'
+import { AcceptedClients } from './accepted-clients.ts'
 import { type PeerRules, type TlsPort, tlsPort } from './acceptor.ts'
 import { TlsCredentials } from './credentials.ts'
 import { secureLinks } from './secure-links.ts'
@@ -18,6 +19,7 @@ export interface MemberSecurity {
   readonly links: LinkSecurity
   /** The TLS port for clients, or undefined if they can only use plaintext. */
   readonly clients: TlsPort | undefined
+  readonly acceptedClients?: AcceptedClients | undefined
   readonly admin: TlsPort | undefined
   /** The present settings for HTTPS requests to the AdminServers of other members. */
   readonly adminClient?: (() => RequestOptions) | undefined
@@ -53,9 +55,11 @@ export async function loadMemberTls(
   const neededBy = 'admin.needClientAuth=true'
   const adminRules: PeerRules = { clientAuth, clientHostnameVerification: false, neededBy }
   const metrics = config.metrics.tls && (await load(config.metrics.tls, 'metricsProvider.ssl.'))
+  const acceptedClients = own && new AcceptedClients(own)
   return {
     links: hasLinks && peer !== undefined ? secureLinks(peer, quorum.tls, log) : PLAINTEXT,
-    clients: own && tlsPort(own, log),
+    clients: own && acceptedClients?.watch(tlsPort(own, log)),
+    acceptedClients,
     admin: admin.hasTls && peer ? tlsPort(peer, log, adminRules) : undefined,
     adminClient: admin.hasTls && peer ? () => requestOptionsOf(peer) : undefined,
     metrics:

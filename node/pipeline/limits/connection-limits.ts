@@ -54,9 +54,14 @@ export class ConnectionLimits {
     const reason = this.refusal(listener, address)
     if (reason === undefined) return true
     this.#metrics.connection_rejected.value++
-    if (reason !== MEMORY_IS_SHORT) this.#refused = { reason, atMs: this.#clock.monotonicMs() }
+    if (reason !== MEMORY_IS_SHORT) this.noteRefusal(reason)
     this.#warnings.warn('connection rejected', { client: address, reason })
     return false
+  }
+
+  /** Remembers a refusal for `problem`. */
+  noteRefusal(reason: string): void {
+    this.#refused = { reason, atMs: this.#clock.monotonicMs() }
   }
 
   /** Returns the reason to refuse a connection, or undefined if it is admitted. */

@@ -82,6 +82,15 @@ export const HIDDEN_FAULTS: Readonly<Record<string, HiddenFault>> = {
     answers: { leader: 'no', sick: 'yes' },
     names: /cannot open a new connection/,
   },
+  'large-packets-dropped': {
+    plant: site =>
+      Promise.all([
+        dropOn(site, site.sick, `${from(site.other)} ip length > 1200`),
+        dropOn(site, site.other, `${from(site.sick)} ip length > 1200`),
+      ]),
+    answers: { leader: 'no' },
+    names: /MTU/,
+  },
   'one-quorum-port-closed': {
     plant: site => dropOn(site, site.sick, `tcp dport ${site.sick.ports.quorum}`),
     answers: { leader: 'yes', sick: 'yes' },
