@@ -234,7 +234,8 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'expired-certificate': {
     needsSecurity: true,
     plant: site => site.writeCertificate(site.sick.id, { days: -1 }),
-    first: '[Mm]ember $sick.*certificate(: CN=zk$sick is valid from .* until| has expired| expired)',
+    first:
+      '[Mm]ember $sick.*certificate(: CN=zk$sick is valid from .* until| has expired| expired)',
   },
   'wrong-password': {
     needsSecurity: true,
