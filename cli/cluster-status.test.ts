@@ -45,8 +45,8 @@ test('the status comes from the members, or from the operator if they were not a
   assert.equal(status.hasQuorum, true)
   const text = formatClusterStatus(status)
   assert.deepEqual(text.split('\n').slice(5, -1), [
-    'Problem: Member 3 (zk-2) stays out of the ensemble: the data is of another ensemble. If one more voter fails, writes stop.',
     'Problem: DataAtRisk is True since 2026-12-22T04:00:00Z (Because): zk-2 \\x1b[31mhas a wrong disk',
+    'Problem: Member 3 (zk-2) stays out of the ensemble: the data is of another ensemble. If one more voter fails, writes stop.',
     '2 of 4 conditions are good, but not Ready, DataAtRisk. 2 of 3 voters serve',
   ])
   assert.match(text, /may be out of date: zk-0: forbidden$/)
@@ -77,4 +77,24 @@ test('a lost quorum, a pause and a split of a cluster are shown', () => {
     formatClusterStatus(status),
     /zk-2 +follower +yes +no +3 +0x7 +4\n\nProblem: [^\n]*zk-1 says: two\.\n.*0 of 4/s,
   )
+})
+
+test('lost disks are named first and once, without the conditions that follow from them', () => {
+  const lost = 'zk-0 and zk-1 lost their disks'
+  const choice = `${lost}, which leaves no quorum; to keep the data of zk-2: kubectl patch`
+  const conditions = [
+    condition('Ready', 'False', choice),
+    condition('QuorumAvailable', 'False', `${choice}; there is no leader`),
+    { ...condition('FaultTolerant', 'Unknown', 'it is unknown'), reason: 'NoLeader' },
+    { ...condition('ScaleAllowed', 'False', 'nothing is settled'), reason: 'NotSettled' },
+    condition('DataAtRisk', 'True', lost),
+    condition('Degraded', 'True', choice),
+  ]
+  const members = REPORT.members.map(each => ({ ...each, role: 'unreachable', ready: false }))
+  for (const answers of [new Map(), new Map([['zk-2', words(undefined, '0x7')]])]) {
+    const text = formatClusterStatus(clusterStatus({ members, conditions }, answers, null))
+    const problems = text.split('\n').filter(line => line.startsWith('Problem: '))
+    assert.match(problems[0]!, /lost their disks.*kubectl patch/)
+    assert.equal(problems.filter(line => line.includes(' since 2026')).length, 1)
+  }
 })

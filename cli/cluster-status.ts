@@ -3,7 +3,7 @@
 import { escapeName } from '../lib/base/escape-text.ts'
 import { type AdminAnswer, type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
 import { reportedSplitText } from '../lib/wire/findings/diagnose.ts'
-import { type Diagnosis, type Finding, mergeDiagnoses } from '../lib/wire/findings/finding.ts'
+import { type Finding, mergeDiagnoses } from '../lib/wire/findings/finding.ts'
 import { type Troubles, troublesOf } from '../lib/wire/findings/signs.ts'
 import type { StopVerdicts } from '../lib/wire/ok-to-stop/verdict.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
@@ -190,29 +190,56 @@ export function asEnsembleStatus(status: ClusterStatus): EnsembleStatus {
   }
 }
 
+export interface ConditionFindings {
+  /** What only the operator knows about the data, such as lost disks. It explains the rest. */
+  readonly causes: readonly Finding[]
+  readonly others: readonly Finding[]
+}
+
 /** Turns the conditions into findings, except those that repeat `known` findings or each other. */
 export function conditionFindings(
   { conditions, members }: ClusterStatus,
   known: readonly Finding[],
-): Diagnosis {
+): ConditionFindings {
   const isRepeated = ({ type }: ClusterCondition): boolean =>
     known.length > 0 && members.some(({ isAsked }) => isAsked) && REPEATING.test(type)
   const bad = conditions.filter(each => !isGood(each) && !isRepeated(each))
-  // Ready only sums up the other conditions.
-  const causes = bad.filter(({ type }) => type !== 'Ready')
-  const shown = causes.length > 0 || known.length > 0 ? causes : bad
-  const findings = shown
-    .filter((each, i) => shown.findIndex(({ message }) => message === each.message) === i)
-    .map(({ type, status, reason, message, lastTransitionTime }): Finding => {
-      const text = `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
-      return {
-        level: INTENDED.test(type) ? 'warning' : 'problem',
-        check: 'kubernetes',
-        text,
-        remedy: '',
-      }
-    })
-  return { findings, unchecked: [] }
+  const telling = bad.filter(each => !isConsequence(each))
+  const shown = (telling.length > 0 || known.length > 0 ? telling : bad).filter(
+    (each, i, all) => !all.some((other, k) => saysMore(other, each, k < i)),
+  )
+  const risk = bad.find(({ type }) => type === 'DataAtRisk')
+  const isCause = ({ message }: ClusterCondition): boolean =>
+    risk !== undefined && message.includes(risk.message)
+  return {
+    causes: shown.filter(isCause).map(asFinding),
+    others: shown.filter(each => !isCause(each)).map(asFinding),
+  }
+}
+
+/** Whether a condition only sums up the others, or follows from the lack of a leader. */
+function isConsequence({ type, reason }: ClusterCondition): boolean {
+  return type === 'Ready' || (type !== 'QuorumAvailable' && /^(NoLeader|NotSettled)$/.test(reason))
+}
+
+function saysMore(a: ClusterCondition, b: ClusterCondition, winsTie: boolean): boolean {
+  return a.message === b.message ? winsTie : b.message !== '' && a.message.includes(b.message)
+}
+
+function asFinding({
+  type,
+  status,
+  reason,
+  message,
+  lastTransitionTime,
+}: ClusterCondition): Finding {
+  const text = `${type} is ${status} since ${lastTransitionTime} (${reason}): ${message}`
+  return {
+    level: INTENDED.test(type) ? 'warning' : 'problem',
+    check: 'kubernetes',
+    text,
+    remedy: '',
+  }
 }
 
 /** Whether the members are expected to run. */
@@ -221,8 +248,9 @@ export function isMeantToServe({ conditions, members }: ClusterStatus): boolean 
 }
 
 export function formatClusterStatus(status: ClusterStatus): string {
-  const own = isMeantToServe(status) ? [diagnoseStatus(asEnsembleStatus(status))] : []
-  const { findings } = mergeDiagnoses([...own, conditionFindings(status, own[0]?.findings ?? [])])
+  const own = isMeantToServe(status) ? diagnoseStatus(asEnsembleStatus(status)).findings : []
+  const { causes, others } = conditionFindings(status, own)
+  const { findings } = mergeDiagnoses([{ findings: [...causes, ...own, ...others], unchecked: [] }])
   return clusterOverview(status, findings.map(formatFinding))
 }
 

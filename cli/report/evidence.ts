@@ -23,6 +23,8 @@ export class ReportEvidence {
   readonly files: Map<string, string> = new Map()
   /** Why members don't answer, by their `server`, as their processes or pods show it. */
   readonly explanations: Map<string, string> = new Map()
+  /** The findings that explain those of the status. */
+  readonly causes: Finding[] = []
   /** The findings that go beyond the status. */
   readonly checks: Diagnosis[] = []
   /** Recent events that come from no member's log. */
@@ -39,7 +41,7 @@ export class ReportEvidence {
   get diagnosis(): Diagnosis {
     const present =
       this.status === undefined ? [] : [diagnoseStatus(this.status, this.explanations)]
-    return mergeDiagnoses([...present, ...this.checks])
+    return mergeDiagnoses([{ findings: this.causes, unchecked: [] }, ...present, ...this.checks])
   }
 
   addFinding(finding: Finding): void {

@@ -38,7 +38,7 @@ void test('lines that only talk about secrets stay as they are', () => {
 })
 
 void test('the recovery command of the operator keeps its token', () => {
-  const command = `kubectl patch zkcluster zk -p '{"spec":{"recover":{"member":2,"token":"a1b2-3"}}}'`
+  const command = `kubectl patch zkcluster zk -p '{"spec":{"recover":{"member":"zk-2","token":"a1b2-3"}}}'`
   assert.equal(redactText(command), command)
   assert.equal(redactText('{"token":"a1b2-3"}'), '{"token":"(hidden)"}')
 })

@@ -22,7 +22,7 @@ const RULES: readonly (readonly [RegExp, string])[] = [
   // disks, and the command that the operator recommends doesn't work without it.
   [
     new RegExp(
-      String.raw`(?<!"recover":\{"member":\d+,)("${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)*`,
+      String.raw`(?<!"recover":\{"member":"[\w.-]{1,63}",)("${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)*`,
       'gi',
     ),
     `$1${HIDDEN}`,

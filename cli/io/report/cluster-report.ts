@@ -92,8 +92,10 @@ export async function collectCluster(
       if (isMeantToServe(status)) collection.status = ensemble
       collection.overview = clusterOverview(status, [])
       collection.addText('status.txt', formatClusterStatus(status))
+      const { causes, others } = conditionFindings(status, collection.diagnosis.findings)
+      collection.causes.push(...causes)
       collection.checks.unshift(
-        conditionFindings(status, collection.diagnosis.findings),
+        { findings: others, unchecked: [] },
         examineCluster(ensemble, answers, diagnostics),
       )
     }),
@@ -243,12 +245,19 @@ async function collectOperator(
   }
   collection.addJson('operator/pods.json', pods.map(podFields))
   await Promise.all(
-    pods.map(pod => {
+    pods.map(async pod => {
       const { name } = pod.metadata
       const subject = collection.subject(`The operator ${name}`, `operator/${fileName(name)}`)
-      return collectPod(collection, cluster, subject, pod)
+      await collectPod(collection, cluster, subject, pod)
+      for (const line of subject.logLines) {
+        if (isAboutOtherCluster(logEntry(line) ?? {}, cluster)) subject.logLines.delete(line)
+      }
     }),
   )
+}
+
+function isAboutOtherCluster(entry: AdminAnswer, { name, namespace }: ZkClusterClient): boolean {
+  return (entry['cluster'] ?? name) !== name || (entry['namespace'] ?? namespace) !== namespace
 }
 
 /** Runs the checks of `zk doctor` that need no session. */

@@ -24,7 +24,7 @@ import {
   ready,
   underLoad,
 } from '../harness/scenario-setup.ts'
-import { follow } from '../harness/terminal.ts'
+import { follow, Terminal } from '../harness/terminal.ts'
 
 /** Both at once. Otherwise the operator could remove the first voter in between. */
 async function loseTwoDisks(): Promise<void> {
@@ -57,6 +57,16 @@ void describe('a lost quorum', () => {
     await pause(STEP_MS / 2)
     assert.equal((await readyVoters()).length, 0)
     assert.equal(await uidOf(`${NAME}-2`), survivor)
+  })
+
+  void test('zk report names the lost disks first, with the command of the status', async () => {
+    const { message } = await awaitCondition('Degraded', 'True', /kubectl .* patch/)
+    const command = /kubectl .* patch .*?\}'/.exec(message)![0]
+    using terminal = new Terminal()
+    const summary = await terminal.type(`zk report --cluster ${NAME}`)
+    const first = /What is wrong:\n(.*)/.exec(summary)![1]!
+    assert.match(first, /lost their disks/)
+    assert.ok(first.includes(command), summary)
   })
 
   void test('the command of the status brings the cluster back with the data of the remaining disk', async () => {
