@@ -342,3 +342,14 @@ test("a new pod that doesn't answer isn't taken for the one that has lost its fi
   await run(world, 20)
   equal(said(world, 'DataAtRisk'), 'NoDiskLost')
 })
+
+test('a change that is no cure costs one voter, and the event says why it was tried', async () => {
+  const world = await settled({ voters: 3 })
+  world.ensemble.faults.blocks = () => true
+  await run(world, LASTING_SECONDS)
+  const before = uids(world)
+  world.edit(NEW_SETTING)
+  await run(world, 600)
+  equal(uids(world).filter(uid => !before.includes(uid)).length, 1)
+  match(world.log.join('\n'), /restarting zk-\d, .* this change may cure that/)
+})

@@ -45,6 +45,15 @@ function refusalOfRestart(observed: ObservedState, pod: ObservedPod): Refusal | 
   return refusalOfStop(observed, pod, isCure || isScaledAway(observed, pod))
 }
 
+/** Whether a voter may restart only because its next pod may be free of a lasting fault. */
+export function restartsAsCure(observed: ObservedState, pod: ObservedPod): boolean {
+  return (
+    lastingSince(observed) !== undefined &&
+    refusalOfStop(observed, pod, false) !== undefined &&
+    refusalOfRestart(observed, pod) === undefined
+  )
+}
+
 /** An evicted pod starts on another node, where nothing is known against it. */
 export function refusalOfDrain(observed: ObservedState, pod: ObservedPod): Refusal | undefined {
   return refusalOfStop(observed, pod, true)

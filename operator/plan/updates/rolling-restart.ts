@@ -22,7 +22,7 @@ import { type LeadingPod, problemSuffix } from '../gate.ts'
 import { fitsInPlaceOf, waitingForRoom } from '../placement/no-room.ts'
 import type { Step } from '../steps.ts'
 import { fittestToLead } from '../stops/evidence.ts'
-import { nextToStop } from '../stops/refusals.ts'
+import { nextToStop, restartsAsCure } from '../stops/refusals.ts'
 import { growingClaims, growsAtStart, mountProblem } from '../storage/volumes.ts'
 import { isUnreadyTooLong } from '../voters/repair.ts'
 
@@ -82,10 +82,13 @@ function reasonToRestart(
 
 function restart(observed: ObservedState, pod: ObservedPod): Step {
   const reason = reasonToRestart(observed, pod) ?? 'Changed'
-  const message =
+  const what =
     reason === 'Changed'
       ? `restarting ${pod.name}, which uses an outdated pod template`
       : `restarting ${pod.name} to finish resizing its file system`
+  const message = restartsAsCure(observed, pod)
+    ? `${what}. It could not come back as it is now, but this change may cure that, and the other voters don't need it`
+    : what
   const growing = growingClaims(observed, pod)
   return { step: 'restartPod', pod, growing, reason, message }
 }
