@@ -81,10 +81,11 @@ function outageOf(ensemble: EnsembleSigns): Finding | undefined {
     isComplete
       ? 'No quorum was found, so clients cannot write.'
       : 'No quorum was found among the members that are known.',
-    remedyIf(
-      voters.every(({ refusal }) => refusal !== undefined),
-      'The members are waiting for you to recover the ensemble.',
-    ) ??
+    remedyIf(stops?.faults.some(({ kind }) => kind === 'lastCopy') === true, '') ??
+      remedyIf(
+        voters.every(({ refusal }) => refusal !== undefined),
+        'The members are waiting for you to recover the ensemble.',
+      ) ??
       remedyIf(
         voters.some(({ diskTrouble }) => diskTrouble !== undefined),
         'Solve the disk problems before you restart any member.',
