@@ -109,6 +109,16 @@ const CASES: readonly (readonly [string, EnsembleEvidence, string])[] = [
     'yes yes disk',
   ],
   [
+    'the leader stays if no disk has room for the epoch of another',
+    ensemble(3, [on([1, 2, 3], { logProblem: 'full', createProblem: 'full' })]),
+    'yes yes disk',
+  ],
+  [
+    'the leader may go for its own cure as soon as one follower has room',
+    ensemble(3, [on([2, 3], { logProblem: 'full', createProblem: 'full' })]),
+    'disk yes yes',
+  ],
+  [
     'a typo keeps only its own member from stopping',
     ensemble(3, [on([2], { startProblem: 'typo' })]),
     'yes start yes',

@@ -139,13 +139,22 @@ function keepsWrites(facts: EnsembleFacts, id: PeerId, canCommit: boolean): Know
   if (!facts.rule.voters.includes(id)) return true
   // Once writes have stopped, a restart may be the cure for a sick member. A healthy member is
   // needed for the recovery, which may be no more than an election.
-  if (!canCommit) return isSick(facts, id)
+  if (!canCommit) return isLastLeader(facts, id) ? false : isSick(facts, id)
   const gone = new Set([id])
   if (commitsWithout(facts, gone, false)) return true
   if (commitsWithout(facts, gone, true)) return undefined
   // An oracle that refuses now may agree once it has noticed that the other voter is gone.
   const [partner] = oraclePartners(facts, gone)
   return partner !== undefined && unfitReason(facts, partner) === undefined ? undefined : false
+}
+
+/**
+ * Whether the member leads, and no leader could follow it even if its restart cured it. Voters must
+ * store a new leader's epoch in a new file. The present leader at least keeps reads and sessions.
+ */
+function isLastLeader(facts: EnsembleFacts, id: PeerId): boolean {
+  const mayVote = (each: PeerId): boolean => each === id || facts.canCreateFiles(each) !== false
+  return id === facts.leader && !isQuorum(facts.rule, mayVote)
 }
 
 function isSick(facts: EnsembleFacts, id: PeerId): Known {

@@ -353,3 +353,17 @@ test('a change that is no cure costs one voter, and the event says why it was tr
   equal(uids(world).filter(uid => !before.includes(uid)).length, 1)
   match(world.log.join('\n'), /restarting zk-\d, .* this change may cure that/)
 })
+
+test('the leader stays while no volume has a free byte, and goes last when they grow', async () => {
+  const world = await settled({ ...SMALL, voters: 3 })
+  world.kube.volumes.growthMs = Number.POSITIVE_INFINITY
+  world.ensemble.faults.leavesNoByte = true
+  fill(world, roles(world))
+  const { leader } = world.ensemble
+  world.edit(RESTART)
+  await run(world, 600)
+  equal(world.ensemble.leader, leader)
+  match(said(world, 'Degraded', 'message'), /cannot write/)
+  world.edit(LARGER)
+  await assertRepaired(world)
+})

@@ -19,6 +19,8 @@ interface Situation {
 export class HiddenFaults {
   /** A member with a nearly full disk keeps following, but doesn't count for writes. */
   isFull: (process: Process) => boolean = () => false
+  /** Whether a full disk doesn't even have room for an epoch file. */
+  leavesNoByte: boolean = false
   /** A member that lags keeps following, but doesn't count for writes. */
   lags: (process: Process) => boolean = () => false
   cannotStart: (process: Process) => boolean = () => false
@@ -66,6 +68,7 @@ export class HiddenFaults {
       unapplied: 0,
       ...(process.hasLostFiles === true && { lostFiles: 'log.1 has been deleted' }),
       ...(this.isFull(process) && { logProblem: 'the disk is nearly full' }),
+      ...(this.isFull(process) && this.leavesNoByte && { createProblem: 'the disk is full' }),
       ...(this.cannotStart(process) && { startProblem: 'a key file is unreadable' }),
       followers: following.map(each => {
         return { id: each.id, behind: this.lags(each) ? 100_000 : 0, hasSpace: !this.isFull(each) }

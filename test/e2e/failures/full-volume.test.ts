@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
-import { poll } from '../../interop/harness/wait.ts'
+import { pause, poll } from '../../interop/harness/wait.ts'
 import { kubectl } from '../harness/kube.ts'
 import {
   awaitCondition,
@@ -39,6 +39,12 @@ const CLASS: string = process.env['E2E_EXPANDABLE_CLASS'] ?? 'expandable'
 const FILL = `const chunk = Buffer.alloc(2 ** 20)
 const free = () => { const { bavail, bsize } = fs.statfsSync('/data'); return bavail * bsize }
 for (let i = 0; free() > 45 * 2 ** 20; i++) fs.writeFileSync('/data/filler' + i, chunk, { flush: true })`
+
+/** Leaves no byte, so that a voter can't even store the epoch of a new leader. */
+const FILL_UP = `let count = 0
+for (const size of [2 ** 22, 2 ** 16, 1]) {
+  try { for (;;) fs.writeFileSync('/data/filler' + count++, Buffer.alloc(size), { flush: true }) } catch {}
+}`
 
 function drain(node: string, pod: string, seconds: number, ...more: string[]): Promise<string> {
   const only = `--pod-selector=statefulset.kubernetes.io/pod-name=${pod}`
@@ -98,4 +104,29 @@ void test('a full volume holds a rollout and a drain until it is enlarged', asyn
   })
   assertUnnoticed(report)
   await awaitCondition('Degraded', 'False', /all members are synchronised/)
+})
+
+void test('a rollout spares the leader while all volumes are completely full', async () => {
+  await installOperator()
+  await removeEnsemble()
+  await createEnsemble({ voters: 3, storage: { data: { size: '320Mi', storageClassName: CLASS } } })
+  await ready(3)
+  const [old, leading] = [await uids(), await leader()]
+  const exec = (pod: string, ...words: string[]): Promise<string> =>
+    kubectl('exec', pod, '-c', 'zookeeper', '--', ...words)
+  await Promise.all((await members()).map(pod => exec(pod.metadata.name, 'node', '-e', FILL_UP)))
+  await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
+  await restartAll()
+  await poll(
+    'the followers have restarted',
+    async () => (await kept(old)) === 1 || undefined,
+    4 * STEP_MS,
+    1000,
+  )
+  await pause(STEP_MS)
+  assert.deepEqual([await kept(old), await leader()], [1, leading])
+  assert.match(await exec(leading!, 'zk', 'ls', '/'), /zookeeper/)
+  await patch({ storage: { data: { size: '1Gi' } } })
+  await replaced(old)
+  await ready(3)
 })
