@@ -146,7 +146,7 @@ for (const kind of serverKinds()) {
     const { findings, unchecked } = JSON.parse(secure.stdout) as Diagnosis
     assert.match(findings[0]?.text ?? '', /^The certificate of the server .* expires in 5 hours/)
     assert.ok(findings.some(({ text }) => text.endsWith('quotas are not enforced.')))
-    assert.match(unchecked.join('\n'), /the AdminServer does not answer[^]*--quick/)
+    assert.match(unchecked.join('\n'), /No AdminServer answered[^]*--quick/)
     assert.equal(secure.code, 1)
   })
 }
