@@ -55,6 +55,17 @@ for (const count of [1, 2]) {
   })
 }
 
+test('a change of the spec does not make a deleted PVC look harmless', async () => {
+  const world = await settled({ voters: 1 })
+  world.deleteClaim(0)
+  await world.settle(5)
+  world.edit({ config: { snapCount: '5000' } })
+  for (let i = 0; i < 5; i++) {
+    await world.reconcile()
+    equal(world.condition('Degraded')['reason'], 'ClaimDeleting')
+  }
+})
+
 test('an ensemble shrinks only after the voter that stays has a new PVC', async () => {
   const world = await settled({ storage: { whenScaled: 'Delete' } })
   world.deleteClaim(0)

@@ -347,6 +347,9 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         `${first.name} does not become ready${problemSuffix(first)}`,
       )
     }
+    // The plan reports this only while it has nothing else to do.
+    const lastCopy = lastCopyWarning(observed)
+    if (lastCopy !== undefined) return conditionTrue('ClaimDeleting', lastCopy)
     return (
       lastingRefusal(observed) ??
       absentMembers(observed) ??
