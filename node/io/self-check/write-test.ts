@@ -1,6 +1,6 @@
 /** Finds out whether the member could write new files, without changing its data directories. */
 import { constants } from 'node:fs'
-import { access, type FileHandle, open, rm } from 'node:fs/promises'
+import { access, type FileHandle, open, rm, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FileFindings } from '../../member/self-check/examination.ts'
 import type { DataDirs } from '../../storage/file-names.ts'
@@ -10,6 +10,11 @@ import { EPOCH_FILES } from '../../storage/metadata/epoch-files.ts'
 const O_TMPFILE: number = 0o2000_0000 | constants.O_DIRECTORY
 /** The errors of a file system that doesn't support that flag. */
 const UNSUPPORTED: ReadonlySet<string | undefined> = new Set(['ENOTSUP', 'EISDIR', 'EINVAL'])
+/**
+ * With less free space than this, the test uses a file with a name, as a new epoch would. XFS
+ * still creates unnamed files when it no longer has room to change a folder.
+ */
+const TIGHT_BYTES: number = 4 << 20
 /** After these errors, a transaction log that is already open can't be written either. */
 const BROKEN: ReadonlySet<string | undefined> = new Set(['EROFS', 'EIO', 'ESTALE'])
 
@@ -42,8 +47,10 @@ async function writeOneByte(folder: string): Promise<void> {
 }
 
 async function openUnnamed(folder: string): Promise<FileHandle> {
+  const { bavail, bsize } = await statfs(folder)
+  const mayBeUnnamed = process.platform === 'linux' && bavail * bsize >= TIGHT_BYTES
   try {
-    if (process.platform === 'linux') return await open(folder, O_TMPFILE | constants.O_WRONLY)
+    if (mayBeUnnamed) return await open(folder, O_TMPFILE | constants.O_WRONLY)
   } catch (error) {
     if (!UNSUPPORTED.has((error as NodeJS.ErrnoException).code)) throw error
   }

@@ -114,6 +114,8 @@ void test('a rollout spares the leader while all volumes are completely full', a
   const [old, leading] = [await uids(), await leader()]
   const exec = (pod: string, ...words: string[]): Promise<string> =>
     kubectl('exec', pod, '-c', 'zookeeper', '--', ...words)
+  // After the first write, the log has room for new sessions.
+  await exec(leading!, 'zk', 'create', '/first')
   await Promise.all((await members()).map(pod => exec(pod.metadata.name, 'node', '-e', FILL_UP)))
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
@@ -125,7 +127,7 @@ void test('a rollout spares the leader while all volumes are completely full', a
   )
   await pause(STEP_MS)
   assert.deepEqual([await kept(old), await leader()], [1, leading])
-  assert.match(await exec(leading!, 'zk', 'ls', '/'), /zookeeper/)
+  assert.match(await exec(leading!, 'zk', 'ls', '/'), /first/)
   await patch({ storage: { data: { size: '1Gi' } } })
   await replaced(old)
   await ready(3)
