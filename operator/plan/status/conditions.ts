@@ -42,6 +42,7 @@ import { setAsideData } from '../recovery/set-aside.ts'
 import { LOGINS_APPLIED, loginsFinding } from '../security/logins.ts'
 import { secretProblem } from '../security/tls-secrets.ts'
 import { reasonOfStep, SETTLED_STEP } from '../steps.ts'
+import { ownCheck } from '../stops/evidence.ts'
 import { votersMargin } from '../stops/margin.ts'
 import { lastingRefusal } from '../stops/report.ts'
 import { spaceShortage } from '../storage/disk-space.ts'
@@ -252,6 +253,12 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     if (small.length > 0) {
       return conditionFalse('TooSmall', `PVCs are smaller than the spec requests: ${names(small)}`)
     }
+    const faults = voterPods(observed).flatMap(pod => {
+      const { logProblem, createProblem } = ownCheck(pod) ?? {}
+      const problem = logProblem ?? createProblem
+      return problem === undefined ? [] : [`${pod.name}: ${problem}`]
+    })
+    if (faults.length > 0) return conditionFalse('CannotWrite', faults.join('; '))
     const shortages = voterPods(observed).flatMap(pod => spaceShortage(observed, pod) ?? [])
     return shortages.length > 0
       ? conditionFalse('LittleRoom', joinWithAnd(shortages))
@@ -470,12 +477,17 @@ export function toConditions(
 ): readonly Condition[] {
   return [...findings].map(([type, finding]) => {
     const old = before.find(condition => condition.type === type)
+    // The deadline of a volume's growth counts from this time, and not from the earlier shortage.
+    const beginsToGrow =
+      finding.reason === 'Growing' && old?.reason !== 'Growing' && old?.reason !== 'VolumeNotGrown'
     return {
       type,
       ...finding,
       message: finding.message.slice(0, MESSAGE_MAX),
       lastTransitionTime:
-        old?.status === finding.status ? old.lastTransitionTime : formatTime(nowMs),
+        old?.status === finding.status && !beginsToGrow
+          ? old.lastTransitionTime
+          : formatTime(nowMs),
       observedGeneration: generation,
     }
   })
