@@ -2,7 +2,7 @@
 import { doesNotMatch, equal, match, notEqual } from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -67,10 +67,10 @@ test('a killed leader is restarted, with all data', {
     return membersIn(await lineWith(isWhole))
   }
 
+  const before = await allServe()
   const connect = await lineWith(line => line.includes('connect:'))
   const ports = [...connect.matchAll(/127\.0\.0\.1:(\d+)/g)].map(([, port]) => Number(port))
   equal(ports.length, 3)
-  const before = await allServe()
   const [id, leader] = [...before].find(([, { state }]) => state === 'leads')!
   const log = readFileSync(join(dataDir, 'member-1', 'member.log'), 'utf8').split('\n')
   const early = log.filter(line => line.includes('"serving"') && !line.includes('"role"'))
@@ -81,7 +81,7 @@ test('a killed leader is restarted, with all data', {
 
   const [slowId, slow] = [...before].find(([, { state }]) => state === 'follows')!
   process.kill(slow.pid, 'SIGSTOP')
-  const late = await lineWith(line => !line.includes(`${slowId} follows`))
+  const late = await lineWith(line => line.includes('(pid ') && !line.includes(`${slowId} follows`))
   process.kill(slow.pid, 'SIGCONT')
   match(late, new RegExp(`${slowId} does not answer`))
   await allServe()
@@ -164,9 +164,13 @@ test('an ensemble keeps its ports while its members are not listening', {
       signalAll(child, 'SIGKILL')
       await ended
     })
-    addresses.push(await linesOf(child)(line => line.includes('connect:')))
+    await linesOf(child)(line => line.includes('are starting'))
     // The members are still loading, and stay that way.
     signalAll(child, 'SIGSTOP')
+    const folder = join(dataDir, name, 'member-1')
+    const files = readdirSync(folder).filter(file => file.startsWith('zoo.cfg'))
+    const settings = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
+    addresses.push(/^server\.1=.*/m.exec(settings)![0])
   }
   notEqual(addresses[0], addresses[1])
 })
