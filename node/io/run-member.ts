@@ -207,7 +207,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       process.exit(EXIT_DATA_DIR)
     }
     const isForeign = isSystemError(error) && FOREIGN.has(error.code ?? '')
-    const advice = isForeign ? foreignAddressAdvice(me) : undefined
+    const isUnresolved = isForeign && error.code !== 'EADDRNOTAVAIL'
+    const ofName = isUnresolved ? 'check that name and its DNS record. Then ' : ''
+    const advice = isForeign ? `${ofName}${foreignAddressAdvice(me)}` : undefined
     log.error('the election port cannot be bound', { error: String(error), advice })
     process.exit(EXIT_ELECTION_PORT)
   }

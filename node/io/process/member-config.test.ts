@@ -86,7 +86,8 @@ test('a member that cannot resolve its own name suggests a remedy', t => {
   writeFileSync(path, [`dataDir=${folder}`, ...lines, ...servers].join('\n'))
   writeFileSync(join(folder, 'myid'), '1')
   const { status, stdout } = runMain([path])
-  match(stdout, /"the election port cannot be bound".*"advice":"quorumListenOnAllIPs=true/)
+  match(stdout, /"the election port cannot be bound".*"advice":"check that name/)
+  match(stdout, /myid 1 belongs .* set quorumListenOnAllIPs=true/)
   equal(status, 14)
 })
 
