@@ -157,3 +157,8 @@ function shortText(value: unknown): string | undefined {
 function asBoolean(value: unknown): boolean | undefined {
   return typeof value === 'boolean' ? value : undefined
 }
+
+/** Whether the disk has no room for a new file. Unlike a disk that hangs, a restart won't cure it. */
+export function isFullToLastByte(check: SelfCheck | undefined): boolean {
+  return /\b(ENOSPC|EDQUOT)\b/.test(check?.createProblem ?? '')
+}

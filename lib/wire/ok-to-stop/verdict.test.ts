@@ -109,9 +109,14 @@ const CASES: readonly (readonly [string, EnsembleEvidence, string])[] = [
     'yes yes disk',
   ],
   [
-    'the leader stays if no disk has room for the epoch of another',
-    ensemble(3, [on([1, 2, 3], { logProblem: 'full', createProblem: 'full' })]),
+    'the leader stays if no disk can store the epoch of another',
+    ensemble(3, [on([1, 2, 3], { logProblem: 'hangs', createProblem: 'hangs' })]),
     'yes yes disk',
+  ],
+  [
+    'a restart is no cure for disks without a free byte, and would end the sessions',
+    ensemble(3, [on([1, 2, 3], { logProblem: 'full', createProblem: 'ENOSPC' })]),
+    'disk disk disk',
   ],
   [
     'the leader may go for its own cure as soon as one follower has room',

@@ -23,6 +23,7 @@ import {
   startReason,
   unfitReason,
 } from './reasons.ts'
+import { isFullToLastByte } from './self-check.ts'
 
 export interface StopVerdict {
   readonly id: PeerId
@@ -139,7 +140,7 @@ function keepsWrites(facts: EnsembleFacts, id: PeerId, canCommit: boolean): Know
   if (!facts.rule.voters.includes(id)) return true
   // Once writes have stopped, a restart may be the cure for a sick member. A healthy member is
   // needed for the recovery, which may be no more than an election.
-  if (!canCommit) return isLastLeader(facts, id) ? false : isSick(facts, id)
+  if (!canCommit) return carriesReads(facts, id) ? false : isSick(facts, id)
   const gone = new Set([id])
   if (commitsWithout(facts, gone, false)) return true
   if (commitsWithout(facts, gone, true)) return undefined
@@ -149,12 +150,15 @@ function keepsWrites(facts: EnsembleFacts, id: PeerId, canCommit: boolean): Know
 }
 
 /**
- * Whether the member leads, and no leader could follow it even if its restart cured it. Voters must
- * store a new leader's epoch in a new file. The present leader at least keeps reads and sessions.
+ * Whether reads and sessions would stop too, because too few voters can create files. A voter needs
+ * a new file for the epoch of each leader, and for its transaction log after each start.
  */
-function isLastLeader(facts: EnsembleFacts, id: PeerId): boolean {
-  const mayVote = (each: PeerId): boolean => each === id || facts.canCreateFiles(each) !== false
-  return id === facts.leader && !isQuorum(facts.rule, mayVote)
+function carriesReads(facts: EnsembleFacts, id: PeerId): boolean {
+  if (facts.leader === undefined) return false
+  const staysFull = isFullToLastByte(facts.check(id)) && !facts.startsAnew(id)
+  const mayVote = (each: PeerId): boolean =>
+    each === id ? !staysFull : facts.canCreateFiles(each) !== false
+  return (id === facts.leader || staysFull) && !isQuorum(facts.rule, mayVote)
 }
 
 function isSick(facts: EnsembleFacts, id: PeerId): Known {

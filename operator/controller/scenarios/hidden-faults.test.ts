@@ -354,15 +354,16 @@ test('a change that is no cure costs one voter, and the event says why it was tr
   match(world.log.join('\n'), /restarting zk-\d, .* this change may cure that/)
 })
 
-test('the leader stays while no volume has a free byte, and goes last when they grow', async () => {
+test('all voters stay while no volume has a free byte, and restart when they grow', async () => {
   const world = await settled({ ...SMALL, voters: 3 })
   world.kube.volumes.growthMs = Number.POSITIVE_INFINITY
   world.ensemble.faults.leavesNoByte = true
   fill(world, roles(world))
-  const { leader } = world.ensemble
+  const before = uids(world)
+  await run(world, 60)
   world.edit(RESTART)
   await run(world, 600)
-  equal(world.ensemble.leader, leader)
+  deepEqual(uids(world), before)
   match(said(world, 'Degraded', 'message'), /cannot write/)
   equal(said(world, 'StorageHealthy'), 'CannotWrite')
   const fullSince = said(world, 'StorageHealthy', 'lastTransitionTime')

@@ -68,7 +68,7 @@ export class HiddenFaults {
       unapplied: 0,
       ...(process.hasLostFiles === true && { lostFiles: 'log.1 has been deleted' }),
       ...(this.isFull(process) && { logProblem: 'the disk is nearly full' }),
-      ...(this.isFull(process) && this.leavesNoByte && { createProblem: 'the disk is full' }),
+      ...(this.isFull(process) && this.leavesNoByte && { createProblem: 'ENOSPC' }),
       ...(this.cannotStart(process) && { startProblem: 'a key file is unreadable' }),
       followers: following.map(each => {
         return { id: each.id, behind: this.lags(each) ? 100_000 : 0, hasSpace: !this.isFull(each) }

@@ -1,6 +1,7 @@
 /** Decides whether a step or a drain may stop a voter (docs/reference/operator.md). */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { StopReason } from '../../../lib/wire/ok-to-stop/reasons.ts'
+import { isFullToLastByte } from '../../../lib/wire/ok-to-stop/self-check.ts'
 import {
   isRefusedByFault,
   judgeStops,
@@ -103,7 +104,8 @@ function isGuarded(observed: ObservedState): boolean {
  */
 function mayBeCured(observed: ObservedState, pod: ObservedPod): boolean {
   const claims = [...growingClaims(observed, pod), ...deletedClaimsOf(observed, pod)]
-  if (hasDiskFault(pod) || claims.length > 0) return true
+  const staysFull = isFullToLastByte(ownCheck(pod)) && !observed.cluster.spec.storage.ephemeral
+  if ((hasDiskFault(pod) && !staysFull) || claims.length > 0) return true
   if (!isPodOutdated(observed, pod)) return false
   const { revision = '', image } = observed.sets.get(pod.set) ?? {}
   if (image !== pod.image && ownCheck(pod)?.startProblem !== undefined) return true

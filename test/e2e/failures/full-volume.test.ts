@@ -106,7 +106,7 @@ void test('a full volume holds a rollout and a drain until it is enlarged', asyn
   await awaitCondition('Degraded', 'False', /all members are synchronised/)
 })
 
-void test('a rollout spares the leader while all volumes are completely full', async () => {
+void test('a rollout waits while all volumes are completely full', async () => {
   await installOperator()
   await removeEnsemble()
   await createEnsemble({ voters: 3, storage: { data: { size: '320Mi', storageClassName: CLASS } } })
@@ -119,14 +119,8 @@ void test('a rollout spares the leader while all volumes are completely full', a
   await Promise.all((await members()).map(pod => exec(pod.metadata.name, 'node', '-e', FILL_UP)))
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
-  await poll(
-    'the followers have restarted',
-    async () => (await kept(old)) === 1 || undefined,
-    4 * STEP_MS,
-    1000,
-  )
   await pause(STEP_MS)
-  assert.deepEqual([await kept(old), await leader()], [1, leading])
+  assert.deepEqual([await kept(old), await leader()], [3, leading])
   assert.match(await exec(leading!, 'zk', 'ls', '/'), /first/)
   await patch({ storage: { data: { size: '1Gi' } } })
   await replaced(old)
