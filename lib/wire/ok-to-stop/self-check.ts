@@ -158,7 +158,7 @@ function asBoolean(value: unknown): boolean | undefined {
   return typeof value === 'boolean' ? value : undefined
 }
 
-/** Whether the disk has no room for a new file. Unlike a disk that hangs, a restart won't cure it. */
+/** Whether the disk has no room for a new file. A restart may cure a hang, but not this. */
 export function isFullToLastByte(check: SelfCheck | undefined): boolean {
   return /\b(ENOSPC|EDQUOT)\b/.test(check?.createProblem ?? '')
 }

@@ -115,13 +115,13 @@ void test('a rollout waits while all volumes are completely full', async () => {
   const exec = (pod: string, ...words: string[]): Promise<string> =>
     kubectl('exec', pod, '-c', 'zookeeper', '--', ...words)
   // After the first write, the log has room for new sessions.
-  await exec(leading!, 'zk', 'create', '/first')
+  await exec(leading, 'zk', 'create', '/first')
   await Promise.all((await members()).map(pod => exec(pod.metadata.name, 'node', '-e', FILL_UP)))
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
   await pause(STEP_MS)
   assert.deepEqual([await kept(old), await leader()], [3, leading])
-  assert.match(await exec(leading!, 'zk', 'ls', '/'), /first/)
+  assert.match(await exec(leading, 'zk', 'ls', '/'), /first/)
   await patch({ storage: { data: { size: '1Gi' } } })
   await replaced(old)
   await ready(3)
