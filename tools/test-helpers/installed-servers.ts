@@ -50,7 +50,8 @@ async function runEnsemble(node: string, command: string, cwd: string): Promise<
     const allServe = async (): Promise<boolean> => {
       assert.equal(complained, '')
       if (said.includes('ended')) assert.fail([said, ...memberLogs(cwd)].join('\n'))
-      return /( (leads|follows|observes) .*){4}/.test(said)
+      // The addresses follow the roles, and may arrive in a later chunk of the output.
+      return /( (leads|follows|observes) .*){4}/.test(said) && said.includes('Ctrl-C')
     }
     await until('all four members serve', allServe, START_MS)
     const admin = /http:\S+(?=\/dashboard)/.exec(said)?.[0] ?? ''
