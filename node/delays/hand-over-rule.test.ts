@@ -7,6 +7,7 @@ const HEALTHY = { isNearlyFull: false, overtakenMs: 0, hasBacklog: false }
 const FULL = { ...HEALTHY, isNearlyFull: true }
 const HUNG = { ...HEALTHY, overtakenMs: 60_000 }
 const PAUSING = { 3: { cpuMs: 900 } }
+const PAUSING_AND_BUSY = { 3: { cpuMs: 900, hasHeavyTraffic: true } }
 const LEADER_IS_FAR = { 13: [30, 30], 23: [30, 30] } as const
 const MEMBER_1_IS_FAR = { 12: [80, 80], 13: [80, 80] } as const
 
@@ -103,6 +104,15 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
   'it pauses, and one successor is nearer to its clients': [
     { reports: reportsOf({ 12: [10, 10], 13: [10, 10] }, PAUSING) },
     'slow 2,1',
+  ],
+  'it pauses while it sends a snapshot': [
+    { reports: reportsOf({}, PAUSING_AND_BUSY), hasWaitingLearner: true },
+    'stays',
+  ],
+  'it pauses under heavy writes': [{ reports: reportsOf({}, PAUSING_AND_BUSY) }, 'slow 1,2'],
+  'it pauses, and a learner gets nothing': [
+    { reports: reportsOf({}, PAUSING), hasWaitingLearner: true },
+    'slow 1,2',
   ],
   'it pauses, but must stay': [{ reports: reportsOf({}, PAUSING), mindsSlowness: false }, 'stays'],
   'it pauses after getting its role back': [

@@ -9,6 +9,7 @@ import {
   diskDelayMs,
   GAIN_LEAST_MS,
   hasHeardRecently,
+  hasHeavyTraffic,
   type IsQuorum,
   isClearlySlower,
   linkBetween,
@@ -113,6 +114,8 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   // If the leader in between was slow too, the load is probably the cause. The ensemble is then
   // where it would have been without any hand-over.
   if (!situation.mindsSlowness || situation.isReturned) return undefined
+  // The successor would have to send the snapshot again, and all writes would queue behind it.
+  if (situation.hasWaitingLearner && hasHeavyTraffic(reports, me)) return undefined
   // The reports of a voter that has just left still look good, but the successor couldn't start
   // without this slow member.
   if (!isQuorum(hasSpace)) return undefined

@@ -159,6 +159,16 @@ export const NAMED_PAIRS: Readonly<Record<string, PairedPlan>> = {
     episodes: once(NEW_DISK, 3, 20_000),
     expect: joinsUndisturbed,
   },
+  'the leader begins to pause while it sends a snapshot': {
+    ...ONE_SITE,
+    ...SLOW_SNAPSHOT,
+    sites: [0, 0, 0, 0],
+    episodes: [
+      ...once(NEW_DISK, 3, 20_000),
+      { trouble: pausingSteadily(1700, 200), victim: 0, startMs: 21_000, durationMs: 25_000 },
+    ],
+    expect: joinsUndisturbed,
+  },
 }
 
 /** Returns the named scene, or a random one if the name is empty. */
