@@ -4,6 +4,7 @@
  */
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Cost } from './applications.ts'
+import { NEW_DISK } from './maintenance.ts'
 import type { HandOver, Run, Strike } from './play.ts'
 
 /** The time in which a member notices that it is a slow leader, and hands over. */
@@ -20,11 +21,21 @@ export class Exceptions {
    * could just as well have gone the other way, so it says nothing about the hand-over.
    */
   readonly #byLuck: readonly Strike[]
+  /**
+   * The joins that began under another leader because of an earlier hand-over, as they were without
+   * it. A snapshot fills the leader's line, which a follower's write has to cross twice. So the
+   * former leader's clients lose what its successor's clients gain.
+   */
+  readonly #joinsElsewhere: readonly Strike[]
 
   constructor(withRemedies: Run, without: Run) {
     this.#run = withRemedies
     this.#byLuck = withRemedies.strikes.filter(
       ({ isOfLeader }, i) => isOfLeader !== without.strikes[i]?.isOfLeader,
+    )
+    this.#joinsElsewhere = without.strikes.filter(
+      ({ leader, trouble }, i) =>
+        trouble === NEW_DISK && leader !== withRemedies.strikes[i]?.leader,
     )
   }
 
@@ -36,7 +47,10 @@ export class Exceptions {
       // A follower whose disk hangs loses its clients, whereas a leader would have kept them.
       return strike.trouble.isOfDisk === true && strike.victim === home
     })
-    return !isLuck && !(isRequest && this.#isInHandOver(atMs))
+    const isBehindSnapshot = this.#joinsElsewhere.some(
+      join => join.leader === home && join.atMs <= atMs && atMs < join.endsAtMs,
+    )
+    return !isLuck && !(isRequest && (isBehindSnapshot || this.#isInHandOver(atMs)))
   }
 
   /**

@@ -35,6 +35,7 @@ export interface Strike {
   readonly endsAtMs: number
   readonly trouble: Trouble
   readonly victim: PeerId
+  readonly leader: PeerId | undefined
   /** Whether the victim led at that time, or took over before the fault could be measured. */
   isOfLeader: boolean
 }
@@ -117,12 +118,13 @@ export async function playRun(
   ensemble.properties.splice(0, Number.POSITIVE_INFINITY, alarms, watcher)
   ensemble.start()
   await ensemble.until('all members serve', () => machines.every(({ serving }) => serving))
+  // A distant leader hands over while the data is written, but only in the run with remedies.
+  const leader = leaderOf(ensemble)
+  const victims: readonly Machine[] = [leader, ...others(ensemble, leader)]
   if (dataBytes !== undefined) await fill(ensemble, dataBytes)
   if (uplinkBytesPerMs !== undefined)
     for (const { id } of machines) net.limitUplink(id, uplinkBytesPerMs)
   applications.push(...startApplications(ensemble, plan, seed))
-  const leader = leaderOf(ensemble)
-  const victims: readonly Machine[] = [leader, ...others(ensemble, leader)]
   const strikes: Strike[] = []
   for (const { durationMs, startMs, trouble, victim } of episodes) {
     const machine = victims[victim]!
@@ -133,6 +135,7 @@ export async function playRun(
         endsAtMs: world.nowMs + durationMs,
         trouble,
         victim: machine.id,
+        leader: machines.find(({ isLeading }) => isLeading)?.id,
         isOfLeader: machine.isLeading,
       }
       strikes.push(strike)
