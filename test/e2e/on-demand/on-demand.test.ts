@@ -31,10 +31,14 @@ import {
 } from '../harness/scenario-setup.ts'
 import { chartOf, type Phase, type Point } from './chart.ts'
 import type { ReadersReport } from './readers.ts'
+import { type Sample, wrongSteps } from './steps.ts'
 
 const [READERS, KAZOO_READERS, LOCK_HOLDERS] = [200, 30, 10]
 const CALM_READS_PER_SECOND = 50
 const SAMPLE_MS = 5000
+/** The target of the guide's manifest. Three observers are right from 43 to 66 %. */
+const TARGET_PERCENT = 60
+const STEADY_PERCENT = 53
 
 type KazooReport = Record<'reads' | 'expired' | 'readerDisconnects' | 'holderDisconnects', number>
 
@@ -104,6 +108,7 @@ async function figures() {
 class Recording {
   readonly points: Point[] = []
   readonly phases: Phase[] = []
+  readonly samples: Sample[] = []
   movable: readonly number[] = []
   pool!: ZkObservers
   readonly #report: () => ReadersReport
@@ -156,6 +161,16 @@ class Recording {
       latencyMs: Math.round((10 * (now.latencyMs - before.latencyMs)) / reads) / 10,
     }
     this.points.push(point)
+    const observers = serving.filter(each => each.isObserver)
+    this.samples.push({
+      seconds: point.seconds,
+      voterPercent: point.utilizationPercent,
+      busiestPercent: Math.max(
+        point.utilizationPercent,
+        mean(observers, each => each.utilization),
+      ),
+      replicas: this.pool.spec.replicas,
+    })
     const { reason } = this.pool.status.autoscaling ?? {}
     process.stdout.write(`# ${JSON.stringify({ ...point, reason, movable: this.movable })}\n`)
   }
@@ -169,6 +184,20 @@ async function isBalanced(): Promise<boolean> {
 function throughput(points: readonly Point[]): number {
   return Math.round(mean(points, point => point.readsPerSecond))
 }
+
+test('the judge of the steady load notices flapping and steps without a cause', () => {
+  const judge = (...phases: readonly (readonly [number, number])[]): string => {
+    const samples = phases.map(([replicas, percent], i) => {
+      return { seconds: 20 * i, replicas, voterPercent: percent, busiestPercent: percent }
+    })
+    return wrongSteps(samples, { targetPercent: TARGET_PERCENT, voters: 3 }).join()
+  }
+  assert.equal(judge([3, 77], [5, 58], [5, 58]), '')
+  assert.equal(judge([3, 40], [2, 48]), '')
+  assert.match(judge([3, 55], [4, 47]), /from 3 to 4 .* no cause/)
+  assert.match(judge([3, 55], [2, 66]), /from 3 to 2 .* no cause/)
+  assert.match(judge([3, 70], [5, 40], [4, 46]), /^the step from 5 to 4 .* reverses/)
+})
 
 test('observers relieve overloaded voters, and go away when the load ends', async t => {
   await installOperator()
@@ -210,19 +239,30 @@ test('observers relieve overloaded voters, and go away when the load ends', asyn
   const { movable, isEven } = run
   process.stdout.write(await kubectl('get', 'zk,zkobservers'))
 
-  // The pool is now free to move in both directions.
-  begin('Steady load', withObservers / 6)
-  await run.during(15)
-  await patch({ observers: { autoscaling: { maxReplicas: 6 } } })
-  await run.until('the pool settles', () => run.pool.status.autoscaling?.reason === 'Steady')
-  const settledStep = run.pool.status.autoscaling?.lastStep
+  // The peak says little about the cost of a lighter load, whose requests arrive one by one. So
+  // the load is adjusted to the members, and the pool is held at its size meanwhile.
+  await patch({ observers: { autoscaling: { minReplicas: 3 } } })
+  let steadyRate = withObservers / 8
+  begin('Steady load', steadyRate)
+  for (let adjustments = 0; ; adjustments++) {
+    await run.during(20)
+    const percent = mean(run.samples.slice(-2), each => each.busiestPercent)
+    if (Math.abs(percent - STEADY_PERCENT) <= 5) break
+    assert.ok(adjustments < 8, `no load keeps the members near ${STEADY_PERCENT} %`)
+    steadyRate *= STEADY_PERCENT / percent
+    readers.tell(steadyRate)
+  }
+  const steadyFrom = run.samples.length - 2
+  await patch({ observers: { autoscaling: { minReplicas: 0, maxReplicas: 6 } } })
   await run.during(90)
-  const steadyStep = run.pool.status.autoscaling?.lastStep
+  await run.until('the pool settles', () => run.pool.status.autoscaling?.reason === 'Steady')
+  const steadySamples = run.samples.slice(steadyFrom)
   process.stdout.write(await kubectl('get', 'zk,zkobservers'))
 
   begin('The load ends', CALM_READS_PER_SECOND)
   await run.until('all observers are gone', () => run.pool.status.replicas === 0)
   await run.during(15)
+  await ready(3)
   const chart = chartOf(run.points, run.phases)
 
   // Measured last, because voters that have just started are slower and would flatter the result.
@@ -242,6 +282,6 @@ test('observers relieve overloaded voters, and go away when the load ends', asyn
   assert.ok(isEven, 'each member has 0.7 to 1.3 times the mean')
   assert.ok(reliefSeconds < 120, 'observers carry their share within two minutes')
   assert.ok(withObservers >= 1.5 * votersAlone, 'three observers add half of the throughput')
-  assert.deepEqual(steadyStep, settledStep, 'a steady load causes no step')
+  assert.deepEqual(wrongSteps(steadySamples, { targetPercent: TARGET_PERCENT, voters: 3 }), [])
   assert.deepEqual(await eventMessages('ShedFailed'), [])
 })
