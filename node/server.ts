@@ -20,7 +20,7 @@ import { X509 } from './auth/x509.ts'
 import type { Config, QuorumConfig } from './config/config.ts'
 import { memoryShares } from './config/memory.ts'
 import { giveRootToUsers } from './member/clients/root-users.ts'
-import type { TreeLimitStore } from './member/clients/voter-limits.ts'
+import type { SavedTreeLimits } from './member/clients/voter-limits.ts'
 import { DiskTasks } from './member/consensus/disk-tasks.ts'
 import { Ensemble } from './member/ensemble.ts'
 import { Housekeeping } from './member/health/housekeeping.ts'
@@ -96,7 +96,7 @@ export interface ServerPorts {
    * Saves how much memory each of the other voters has for the tree. If this store is absent, the
    * member forgets those limits when it restarts.
    */
-  readonly treeLimits?: TreeLimitStore
+  readonly treeLimits?: SavedTreeLimits
   /** Passwords of SASL users, if they may change while the member runs. */
   readonly passwordOf?: PasswordOf | undefined
   /**
@@ -592,7 +592,7 @@ export class Server {
       onWrite: (durationMs, waitedMs, entries) => {
         countWrite(this.metrics, durationMs, waitedMs, entries)
         this.pipeline.slowRequests.logWritten(durationMs)
-        this.ensemble?.delayWatch.measurements.onLogWritten(durationMs)
+        this.ensemble?.delayMonitor.measurements.onLogWritten(durationMs)
         this.#housekeeping.slowDisk.onLogWritten(durationMs)
         if (durationMs <= storage.fsyncWarningThresholdMs) return
         this.pipeline.stats.fsyncThresholdExceedCount++
@@ -607,7 +607,7 @@ export class Server {
   /** How much of a write to the transaction log can be explained by pauses of the process. */
   #excusedMs(durationMs: number): number {
     const pausedMs = this.#ports.pausedMs?.(durationMs) ?? 0
-    return Math.max(pausedMs, this.ensemble?.delayWatch.excusedWriteMs ?? 0)
+    return Math.max(pausedMs, this.ensemble?.delayMonitor.excusedWriteMs ?? 0)
   }
 
   get #hasOtherVoters(): boolean {

@@ -198,7 +198,7 @@ const lease = new Lease({
     watchAll({
       client,
       log,
-      stores: cache.stores,
+      caches: cache.caches,
       onWake: ({ loop, cluster, isEdit }) =>
         (loop === 'cluster' ? queue : applications).add(cluster, isEdit),
       signal: ending.signal,

@@ -7,7 +7,7 @@ import type { Member } from '../../lib/wire/live.ts'
 import { fallbackMembers } from '../state/ensemble.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { parseRoute, urlHashOf } from '../state/route.ts'
-import type { Store } from './store.ts'
+import type { Observable } from './observable.ts'
 
 /**
  * How long the page waits before it redirects to another member. A member that merely restarts is
@@ -32,7 +32,7 @@ export function dashboardUrlOf({ admin }: Member, hash: string): string {
   return `${admin}/dashboard/${hash}`
 }
 
-export function redirectWhenMemberIsLost(live: Store<LiveEnsembleState>): void {
+export function redirectWhenMemberIsLost(live: Observable<LiveEnsembleState>): void {
   let alarm: ReturnType<typeof setTimeout> | undefined
   live.listen(({ link }) => {
     if (link !== 'lost') {

@@ -17,7 +17,7 @@ import {
   type LiveEnsembleState,
   markLinkLost,
 } from '../state/live.ts'
-import { Store } from './store.ts'
+import { Observable } from './observable.ts'
 
 const RETRY_MS = 500
 /**
@@ -42,7 +42,7 @@ interface Waiting {
 }
 
 export class LiveLink {
-  readonly live: Store<LiveEnsembleState> = new Store(INITIAL_LIVE_STATE)
+  readonly live: Observable<LiveEnsembleState> = new Observable(INITIAL_LIVE_STATE)
   readonly #url: string
   readonly #waiting = new Map<number, Waiting>()
   #socket: WebSocket | undefined = undefined

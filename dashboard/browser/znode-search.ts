@@ -5,7 +5,7 @@ import type { ZkClient } from '../../client/client.ts'
 import { hasErrorCode } from '../../client/retry.ts'
 import { type EnteredZnode, walkSubtree } from '../../client/walk.ts'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { Store } from './store.ts'
+import { Observable } from './observable.ts'
 
 export interface SearchState {
   readonly words: string
@@ -30,7 +30,7 @@ const SEEN_MAX = 2_000_000
 const PUBLISH_MS = 150
 
 export class ZnodeSearch {
-  readonly search: Store<SearchState>
+  readonly search: Observable<SearchState>
   readonly #zk: ZkClient
   readonly #wanted: string
   readonly #stop = new AbortController()
@@ -38,7 +38,7 @@ export class ZnodeSearch {
   constructor(zk: ZkClient, words: string) {
     this.#zk = zk
     this.#wanted = words.toLowerCase()
-    this.search = new Store<SearchState>({
+    this.search = new Observable<SearchState>({
       words,
       isRunning: true,
       found: [],

@@ -7,7 +7,7 @@ import type { WatchEvent } from '../../client/watches.ts'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { foldersAbove, type OpenFolders, sortedNames } from '../state/tree.ts'
-import { Store } from './store.ts'
+import { Observable } from './observable.ts'
 
 export interface TreeState {
   readonly folders: OpenFolders
@@ -24,7 +24,7 @@ const REREAD_MS = 500
 const REREAD_MS_PER_CHILD = 0.05
 
 export class ZnodeTree {
-  readonly tree: Store<TreeState> = new Store<TreeState>({
+  readonly tree: Observable<TreeState> = new Observable<TreeState>({
     folders: new Map(),
     stats: new Map(),
     fault: undefined,

@@ -6,7 +6,7 @@ import { capitalize } from '../../lib/wire/findings/finding.ts'
 import { hasDraft } from '../browser/drafts.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { useStore } from '../browser/store.ts'
+import { useObservable } from '../browser/observable.ts'
 import type { PageSession } from '../browser/zk.ts'
 import { fallbackMembers } from '../state/ensemble.ts'
 import { liveFindings, memberNameOf } from '../state/findings.ts'
@@ -26,7 +26,7 @@ export interface AppProps {
 }
 
 export function App({ link, session }: AppProps): JSX.Element {
-  const live = useStore(link.live)
+  const live = useObservable(link.live)
   const { route, wanted, stay, leave } = useRoute()
   return (
     <>

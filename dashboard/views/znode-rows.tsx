@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { useStore } from '../browser/store.ts'
+import { useObservable } from '../browser/observable.ts'
 import type { ZnodeTree } from '../browser/znode-tree.ts'
 import {
   parentFolderOf,
@@ -28,7 +28,7 @@ interface RowsProps {
 }
 
 export function ZnodeRows({ tree, selected, filter, onSelect }: RowsProps): JSX.Element {
-  const { folders, stats, fault } = useStore(tree.tree)
+  const { folders, stats, fault } = useObservable(tree.tree)
   const rows = useMemo(() => treeRowsOf(folders, filter), [folders, filter])
   const [cursor, setCursor] = useState(selected)
   const { holder, slice, reveal } = useWindow(rows.length)

@@ -3,7 +3,7 @@ import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
-import { useStore } from '../browser/store.ts'
+import { useObservable } from '../browser/observable.ts'
 import type { ZnodeSearch } from '../browser/znode-search.ts'
 import { urlHashOf } from '../state/route.ts'
 import { topmostPaths } from '../state/tree.ts'
@@ -19,7 +19,7 @@ interface SearchProps {
 
 export function SearchResults(props: SearchProps): JSX.Element {
   const { zk, search, selected, isWritable, onClose } = props
-  const { words, isRunning, found, seen, hidden, fault } = useStore(search.search)
+  const { words, isRunning, found, seen, hidden, fault } = useObservable(search.search)
   const [isDeleting, setDeleting] = useState(false)
   const tops = topmostPaths(found)
   return (

@@ -5,7 +5,7 @@ import type { SessionState } from '../../client/session.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { invalidPathReason } from '../../lib/wire/paths.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { useStore } from '../browser/store.ts'
+import { useObservable } from '../browser/observable.ts'
 import type { PageSession } from '../browser/zk.ts'
 import { ZnodeSearch } from '../browser/znode-search.ts'
 import { ZnodeTree } from '../browser/znode-tree.ts'
@@ -41,7 +41,7 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
   useEffect(() => () => tree.end(), [tree])
   useEffect(() => setSearch(undefined), [zk])
   const select = (chosen: string): void => void (location.hash = urlHashOf('znodes', chosen))
-  const gap = gapOf(zk.state, useStore(tree.tree).folders.size > 0)
+  const gap = gapOf(zk.state, useObservable(tree.tree).folders.size > 0)
   return (
     <div class="znodes">
       <section class="panel" aria-label="Tree">

@@ -12,7 +12,7 @@ import { mayAccess } from '../auth/acl.ts'
 import { hasProvenIdentity } from '../auth/proven-identity.ts'
 import type { Config } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
-import type { EnsembleDelays } from '../member/health/delay-watch.ts'
+import type { EnsembleDelays } from '../member/health/delay-monitor.ts'
 import type { Housekeeping } from '../member/health/housekeeping.ts'
 import type { LostFiles } from '../member/recovery/lost-files.ts'
 import { Connection } from '../pipeline/connections/connection.ts'
@@ -403,7 +403,7 @@ export class MemberView implements AdminView {
       connections: this.#pipeline.limits.connections.problem,
       load: this.loadMeter.problem,
       slowFlushMs: this.#housekeeping.slowDisk.slowFlushMs,
-      lossyLinks: this.#ensemble?.delayWatch.measurements.lossyLinks(nowMs),
+      lossyLinks: this.#ensemble?.delayMonitor.measurements.lossyLinks(nowMs),
     }
   }
 
@@ -449,7 +449,7 @@ export class MemberView implements AdminView {
   }
 
   delays(): EnsembleDelays | undefined {
-    return this.#ensemble?.delayWatch.delays
+    return this.#ensemble?.delayMonitor.delays
   }
 
   expiries(): readonly SessionExpiry[] {

@@ -4,13 +4,13 @@ import { type NameRules, parseNameRules, RuleError } from '../../lib/kerberos/na
 import type {
   AuthConfig,
   ClientLogins,
+  KeyStoreConfig,
   QuorumSaslConfig,
   SaslUsers,
-  StoreConfig,
   TlsConfig,
 } from './config.ts'
 import type { ConfigValues } from './key.ts'
-import { DIGEST_NAMES, type StoreKeys } from './keys/security.ts'
+import { DIGEST_NAMES, type KeyStoreSettings } from './keys/security.ts'
 import type { ParsedSettings } from './keys.ts'
 import { type ConfigFindings, formatSetting } from './problems.ts'
 import { JAAS_KEY, type SaslSections } from './sasl-users.ts'
@@ -148,7 +148,7 @@ export function buildMetricsTls(
   }
 }
 
-const TYPE_BY_ENDING: Readonly<Record<string, StoreConfig['type']>> = {
+const TYPE_BY_ENDING: Readonly<Record<string, KeyStoreConfig['type']>> = {
   jks: 'JKS',
   pem: 'PEM',
   p12: 'PKCS12',
@@ -157,10 +157,10 @@ const TYPE_BY_ENDING: Readonly<Record<string, StoreConfig['type']>> = {
 }
 
 function buildStore(
-  { path, type: named, ...store }: ConfigValues<StoreKeys>,
+  { path, type: named, ...store }: ConfigValues<KeyStoreSettings>,
   name: string,
   findings: ConfigFindings,
-): StoreConfig | undefined {
+): KeyStoreConfig | undefined {
   if (path === undefined) return undefined
   const ending = path.slice(path.lastIndexOf('.') + 1).toLowerCase()
   const type = named === '' ? TYPE_BY_ENDING[ending] : named

@@ -138,7 +138,7 @@ interface MetricsPort {
   readonly isPlaintextAllowed: boolean
 }
 
-export interface StoreConfig {
+export interface KeyStoreConfig {
   readonly path: string
   readonly password: Secret | undefined
   /** A file with the password, which takes precedence over `password`. */
@@ -147,8 +147,8 @@ export interface StoreConfig {
 }
 
 export interface TlsConfig extends Omit<ConfigValues<TlsKeys>, 'keyStore' | 'trustStore'> {
-  readonly keyStore: StoreConfig | undefined
-  readonly trustStore: StoreConfig | undefined
+  readonly keyStore: KeyStoreConfig | undefined
+  readonly trustStore: KeyStoreConfig | undefined
   /**
    * Whether to trust the runtime's built-in CAs if there is no trust store. Otherwise no CA is
    * trusted.

@@ -61,8 +61,8 @@ import { onHangUp } from './process/hang-up.ts'
 import { HotSettings } from './process/hot-settings.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import { memberKerberos, memberSecurity } from './process/member-security.ts'
+import { memoryOfProcess, monitorMemory } from './process/memory-monitor.ts'
 import { memoryUsage } from './process/memory-usage.ts'
-import { memoryOfProcess, watchMemory } from './process/memory-watch.ts'
 import { maxMemoryBytes } from './process/process-memory.ts'
 import { type CurrentLogins, watchSaslUsers } from './process/sasl-user-file.ts'
 import { reportStarted } from './process/service-manager.ts'
@@ -123,7 +123,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   // A member that was launched by `npm start` stops when that parent process ends, for whatever
   // reason.
   process.once('disconnect', () => stop())
-  for (const memory of memoryOfProcess()) watchMemory(memory, systemTimers, log)
+  for (const memory of memoryOfProcess()) monitorMemory(memory, systemTimers, log)
   const locks = new DirectoryLocks()
   await takeDirectories(locks, config, log)
   const { audit, closeAudit } = makeAudit(config, log)

@@ -70,7 +70,7 @@ if (values.check) {
 } else if (values['hand-over'] !== undefined) {
   const { DEFAULT_AUTH, handOver } = await import('./process/hand-over-command.ts')
   const { HTTPS_FALLBACK } = await import('../../lib/base/io/https-fallback.ts')
-  const { clientFlags, storesOf } = await import('./tls/client-stores.ts')
+  const { clientFlags, storesOf } = await import('./tls/client-key-stores.ts')
   HTTPS_FALLBACK.settings = () => storesOf(clientFlags(process.env))
   process.exitCode = await handOver({
     admins: values['hand-over'].split(','),

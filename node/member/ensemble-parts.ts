@@ -12,7 +12,7 @@ import { Leases } from './clients/leases.ts'
 import { SharedResources } from './clients/shared-resources.ts'
 import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { QuorumMetrics } from './consensus/quorum-metrics.ts'
-import type { JoinWatch } from './health/join-watch.ts'
+import type { JoinMonitor } from './health/join-monitor.ts'
 import type { CheckExchange } from './self-check/exchange.ts'
 
 export interface EnsembleParts {
@@ -22,7 +22,7 @@ export interface EnsembleParts {
   readonly disk: DiskTasks
   readonly clients: ClientService
   readonly leases: Leases
-  readonly join: JoinWatch
+  readonly join: JoinMonitor
   readonly measurements: DelayMeasurements
   readonly checks: CheckExchange
   readonly shared: SharedResources

@@ -28,15 +28,15 @@ import type { PeerDescription } from '../zab/peer-description.ts'
 import { ClientService, type ServiceEvents } from './clients/client-service.ts'
 import { Leases } from './clients/leases.ts'
 import { SharedResources } from './clients/shared-resources.ts'
-import { type TreeLimitStore, VoterLimits } from './clients/voter-limits.ts'
+import { type SavedTreeLimits, VoterLimits } from './clients/voter-limits.ts'
 import type { Ack, DiskTaskEvents, DiskTasks } from './consensus/disk-tasks.ts'
 import { type EffectOptions, EffectRunner } from './consensus/effect-runner.ts'
 import { InputQueue } from './consensus/input-queue.ts'
 import { NetworkInputs } from './consensus/network-inputs.ts'
 import { QuorumMetrics } from './consensus/quorum-metrics.ts'
 import type { EnsembleParts } from './ensemble-parts.ts'
-import { DelayWatch } from './health/delay-watch.ts'
-import { JoinWatch } from './health/join-watch.ts'
+import { DelayMonitor } from './health/delay-monitor.ts'
+import { JoinMonitor } from './health/join-monitor.ts'
 import { HandOvers } from './leadership/hand-overs.ts'
 import type { ObserverLink } from './ports.ts'
 import { AdminOperations } from './recovery/admin-operations.ts'
@@ -51,7 +51,7 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly metrics: Metrics
   /** Called when a disk operation has failed. */
   readonly onFatal: (error: StorageError) => void
-  readonly treeLimits?: TreeLimitStore
+  readonly treeLimits?: SavedTreeLimits
   readonly observerMasterPort?: number
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
@@ -68,8 +68,8 @@ export interface EnsembleOptions extends EffectOptions, ServiceEvents {
 
 export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
   readonly shared: SharedResources
-  readonly delayWatch: DelayWatch
-  readonly join: JoinWatch
+  readonly delayMonitor: DelayMonitor
+  readonly join: JoinMonitor
   readonly handOvers: HandOvers
   readonly #options: Omit<EnsembleOptions, 'state'>
   readonly #peer: Peer
@@ -116,8 +116,8 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       limits: new VoterLimits(options.treeLimits),
       onTurn: options.onSnapshotTurn,
     })
-    this.join = new JoinWatch({ ...options, describe: () => this.#peer.describe() })
-    this.delayWatch = new DelayWatch({
+    this.join = new JoinMonitor({ ...options, describe: () => this.#peer.describe() })
+    this.delayMonitor = new DelayMonitor({
       ...options,
       me: zab.me,
       peer: this.#peer,
@@ -126,7 +126,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     this.handOvers = new HandOvers({
       ...options,
       peer: this.#peer,
-      measurements: this.delayWatch.measurements,
+      measurements: this.delayMonitor.measurements,
       begin: request => this.#input({ on: 'handOver', ...request }),
     })
   }
@@ -146,7 +146,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       clients: this.#clients,
       leases: this.#leases,
       join: this.join,
-      measurements: this.delayWatch.measurements,
+      measurements: this.delayMonitor.measurements,
       checks,
       shared: this.shared,
       metrics: this.#metrics,
@@ -159,7 +159,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     this.#effects = new EffectRunner(parts, this.#options, {
       onRoleChange: () => {
         this.#networkInputs.onRoleChange()
-        this.delayWatch.onRoleChange()
+        this.delayMonitor.onRoleChange()
       },
       onRecovered: () => this.#admin.recovered(),
     })
@@ -186,7 +186,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       () => this.#peer.describe().lastSeenConfig,
     )
     this.#input({ on: 'start' })
-    this.delayWatch.start()
+    this.delayMonitor.start()
   }
 
   describe(): PeerDescription {
@@ -257,7 +257,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
    */
   diskIsFull(): void {
     this.#input({ on: 'diskFailed', reason: 'it is full' })
-    this.#pipeline.turn(() => stopServing(this.#pipeline, 'the disk of this member is full'))
+    this.#pipeline.cycle(() => stopServing(this.#pipeline, 'the disk of this member is full'))
   }
 
   /** Hands over the leadership. Returns false if this member isn't the leader. */
@@ -292,11 +292,11 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     const { delivered, isServing } = this.#peer.describe()
     if (isServing) this.#disk.remember(delivered)
     this.#isStopped = true
-    this.#pipeline.turn(() => this.#pipeline.commits.finish())
+    this.#pipeline.cycle(() => this.#pipeline.commits.finish())
     this.#leases.handBack()
     this.#options.network.flush(true)
     this.#effects.stop()
-    this.delayWatch.stop()
+    this.delayMonitor.stop()
     this.#clients.stop()
     await this.#options.network.stop()
     await this.#disk.stop()
@@ -309,7 +309,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     request.bytes = this.#entries.end()
     if (config === undefined) this.#inputs.propose(request)
     else this.#input({ on: 'propose', entries: [request], config })
-    this.#takeWithTurn()
+    this.#takeInCycle()
     return request.bytes.length
   }
 
@@ -324,7 +324,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
 
   forward(sent: QuorumPacket): void {
     this.#inputs.forward(sent)
-    this.#takeWithTurn()
+    this.#takeInCycle()
   }
 
   answer(link: LinkId, sent: QuorumPacket): void {
@@ -371,14 +371,14 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
    * one socket write, together with any packets that consensus sends in response.
    */
   durable(upTo: Zxid, acks: readonly Ack[], isQuick: boolean): void {
-    this.#pipeline.turn(() => {
+    this.#pipeline.cycle(() => {
       for (const { link, zxid } of acks) this.#send(link, ackPacket(zxid))
       this.#input({ on: 'durable', upTo, isQuick })
     })
   }
 
   persisted(token: number, thenSend: readonly AddressedPacket[]): void {
-    this.#pipeline.turn(() => {
+    this.#pipeline.cycle(() => {
       for (const { link, packet: sent } of thenSend) this.#send(link, sent)
       this.#input({ on: 'persisted', token })
     })
@@ -424,7 +424,7 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
   halted(): void {
     const reason = 'its files are lost'
     this.#input({ on: 'diskFailed', reason })
-    this.#pipeline.turn(() => stopServing(this.#pipeline, `this member does not serve: ${reason}`))
+    this.#pipeline.cycle(() => stopServing(this.#pipeline, `this member does not serve: ${reason}`))
   }
 
   failed(error: StorageError): void {
@@ -439,16 +439,16 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
    */
   #input(input: PeerInput): void {
     this.#inputs.push(input)
-    this.#pipeline.turn(this.#takeInputs)
+    this.#pipeline.cycle(this.#takeInputs)
   }
 
   /**
    * Makes sure that queued client writes are passed to the consensus state machine. Nothing needs
-   * to be done while the pipeline is handling an I/O event (`Pipeline.turn`). When the pipeline has
-   * finished with the event, it calls `flush`, which passes on all queued writes together.
+   * to be done while the pipeline is handling an I/O event (`Pipeline.cycle`). When the pipeline
+   * has finished with the event, it calls `flush`, which passes on all queued writes together.
    */
-  #takeWithTurn(): void {
-    if (!this.#pipeline.time.isInTurn) this.#pipeline.turn(this.#takeInputs)
+  #takeInCycle(): void {
+    if (!this.#pipeline.time.isInCycle) this.#pipeline.cycle(this.#takeInputs)
   }
 
   readonly #takeInputs = (): void => {

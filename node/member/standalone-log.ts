@@ -79,7 +79,7 @@ export class StandaloneLog implements ProposalPort, HistoryWriter {
     this.#log = undefined
     this.#isSaving = false
     const pipeline = this.#options.pipeline()
-    pipeline.turn(() => pipeline.commits.finish())
+    pipeline.cycle(() => pipeline.commits.finish())
     if (pipeline.proposed.length > 0) this.#abandonProposals(pipeline)
     await log?.close()
   }
@@ -88,7 +88,7 @@ export class StandaloneLog implements ProposalPort, HistoryWriter {
     const { recovery, records, lastLogged } = this.#options
     const pipeline = this.#options.pipeline()
     this.#isSaving = true
-    pipeline.turn(() => pipeline.commits.finish())
+    pipeline.cycle(() => pipeline.commits.finish())
     const { database } = pipeline
     try {
       const data = { database, isExact: true, unapplied: [], records }
@@ -139,7 +139,7 @@ export class StandaloneLog implements ProposalPort, HistoryWriter {
     const { database, isServing, lastProposed } = pipeline
     const roleTasks = this.#options.roleTasks()
     roleTasks.end()
-    pipeline.turn(() => stopServing(pipeline, 'the transaction log is lost'))
+    pipeline.cycle(() => stopServing(pipeline, 'the transaction log is lost'))
     pipeline.startOver(database)
     // Stay in the epoch that this server has begun on the data of an ensemble member.
     const epochStart = makeZxid(epochOf(lastProposed), 0)

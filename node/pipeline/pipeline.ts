@@ -38,8 +38,8 @@ import { SlowRequests } from './observe/slow-requests.ts'
 import type { WriteOperation } from './ops/operation.ts'
 import type { PipelinePorts, ProposalPort } from './ports.ts'
 import type { OpenSyncOf, WriteRequest } from './requests/request.ts'
+import { CycleTime, OutputBuffers, SENT_AT_ONCE } from './scheduling/cycle.ts'
 import { FairQueue, FROZEN_CLOCK_LOOP } from './scheduling/fair-queue.ts'
-import { OutputBuffers, SENT_AT_ONCE, TurnTime } from './scheduling/turn.ts'
 import { SendGate } from './sessions/send-gate.ts'
 import { Sessions } from './sessions/sessions.ts'
 import { CommitBacklog } from './writes/commit-backlog.ts'
@@ -114,7 +114,7 @@ export interface PipelineStages {
   readonly serve: (pipeline: Pipeline, connection: Connection) => void
   /**
    * Checks `connections`, and resumes each one that no longer needs to be paused for back-pressure.
-   * It is called at the end of a `Pipeline.turn`.
+   * It is called at the end of a `Pipeline.cycle`.
    */
   readonly release: (pipeline: Pipeline, connections: readonly Connection[]) => void
 }
@@ -153,11 +153,10 @@ interface LastRole {
 /**
  * The state that all stages of request processing share.
  *
- * A turn is the handling of one I/O event: `turn(work)` runs the work, and then flushes the
+ * A cycle is the handling of one I/O event: `cycle(work)` runs the work, and then flushes the
  * transaction log and the connections once.
  *
- * The `FairQueue` uses the word too, for the slice of time in which a busy member serves one
- * connection. Each such slice runs inside a `Pipeline.turn`.
+ * A connection's turn in the `FairQueue` runs inside a cycle.
  */
 export class Pipeline implements ConnectionOwner {
   readonly config: Config
@@ -213,7 +212,7 @@ export class Pipeline implements ConnectionOwner {
   isServing = false
   /**
    * True if `MemoryBudget.review` has just measured the memory that clients use. The end of the
-   * current `Pipeline.turn` must then check all connections that are paused for back-pressure, to
+   * current `Pipeline.cycle` must then check all connections that are paused for back-pressure, to
    * see whether they can resume.
    */
   #isReviewed = false
@@ -231,12 +230,12 @@ export class Pipeline implements ConnectionOwner {
   readonly leaderSyncs: Map<number, OpenSyncOf> = new Map()
   nextSyncToken = 1
 
-  readonly time: TurnTime
+  readonly time: CycleTime
   /** All requests share this reader and the `scratch` writer, so that a read allocates nothing. */
   readonly reader: Reader
   readonly scratch: Writer = new Writer(1024)
   readonly outputs: OutputBuffers<Connection>
-  /** Called after a connection's output has been flushed at the end of a `Pipeline.turn`. */
+  /** Called after a connection's output has been flushed at the end of a `Pipeline.cycle`. */
   onFlushed: ((connection: Connection) => void) | undefined = undefined
 
   constructor(
@@ -256,7 +255,7 @@ export class Pipeline implements ConnectionOwner {
     this.ports = ports
     this.traffic = new NamespaceTraffic(metrics, this.stats, ports)
     this.audit = ports.audit ?? NO_AUDIT
-    this.time = new TurnTime(ports.clock)
+    this.time = new CycleTime(ports.clock)
     this.sessions = new Sessions(config, ports.clock)
     const loop = ports.loop ?? FROZEN_CLOCK_LOOP
     this.queue = new FairQueue(loop, this.#takeTurn)
@@ -266,7 +265,7 @@ export class Pipeline implements ConnectionOwner {
     this.eventPace = new EventPace(this)
     this.memory = new MemoryBudget(this, ports)
     this.outputs = new OutputBuffers(this.memory.shares.bufferBytes)
-    const onFreed = (): void => this.turn(() => {})
+    const onFreed = (): void => this.cycle(() => {})
     this.limits = new PipelineLimits(config, ports, this.memory, this.queue, metrics, onFreed)
     this.ranking = new LoadRanker(ports, client => this.userOf(client as Connection))
     this.whereabouts = new LastConnections({
@@ -299,7 +298,7 @@ export class Pipeline implements ConnectionOwner {
     sessions.startOver()
     this.#digestCheck = new DigestCheck(database, null, this.ports.log)
     const { tree } = database
-    tree.streams.onCopied = bytes => this.turn(() => memory.charge(bytes))
+    tree.streams.onCopied = bytes => this.cycle(() => memory.charge(bytes))
     const limits = { tree: memory.tree, sessions: this.limits.sessions }
     this.checks = new WriteChecks(tree, schemes, sessions.global, config, traffic, limits, state)
     this.limits.sessions.startOver()
@@ -339,16 +338,16 @@ export class Pipeline implements ConnectionOwner {
     return this.#digestCheck.hasCompared
   }
 
-  // ------------------------------------------------------------------------------------- turns
+  // ------------------------------------------------------------------------------------ cycles
 
   /** Runs the work of an I/O event, then flushes all of its output once. */
-  turn(work: () => void): void {
-    if (this.time.isInTurn) return work()
+  cycle(work: () => void): void {
+    if (this.time.isInCycle) return work()
     this.time.begin()
     try {
       work()
     } finally {
-      this.#endTurn()
+      this.#endCycle()
     }
   }
 
@@ -366,7 +365,7 @@ export class Pipeline implements ConnectionOwner {
       this.limits.holdIfFlooded(connection)
       this.memory.charge(chunk.length)
     } finally {
-      this.#endTurn()
+      this.#endCycle()
     }
     queue.overtakeIfDue()
   }
@@ -381,7 +380,7 @@ export class Pipeline implements ConnectionOwner {
       !connection.isPausedFor(PauseReason.backPressure)
     )
       return
-    this.turn(() => {
+    this.cycle(() => {
       connection.onSignOfLife()
       this.wake(connection)
     })
@@ -395,7 +394,7 @@ export class Pipeline implements ConnectionOwner {
   broke(connection: Connection, reason: string): void {
     if (!connection.isOpen) return
     if (connection.isQueued) connection.brokenBy ??= reason
-    else this.turn(() => connection.close(reason))
+    else this.cycle(() => connection.close(reason))
   }
 
   wake(connection: Connection): void {
@@ -404,17 +403,17 @@ export class Pipeline implements ConnectionOwner {
     // Sending events isn't charged, so a watcher's usage can't tell it from a light client.
     if (output.isBehind && !hasWork) usage.joinCrowd()
     if ((hasWork || output.isBehind) && connection.yieldIfBusy()) return
-    this.turn(() => this.#stages.serve(this, connection))
+    this.cycle(() => this.#stages.serve(this, connection))
   }
 
   /** Light clients whose requests have just been read needn't wait for a piece of commits. */
   readonly #runPiece = (piece: () => void): void => {
     this.queue.overtakeIfDue()
-    this.turn(piece)
+    this.cycle(piece)
   }
 
   readonly #takeTurn = (connection: Connection): void => {
-    this.turn(() => {
+    this.cycle(() => {
       connection.clearPause(PauseReason.turn)
       this.#stages.serve(this, connection)
       this.queue.end(true)
@@ -427,10 +426,10 @@ export class Pipeline implements ConnectionOwner {
   }
 
   /**
-   * Ends a `Pipeline.turn`. Flushing output may end the back-pressure on some connections. Those
+   * Ends a `Pipeline.cycle`. Flushing output may end the back-pressure on some connections. Those
    * connections are then served, and their replies are flushed as well.
    */
-  #endTurn(): void {
+  #endCycle(): void {
     const { limits } = this
     for (;;) {
       this.proposals.flush()
@@ -446,7 +445,7 @@ export class Pipeline implements ConnectionOwner {
     if (this.#hasAsked) this.proposals.flush()
     this.#hasAsked = false
     this.checkDigest()
-    this.commits.onTurnEnd()
+    this.commits.onCycleEnd()
     this.time.end()
     this.compactIfDue()
   }
@@ -524,7 +523,7 @@ export class Pipeline implements ConnectionOwner {
   keepWaitingSessions(): void {
     const { limits, queue } = this
     if (queue.length + limits.heldBack.size === 0) return
-    this.turn(() => {
+    this.cycle(() => {
       for (const each of this.connections) {
         const isHeldByMember =
           each.isPausedFor(PauseReason.backPressure) && !hasTooMuchUnreadOutput(each)

@@ -19,7 +19,7 @@ export interface ProposalPort {
    * passed in zxid order.
    */
   propose(request: WriteRequest, config?: Membership): number
-  /** Starts writing the proposed transactions. It is called at the end of a `Pipeline.turn`. */
+  /** Starts writing the proposed transactions. It is called at the end of a `Pipeline.cycle`. */
   flush(): void
 }
 

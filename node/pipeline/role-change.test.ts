@@ -118,7 +118,7 @@ test("a synchronised learner reports that its tree differs from the leader's", (
 test('a tree is compared with digests of its own role only', () => {
   const { member } = learner()
   const { digest_mismatches_count: count } = member.pipeline.metrics
-  member.pipeline.turn(() => {
+  member.pipeline.cycle(() => {
     deliver(member, sessionId(0n), 0, created('/a'), true, 1n)
     assert.equal(count.value, 0, 'there may be more to come')
     loseRole(member.pipeline, 'looks')
@@ -200,7 +200,7 @@ function deliver(
   const writer = new Writer()
   writeTxn(writer, { clientId, cxid, zxid: next, timeMs: 0, body, digest })
   const entry = { zxid: next, bytes: writer.copy() }
-  pipeline.turn(() => deliverEntry(pipeline, entry, isCommitted))
+  pipeline.cycle(() => deliverEntry(pipeline, entry, isCommitted))
 }
 
 const created = (path: string): TxnBody =>
@@ -461,7 +461,7 @@ test('a paused connection stays paused while the member has no role', () => {
   const asked = [client.create('/a'), client.create('/b'), client.create('/c')]
   const before = forwarded.length
   loseRole(member.pipeline, 'the leader is gone')
-  member.pipeline.turn(() => {})
+  member.pipeline.cycle(() => {})
   assert.equal(forwarded.length, before, 'nothing is forwarded')
   next(member)
   assert.deepEqual(

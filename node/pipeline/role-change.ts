@@ -147,7 +147,7 @@ export function assumeRole(
 /** Starts serving clients. */
 export function startServing(pipeline: Pipeline): void {
   pipeline.isServing = true
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const connection of pipeline.connections) {
       askAgain(pipeline, connection)
       connection.resume(PauseReason.noRole)

@@ -135,7 +135,7 @@ export const AlarmName = {
   connect: 'connect',
   tick: 'tick',
   /** A learner checks whether it has heard from its leader. */
-  watch: 'watch',
+  leaderCheck: 'leaderCheck',
   /** The leader sends an extra ping between its regular pings, which come every half tick. */
   ping: 'ping',
   /** The leader checks whether it has regained the quorum that it lost when a link broke. */

@@ -24,7 +24,7 @@ import {
   type RecoverySituation,
   recoveryRefusal,
 } from './disks/recovery.ts'
-import { isQuestionVote, SplitBrainWatch } from './disks/split-watch.ts'
+import { isQuestionVote, SplitBrainMonitor } from './disks/split-monitor.ts'
 import { type DiskReports, replacesByRecovery } from './disks/verdict.ts'
 import type { DiskStep, Effect, Role } from './effects.ts'
 import { Election } from './election/election.ts'
@@ -77,7 +77,7 @@ export class Peer {
    */
   #formerlyWaiting = new Map<PeerId, Notification>()
   #active: Election | Leader | Learner | undefined = undefined
-  #splitWatch: SplitBrainWatch | undefined = undefined
+  #splitMonitor: SplitBrainMonitor | undefined = undefined
   #role: Role = 'looking'
   #generation = 0
   #isSettling = false
@@ -166,8 +166,10 @@ export class Peer {
   recoveryRefusal(voters: readonly PeerId[] | undefined): string | undefined {
     const { contacts, history, me, members } = this.#core
     if (history.last < 0n) return `member ${me} has no database`
-    const watch = this.#splitWatch
-    const apache = watch?.areApache ? watch.rivals : contacts.apacheQuorum(members.rulesOfOthers)
+    const monitor = this.#splitMonitor
+    const apache = monitor?.areApache
+      ? monitor.rivals
+      : contacts.apacheQuorum(members.rulesOfOthers)
     if (apache !== undefined) return apacheRefusal(me, apache)
     return recoveryRefusal(me, voters, members.committed)
   }
@@ -187,7 +189,7 @@ export class Peer {
    */
   disks(): DiskReports {
     const all = [...this.#core.disks()]
-    const shown = [this.#core.me, ...(this.#splitWatch?.rivals ?? [])]
+    const shown = [this.#core.me, ...(this.#splitMonitor?.rivals ?? [])]
     return new Map(
       all.filter(([id, disk]) => shown.includes(id) || disk.staysOut || !this.#isServing),
     )
@@ -218,7 +220,7 @@ export class Peer {
       ensembleId: disk.ensembleId,
       hasHole: disk.hasHoleBeyond([]),
       question: survey.question,
-      split: this.#splitWatch?.text,
+      split: this.#splitMonitor?.text,
       isChosen: disk.isChosen,
       learners:
         isLeader || isLearner
@@ -341,7 +343,7 @@ export class Peer {
   #watchForSplit(): void {
     if (!this.#isServing || !this.#core.isReporting) return
     const learners = this.describe().learners.map(({ id }) => id)
-    for (const asked of this.#splitWatch?.onHalfTick(learners) ?? []) this.#answer(asked)
+    for (const asked of this.#splitMonitor?.onHalfTick(learners) ?? []) this.#answer(asked)
   }
 
   /** Handles a notification (quorum.md "Fast leader election"). */
@@ -355,7 +357,7 @@ export class Peer {
     this.#core.otherVoters.hear(from, notification, this.#core.history.last <= 0n)
     this.#core.contacts.hear(from, notification)
     this.#core.masters.onHeard(from)
-    if (this.#isServing) this.#splitWatch?.hear(from, notification)
+    if (this.#isServing) this.#splitMonitor?.hear(from, notification)
     if (this.#core.otherVoters.isIgnored(from)) return
     if (this.#isSettling) {
       if (this.#waiting.size < WAITING_MAX) this.#waiting.set(from, notification)
@@ -545,7 +547,7 @@ export class Peer {
     this.#isEpochNoted = false
     const active = leader === me ? new Leader(this.#core) : new Learner(this.#core, decision)
     this.#active = active
-    this.#splitWatch = new SplitBrainWatch(this.#core, leader)
+    this.#splitMonitor = new SplitBrainMonitor(this.#core, leader)
     if (active instanceof Leader) this.#role = 'leading'
     else this.#role = active.isObserving ? 'observing' : 'following'
     const reason = `round ${decision.round}`
@@ -579,7 +581,7 @@ export class Peer {
       this.#core.masters.onLeaderLost(active.leader)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
-    this.#splitWatch = undefined
+    this.#splitMonitor = undefined
     this.#role = 'looking'
     this.#isSettling = true
     this.#generation++

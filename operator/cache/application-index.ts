@@ -54,12 +54,12 @@ export class ApplicationIndex {
    * broken, the list is live and includes those of other clusters.
    */
   async list(kind: Kind, namespace: string, cluster: string): Promise<readonly LiveObject[]> {
-    const [store] = this.cache.storesOf(kind, namespace)
+    const [watched] = this.cache.cachesOf(kind, namespace)
     // A live list could overtake the watch's own, and the next pass would then go back in time.
-    await store?.listing
-    if (store?.isWatching !== true) return await this.#live.list(kind, namespace, '')
+    await watched?.listing
+    if (watched?.isWatching !== true) return await this.#live.list(kind, namespace, '')
     const found: LiveObject[] = []
-    for (const cached of store.list(cluster)) {
+    for (const cached of watched.list(cluster)) {
       const object = await this.get(objectKeyOf(cached))
       // A successor with the same name must wait for the watch. Otherwise it would vanish again
       // between the events of the deletion and the creation, and its clients would be locked out.

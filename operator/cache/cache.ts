@@ -6,7 +6,7 @@ import type { Kind } from '../api/kinds.ts'
 import type { ObjectKey } from '../api/manifest.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
 import { NODES, OWN_SECRETS, SOURCES } from './sources.ts'
-import { Store } from './store.ts'
+import { WatchedObjects } from './watched-objects.ts'
 
 interface CacheScope {
   /** `['']` means all namespaces. */
@@ -15,22 +15,24 @@ interface CacheScope {
 }
 
 export class Cache {
-  readonly stores: readonly Store[]
+  readonly caches: readonly WatchedObjects[]
   readonly #live: KubeApi
 
   constructor(live: KubeApi, { namespaces, watchesSecrets }: CacheScope) {
     this.#live = live
     const sources = watchesSecrets ? [...SOURCES, OWN_SECRETS] : SOURCES
-    this.stores = [
-      ...namespaces.flatMap(namespace => sources.map(source => new Store(source, namespace))),
-      new Store(NODES, ''),
+    this.caches = [
+      ...namespaces.flatMap(namespace =>
+        sources.map(source => new WatchedObjects(source, namespace)),
+      ),
+      new WatchedObjects(NODES, ''),
     ]
   }
 
   /** Returns the object if a working watch has it. Never sends a request. */
   peek(key: ObjectKey): LiveObject | undefined {
     return this.#watching(key, key.namespace)
-      .map(store => store.get(key.namespace, key.name))
+      .map(cached => cached.get(key.namespace, key.name))
       .find(object => object !== undefined)
   }
 
@@ -46,23 +48,23 @@ export class Cache {
 
   async list(kind: Kind, namespace: string, selector: string): Promise<readonly LiveObject[]> {
     const [, label, cluster] = /^([^=,]+)=([^=,]+)$/.exec(selector) ?? []
-    for (const store of this.#watching(kind, namespace)) {
-      if (store.source.selector === selector) return store.list(namespace)
-      if (store.source.selector === label && namespace !== '') {
-        return store.list(`${namespace}/${cluster}`)
+    for (const cached of this.#watching(kind, namespace)) {
+      if (cached.source.selector === selector) return cached.list(namespace)
+      if (cached.source.selector === label && namespace !== '') {
+        return cached.list(`${namespace}/${cluster}`)
       }
     }
     return await this.#live.list(kind, namespace, selector)
   }
 
-  /** The stores that cover this kind in this namespace, whether or not their watches work. */
-  storesOf({ kind }: Kind, namespace: string): readonly Store[] {
-    return this.stores.filter(
-      store => store.source.kind === kind && ['', namespace].includes(store.namespace),
+  /** The caches that cover this kind in this namespace, whether or not their watches work. */
+  cachesOf({ kind }: Kind, namespace: string): readonly WatchedObjects[] {
+    return this.caches.filter(
+      cached => cached.source.kind === kind && ['', namespace].includes(cached.namespace),
     )
   }
 
-  #watching(kind: Kind, namespace: string): readonly Store[] {
-    return this.storesOf(kind, namespace).filter(store => store.isWatching)
+  #watching(kind: Kind, namespace: string): readonly WatchedObjects[] {
+    return this.cachesOf(kind, namespace).filter(cached => cached.isWatching)
   }
 }

@@ -3,7 +3,7 @@ import { API_VERSION } from '../../lib/kubernetes/zk-cluster.ts'
 import { canonicalJson } from '../api/manifest.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import type { Loop, Source } from './sources.ts'
-import type { Change } from './store.ts'
+import type { Change } from './watched-objects.ts'
 
 export interface Wake {
   readonly loop: Loop

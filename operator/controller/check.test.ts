@@ -78,7 +78,7 @@ test('a broken watch is not trusted', async () => {
   world.kube.delete(world.kube.find('Service', 'zk')!)
   const key = { ...KINDS.service, namespace: 'apps', name: 'zk' }
   ok(await cache.get(key))
-  for (const store of cache.stores) store.isWatching = false
+  for (const cached of cache.caches) cached.isWatching = false
   equal(await cache.get(key), undefined)
 })
 

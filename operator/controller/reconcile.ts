@@ -31,7 +31,7 @@ import { isObjectHeld } from '../plan/updates/held-parts.ts'
 import { OLD_CRDS_TEXT } from '../plan/updates/old-crds.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
-import { takeTurn, withUpgrade } from '../upgrades/take-turn.ts'
+import { takeUpgradeTurn, withUpgrade } from '../upgrades/take-turn.ts'
 import { refuseBackupRequests, serveBackupRequests } from './backup-requests.ts'
 import {
   checkingEnsemble,
@@ -154,7 +154,12 @@ async function runPass(
     return { againMs: isOver ? undefined : AGAIN_MS.rest, failed: false }
   }
   await keepRecords(ports.kube, seen)
-  const { desired, upgrade } = await takeTurn(controller.upgrades, seen, settings, ports.kube)
+  const { desired, upgrade } = await takeUpgradeTurn(
+    controller.upgrades,
+    seen,
+    settings,
+    ports.kube,
+  )
   const keys = [...neededKeys(seen, desired), ...desired.extraServices.map(objectKeyOf)]
   const observed = await observeSameNamedObjects(ports.kube, seen, keys)
   const outcome = await decideAndAct(controller, observed, desired, beganMs)

@@ -101,7 +101,7 @@ export function tlsConfig(
 
 /**
  * Returns the zoo.cfg settings for the key store and the trust store. Both stores are in the
- * mounted Secret (node/io/tls/stores.ts).
+ * mounted Secret (node/io/tls/key-stores.ts).
  */
 export function tlsStoreSettings(
   prefix: string,

@@ -7,7 +7,7 @@ import { test } from 'node:test'
 import { http } from '../../lib/base/io/builtin-http.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { NODES, SOURCES } from '../cache/sources.ts'
-import { Store } from '../cache/store.ts'
+import { WatchedObjects } from '../cache/watched-objects.ts'
 import { Label } from '../desired/labels.ts'
 import { KubeClient } from './kube-client.ts'
 import { watchAll } from './watches.ts'
@@ -56,7 +56,7 @@ test('a watch resumes from its last version, and backs off and lists after failu
       error: ignore,
       warn: (_, facts) => pausesMs.push(Number(facts?.['retryMs'])),
     },
-    stores: SOURCES.map(source => new Store(source, 'apps')),
+    caches: SOURCES.map(source => new WatchedObjects(source, 'apps')),
     onWake: ({ loop, cluster }) => loop === 'cluster' && heard.push(cluster),
     signal: ending.signal,
   })
@@ -91,7 +91,7 @@ test('a change of each kind reaches the queue of its cluster', async () => {
   const watching = watchAll({
     client: { watch, snapshot } as KubeClient,
     log: { trace: ignore, debug: ignore, info: ignore, error: ignore, warn: ignore },
-    stores: SOURCES.map(source => new Store(source, 'a')),
+    caches: SOURCES.map(source => new WatchedObjects(source, 'a')),
     onWake: ({ loop, cluster }) => note(loop === 'cluster' ? cluster : `${loop} of ${cluster}`),
     signal: ending.signal,
   })
@@ -118,19 +118,19 @@ test('a change of each kind reaches the queue of its cluster', async () => {
 test('a forbidden watch is not trusted, and warns only if the operator needs it', async () => {
   const ending = new AbortController()
   const watch: KubeClient['watch'] = () => Promise.reject(new KubeError('Forbidden', 'no'))
-  const stores = [new Store(NODES, ''), new Store(SOURCES[0]!, '')]
+  const caches = [new WatchedObjects(NODES, ''), new WatchedObjects(SOURCES[0]!, '')]
   const levels: string[] = []
   const note = (level: string) => () => {
-    if (levels.push(level) === stores.length) ending.abort()
+    if (levels.push(level) === caches.length) ending.abort()
   }
   const ignore = () => {}
   await watchAll({
     client: { watch, snapshot } as KubeClient,
     log: { trace: ignore, debug: ignore, error: ignore, info: note('info'), warn: note('warn') },
-    stores,
+    caches,
     onWake: ignore,
     signal: ending.signal,
   })
   deepEqual(levels, ['info', 'warn'])
-  ok(stores.every(store => !store.isWatching))
+  ok(caches.every(cached => !cached.isWatching))
 })

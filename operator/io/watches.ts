@@ -3,8 +3,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Backoff } from '../../lib/base/backoff.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { hasErrorReason } from '../../lib/kubernetes/errors.ts'
-import type { Change, Store } from '../cache/store.ts'
 import { type Wake, wakesOf } from '../cache/wakes.ts'
+import type { Change, WatchedObjects } from '../cache/watched-objects.ts'
 import type { KubeClient } from './kube-client.ts'
 
 /** `forbidden` is for watches that only save requests, and that the operator can do without. */
@@ -15,7 +15,7 @@ const HEALTHY_MS = 30_000
 interface WatchOptions {
   readonly client: KubeClient
   readonly log: Log
-  readonly stores: readonly Store[]
+  readonly caches: readonly WatchedObjects[]
   readonly onWake: (wake: Wake) => void
   readonly signal: AbortSignal
 }
@@ -26,19 +26,19 @@ interface WatchOptions {
  * objects.
  */
 export async function watchAll(options: WatchOptions): Promise<void> {
-  await Promise.all(options.stores.map(store => watchOne(options, store)))
+  await Promise.all(options.caches.map(cached => watchOne(options, cached)))
 }
 
-async function watchOne(options: WatchOptions, store: Store): Promise<void> {
+async function watchOne(options: WatchOptions, cached: WatchedObjects): Promise<void> {
   const { client, log, signal, onWake } = options
-  const { source, namespace } = store
+  const { source, namespace } = cached
   const { selector, kind, wakes } = source
   const report = (change: Change): void => {
     for (const wake of wakesOf(source, change)) onWake(wake)
   }
   const list = async (): Promise<string> => {
     const { items, version } = await client.snapshot(source, namespace, selector)
-    for (const change of store.replace(items)) report(change)
+    for (const change of cached.replace(items)) report(change)
     return version
   }
   const backoff = new Backoff(PAUSE_MS.first, PAUSE_MS.max)
@@ -49,21 +49,21 @@ async function watchOne(options: WatchOptions, store: Store): Promise<void> {
     try {
       if (since === undefined) {
         const listing = list()
-        store.listing = listing.catch(() => undefined)
+        cached.listing = listing.catch(() => undefined)
         since = await listing
       }
       since = await client.watch(
         source,
         namespace,
         selector,
-        (type, object) => report(store.update(type, object)),
+        (type, object) => report(cached.update(type, object)),
         signal,
         { since },
       )
       backoff.reset()
     } catch (error) {
       since = undefined
-      store.isWatching = false
+      cached.isWatching = false
       if (performance.now() - beganMs > HEALTHY_MS) backoff.reset()
       const isSpared = wakes.length === 0 && hasErrorReason(error, 'Forbidden')
       // Add jitter, so that the watches don't all list their objects at once when the API server is

@@ -4,7 +4,7 @@ import type { ObjectMeta } from '../api/objects.ts'
 export type ClusterRef = Pick<ObjectMeta, 'namespace' | 'name' | 'uid'>
 
 /** An upgrade that has begun, and counts towards the limit. */
-export interface Turn {
+export interface UpgradeTurn {
   readonly image: string
   /** True if backups worked before the upgrade. They must then work after it too. */
   readonly hadBackups: boolean
@@ -12,15 +12,15 @@ export interface Turn {
 
 export interface Entry extends ClusterRef {
   /** Absent while the ensemble waits. */
-  readonly turn?: Turn
+  readonly turn?: UpgradeTurn
 }
 
 /** What an ensemble asks of the queue in one reconciliation. */
 export interface Request {
   /** The upgrade that the ensemble is ready to begin, if any. */
-  readonly wanted: Turn | undefined
+  readonly wanted: UpgradeTurn | undefined
   /** Called if the ensemble has a turn. Returns the turn that it keeps, or undefined to end it. */
-  readonly renew: (turn: Turn) => Turn | undefined
+  readonly renew: (turn: UpgradeTurn) => UpgradeTurn | undefined
 }
 
 /** Returns the queue after a request. */

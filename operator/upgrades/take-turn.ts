@@ -19,7 +19,7 @@ import { isOlderVersion } from '../plan/updates/versions.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
 import { upgradeOrder } from './order.ts'
-import type { Request, Turn } from './queue.ts'
+import type { Request, UpgradeTurn } from './queue.ts'
 import type { Place, UpgradeQueue, Writer } from './stored-queue.ts'
 
 /**
@@ -29,7 +29,7 @@ import type { Place, UpgradeQueue, Writer } from './stored-queue.ts'
 export const PROVEN_MS = 30_000
 
 /** Returns the objects that the ensemble should have now. Without a queue, there is no limit. */
-export async function takeTurn(
+export async function takeUpgradeTurn(
   queue: UpgradeQueue | undefined,
   observed: ObservedState,
   settings: OperatorSettings,
@@ -136,7 +136,11 @@ function obstacleOf(observed: ObservedState, desired: DesiredState): string | un
  * Ends a turn once the image has proved to work. Pinning or pausing an ensemble to rescue it from
  * a bad image doesn't end its turn, because the next ensemble would then get that image.
  */
-function renewed(observed: ObservedState, desired: DesiredState, turn: Turn): Turn | undefined {
+function renewed(
+  observed: ObservedState,
+  desired: DesiredState,
+  turn: UpgradeTurn,
+): UpgradeTurn | undefined {
   const { image } = desired.input.settings
   const { spec } = observed.cluster
   if (turn.image !== image) {

@@ -37,7 +37,7 @@ export class Hostile implements Transport {
   }
 
   cut(): void {
-    this.#member.pipeline.turn(() => this.connection.close('cut off'))
+    this.#member.pipeline.cycle(() => this.connection.close('cut off'))
   }
 
   drain(): void {

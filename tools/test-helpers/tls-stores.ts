@@ -5,14 +5,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { StoreConfig, TlsConfig } from '../../node/config/config.ts'
+import type { KeyStoreConfig, TlsConfig } from '../../node/config/config.ts'
 import { Authority, LOCALHOST } from './certificates.ts'
 
 /** The folder for all store files. It is removed when the process ends. */
 const folder = mkdtempSync(join(tmpdir(), 'zkcluster-tls-'))
 process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
 
-export function storeFile(name: string, text: string): StoreConfig {
+export function storeFile(name: string, text: string): KeyStoreConfig {
   const path = join(folder, name)
   writeFileSync(path, text)
   return { path, password: undefined, passwordPath: undefined, type: 'PEM' }

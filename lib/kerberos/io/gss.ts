@@ -37,9 +37,9 @@ function input(bytes: Uint8Array): object {
 }
 
 /** The locations of credentials, under the keys `keytab`, `client_keytab` and `ccache`. */
-type Store = Readonly<Record<string, string>>
+type CredentialStore = Readonly<Record<string, string>>
 
-function storeOf(store: Store): object {
+function storeOf(store: CredentialStore): object {
   const elements = Object.entries(store).map(([key, value]) => ({ key, value }))
   return { count: elements.length, elements: elements.length === 0 ? null : elements }
 }
@@ -78,7 +78,7 @@ export function withDefaultRealm(principal: string): string {
   })
 }
 
-function acquire(usage: number, principal: string | undefined, store: Store): Pointer {
+function acquire(usage: number, principal: string | undefined, store: CredentialStore): Pointer {
   const credential: OutputParameter<Pointer> = [null]
   withName(principal, name => {
     const rest = [ONLY_KERBEROS, usage, storeOf(store), credential, null, null]
@@ -250,7 +250,7 @@ function pack(credential: Pointer): PackedTickets {
  * ticket is requested from the KDC. This function leaks memory, so only the short-lived process in
  * ticket-process.ts may call it.
  */
-export function logIn(principal: string | undefined, store: Store): PackedTickets {
+export function logIn(principal: string | undefined, store: CredentialStore): PackedTickets {
   const found = acquire(INITIATE, principal, store)
   // Copy the credentials to an in-memory cache. For other kinds of cache, `gss_export_cred` doesn't
   // include the tickets in its output.

@@ -196,7 +196,7 @@ export class AuditKeys {
 const STORE_TYPES = ['', 'JKS', 'PEM', 'PKCS12', 'BCFKS'] as const
 
 /** A key or trust store. */
-export class StoreKeys {
+export class KeyStoreSettings {
   /**
    * Path of the store. A key store holds this member's private key and certificate, and a trust
    * store holds the CA certificates that it trusts.
@@ -215,8 +215,8 @@ export class StoreKeys {
 
 /** The TLS keys. Their full names start with `ssl.` or `ssl.quorum.`. */
 export class TlsKeys {
-  keyStore: StoreKeys = withKeyPrefix('keyStore.', new StoreKeys())
-  trustStore: StoreKeys = withKeyPrefix('trustStore.', new StoreKeys())
+  keyStore: KeyStoreSettings = withKeyPrefix('keyStore.', new KeyStoreSettings())
+  trustStore: KeyStoreSettings = withKeyPrefix('trustStore.', new KeyStoreSettings())
   /** Whether the connecting side must present a certificate. */
   clientAuth: Key<'need' | 'want' | 'none'> = property(
     'clientAuth',
@@ -270,8 +270,8 @@ const TLS_KEYS = new TlsKeys()
 
 /** The TLS keys for metrics. Their full names start with `metricsProvider.ssl.`. */
 export class MetricsTlsKeys {
-  keyStore: StoreKeys = TLS_KEYS.keyStore
-  trustStore: StoreKeys = TLS_KEYS.trustStore
+  keyStore: KeyStoreSettings = TLS_KEYS.keyStore
+  trustStore: KeyStoreSettings = TLS_KEYS.trustStore
   /** Whether Prometheus must present a client certificate. */
   needsCertificate: Key<boolean> = property('need.client.auth', booleanValue(true))
   /** Whether the member asks Prometheus for an optional client certificate. */

@@ -154,7 +154,7 @@ export class InProcessMember {
    */
   expireSession(id: bigint): void {
     const pipeline = this.#running?.server.pipeline
-    pipeline?.turn(() => proposeCloseSession(pipeline, id as SessionId))
+    pipeline?.cycle(() => proposeCloseSession(pipeline, id as SessionId))
   }
 
   /** Removes the data on disk. */

@@ -5,11 +5,11 @@
 import { rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Log } from '../../../lib/base/ports.ts'
-import type { TreeLimitStore, TreeLimits } from '../../member/clients/voter-limits.ts'
+import type { SavedTreeLimits, TreeLimits } from '../../member/clients/voter-limits.ts'
 import { LOCAL_FILES } from '../../storage/metadata/side-files.ts'
 import { readText } from './text-file.ts'
 
-export class TreeLimitsFile implements TreeLimitStore {
+export class TreeLimitsFile implements SavedTreeLimits {
   readonly #path: string
   readonly #log: Log
   #unwritten: TreeLimits | undefined = undefined

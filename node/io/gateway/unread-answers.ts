@@ -22,7 +22,7 @@ export function countUnreadAnswers(
   const unread = unreadOf.get(socket) ?? hold(pipeline, remote, socket)
   unread.add(response)
   response.once('close', () => unread.delete(response))
-  pipeline.turn(() => pipeline.memory.charge(response.writableLength))
+  pipeline.cycle(() => pipeline.memory.charge(response.writableLength))
 }
 
 function hold(

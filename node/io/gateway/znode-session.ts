@@ -122,7 +122,7 @@ export class ZnodeSession implements Transport {
 
   #giveUp(reason: string): void {
     const { pipeline } = this.#member
-    pipeline.turn(() => this.#connection?.close(reason))
+    pipeline.cycle(() => this.#connection?.close(reason))
     this.destroy()
   }
 

@@ -29,7 +29,7 @@ function makeMember(maxClientConnections: number = 3): Server {
     metrics,
     pipeline: {
       ports,
-      turn: (work: () => void) => work(),
+      cycle: (work: () => void) => work(),
       broke: () => {},
       memory,
       limits: { connections },

@@ -174,7 +174,7 @@ export function serveClient(
   socket.on('end', () => {
     if (!connection.isOpen) return
     member.metrics.connection_drop_count.value++
-    pipeline.turn(() => connection.hangUp())
+    pipeline.cycle(() => connection.hangUp())
   })
   socket.on('error', error => pipeline.broke(connection, error.message))
   socket.on('close', () => {

@@ -116,7 +116,7 @@ async function play(mix: WatcherMix, steps: number): Promise<string> {
     member.forgetLog()
   }
   const measure = async () => {
-    pipeline.turn(() => pipeline.memory.review())
+    pipeline.cycle(() => pipeline.memory.review())
     const { clientsBytes, clientsMaxBytes } = pipeline.memory
     return { counted: clientsBytes - clientsMaxBytes, real: await retainedBytes() }
   }

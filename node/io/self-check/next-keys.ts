@@ -5,7 +5,7 @@
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Alarm, Log, Timers } from '../../../lib/base/ports.ts'
-import type { Config, StoreConfig } from '../../config/config.ts'
+import type { Config, KeyStoreConfig } from '../../config/config.ts'
 import { Secret } from '../../config/secret.ts'
 import { systemTimers } from '../clock.ts'
 import type { MemberKerberos } from '../kerberos/load.ts'
@@ -110,7 +110,7 @@ async function stateOf(config: Config): Promise<{ state: string; changedAtMs: nu
 }
 
 /** A store may be a file, or the folder of a mounted Secret. */
-function filesOf(store: StoreConfig | undefined): readonly (string | undefined)[] {
+function filesOf(store: KeyStoreConfig | undefined): readonly (string | undefined)[] {
   if (store === undefined) return []
   const inFolder = ['tls.key', 'tls.crt', 'ca.crt'].map(name => join(store.path, name))
   return [store.path, ...inFolder, store.passwordPath]

@@ -16,7 +16,7 @@ import { after, test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
 import { Authority, type Certificate } from '../../../tools/test-helpers/certificates.ts'
 import { storeFile, TLS_CONFIG } from '../../../tools/test-helpers/tls-stores.ts'
-import type { StoreConfig } from '../../config/config.ts'
+import type { KeyStoreConfig } from '../../config/config.ts'
 import { systemTimers } from '../clock.ts'
 import { TlsCredentials } from './credentials.ts'
 
@@ -47,7 +47,7 @@ test('a mounted Secret serves as both stores, and is reloaded when Kubernetes re
   const [old, renewed] = [authority.issue({ name: 'old' }), next.issue({ name: 'renewed' })]
   write('..1', old, authority.certificate)
   for (const name of FILES) symlinkSync(join('..data', name), join(mount, name))
-  const store: StoreConfig = {
+  const store: KeyStoreConfig = {
     path: mount,
     password: undefined,
     passwordPath: undefined,

@@ -12,13 +12,19 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import type { Log, Timers } from '../../../lib/base/ports.ts'
-import type { StoreConfig, TlsConfig } from '../../config/config.ts'
+import type { KeyStoreConfig, TlsConfig } from '../../config/config.ts'
 import { isUsableForSide, isWithinValidity, type TlsSide } from './certificate-path.ts'
+import {
+  KeyStoreError,
+  readKeyStore,
+  readTrustStore,
+  storeFiles,
+  type TlsIdentity,
+} from './key-stores.ts'
 import { openSslReasonOf } from './openssl-reason.ts'
 import { PeerCertificates } from './peer-certificates.ts'
 import { protocolOptions } from './protocol-options.ts'
 import { withStandInCas } from './same-named-cas.ts'
-import { readKeyStore, readTrustStore, StoreError, storeFiles, type TlsIdentity } from './stores.ts'
 import { findCertificateWeakness, JAVA_STRENGTH, OPENSSL_STRENGTH } from './weakness.ts'
 
 /**
@@ -59,7 +65,9 @@ export class TlsCredentials {
     this.#log = log
   }
 
-  /** Loads the credentials. Rejects with StoreError if a configured file or value can't be used. */
+  /**
+   * Loads the credentials. Rejects with KeyStoreError if a configured file or value can't be used.
+   */
   static async load(
     config: TlsConfig,
     prefix: string,
@@ -118,7 +126,7 @@ export class TlsCredentials {
       await this.#load()
     } catch (error) {
       const text = String(error)
-      const isUnread = error instanceof StoreError && error.isUnread
+      const isUnread = error instanceof KeyStoreError && error.isUnread
       if (isUnread) this.#files = ''
       if (text !== this.#unread) {
         this.#log.error('renewed certificates cannot be used', { error: text })
@@ -161,7 +169,7 @@ export class TlsCredentials {
     const { keyStore, trustStore, trustsPublicAuthorities, allowWeakCertificates } = this.config
     this.#files = this.#state()
     if (keyStore === undefined) {
-      throw new StoreError(`${this.prefix}keyStore.location is missing: TLS needs a key`)
+      throw new KeyStoreError(`${this.prefix}keyStore.location is missing: TLS needs a key`)
     }
     const identities = await readKeyStore(keyStore)
     const withoutStore = trustsPublicAuthorities ? undefined : []
@@ -193,12 +201,13 @@ export class TlsCredentials {
   }
 
   /**
-   * Returns the certificates that OpenSSL is willing to load. Throws StoreError if there are none.
+   * Returns the certificates that OpenSSL is willing to load. Throws KeyStoreError if there are
+   * none.
    */
   #candidatesOf(
     identities: readonly TlsIdentity[],
     options: SecureContextOptions,
-    keyStore: StoreConfig,
+    keyStore: KeyStoreConfig,
   ): readonly Candidate[] {
     const candidates: Candidate[] = []
     const reasons: string[] = []
@@ -217,7 +226,7 @@ export class TlsCredentials {
         reasons.push(weakness === undefined ? openSslReasonOf(error as Error) : weakness + advice)
       }
     }
-    if (candidates.length === 0) throw new StoreError(`${keyStore.path}: ${reasons[0]}`)
+    if (candidates.length === 0) throw new KeyStoreError(`${keyStore.path}: ${reasons[0]}`)
     const isRight = ({ certificate }: Candidate): boolean =>
       this.#sides.every(side => isUsableForSide(certificate, side))
     return candidates.toSorted((a, b) => Number(isRight(b)) - Number(isRight(a)))

@@ -33,7 +33,7 @@ export interface MemberSecurity {
 }
 
 /**
- * Loads the keys and certificates for the member's TLS ports. Rejects with StoreError if a store
+ * Loads the keys and certificates for the member's TLS ports. Rejects with KeyStoreError if a store
  * can't be used, or with OpenSSL's error if a key can't be used.
  */
 export async function loadMemberTls(

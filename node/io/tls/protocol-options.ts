@@ -2,7 +2,7 @@
 import { DEFAULT_CIPHERS, type SecureContextOptions } from 'node:tls'
 import type { TlsConfig } from '../../config/config.ts'
 import { openSslCipher } from './cipher-names.ts'
-import { StoreError } from './stores.ts'
+import { KeyStoreError } from './key-stores.ts'
 
 const VERSIONS = ['TLSv1.2', 'TLSv1.3'] as const
 type Version = (typeof VERSIONS)[number]
@@ -26,7 +26,7 @@ const SIGNATURES = [
 ].join(':')
 
 /**
- * Builds the TLS options. Throws StoreError for invalid values. `prefix` is used to name the
+ * Builds the TLS options. Throws KeyStoreError for invalid values. `prefix` is used to name the
  * configuration key in the error, and is for example `ssl.` or `ssl.quorum.`.
  */
 export function protocolOptions(config: TlsConfig, prefix: string): SecureContextOptions {
@@ -53,7 +53,7 @@ function versionsOf(
   const wanted = enabled.length > 0 ? VERSIONS.filter(each => enabled.includes(each)) : unlisted
   if (wanted.length === 0) {
     const key = `${prefix}enabledProtocols`
-    throw new StoreError(`${key}=${enabled.join(',')}: expected ${VERSIONS.join(' and ')}`)
+    throw new KeyStoreError(`${key}=${enabled.join(',')}: expected ${VERSIONS.join(' and ')}`)
   }
   // Drop each TLS version for which no cipher suite is configured. Otherwise OpenSSL would use its
   // default suites for that version.
@@ -62,7 +62,7 @@ function versionsOf(
   )
   if (versions.length > 0) return versions
   const key = `${prefix}ciphersuites`
-  throw new StoreError(`${key}=${ciphers.join(',')}: none of them is for ${wanted.join(' or ')}`)
+  throw new KeyStoreError(`${key}=${ciphers.join(',')}: none of them is for ${wanted.join(' or ')}`)
 }
 
 /** Returns OpenSSL's names of the configured suites. If the list is empty, OpenSSL chooses. */
@@ -70,7 +70,7 @@ function ciphersOf({ cipherSuites }: TlsConfig, prefix: string): readonly string
   const ciphers = cipherSuites.flatMap(name => openSslCipher(name) ?? [])
   if (ciphers.length > 0 || cipherSuites.length === 0) return ciphers
   const key = `${prefix}ciphersuites`
-  throw new StoreError(`${key}=${cipherSuites.join(',')}: OpenSSL has none of them`)
+  throw new KeyStoreError(`${key}=${cipherSuites.join(',')}: OpenSSL has none of them`)
 }
 
 function versionOf(cipher: string): Version {

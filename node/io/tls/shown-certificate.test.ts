@@ -67,7 +67,7 @@ test('a certificate for client use only is not presented to clients', async () =
 test('a weak key is reported with its file and a remedy, or allowed', async () => {
   const short = textOf(AUTHORITY.issue({ name: 'short', bits: 1024 }))
   await rejects(load(short), {
-    name: 'StoreError',
+    name: 'KeyStoreError',
     message: /shown\.pem: CN=short has an RSA key of 1024 bits.*ssl\.allowWeakCertificates=true$/,
   })
   const allowWeakCertificates = true

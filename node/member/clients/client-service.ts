@@ -336,7 +336,7 @@ export class ClientService {
     if (this.#alarms.has(name)) return
     const alarm = this.#timers.after(ms, () => {
       this.#alarms.delete(name)
-      this.#pipeline.turn(onEnd)
+      this.#pipeline.cycle(onEnd)
     })
     this.#alarms.set(name, alarm)
   }

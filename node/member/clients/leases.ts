@@ -268,7 +268,7 @@ export class Leases {
     const { sentToLeader, sessions } = pipeline()
     // Report all connected sessions as active, because their clients stay connected while this
     // member changes its role. Those clients may even get another reply after this report, while
-    // the member finishes handling the current I/O event (`Pipeline.turn`).
+    // the member finishes handling the current I/O event (`Pipeline.cycle`).
     for (const { session } of sessions.attached.values()) {
       if (session?.isLocal === false && !session.isTouched) sentToLeader.touch(session)
     }

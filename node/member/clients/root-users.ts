@@ -24,7 +24,7 @@ export function giveRootToUsers(pipeline: Pipeline): void {
   if (paths.length === 0) return
   const acl = users.map(id => ({ perms: Perms.all, scheme: 'sasl', id }))
   pipeline.ports.log.info('giving the new tree to its SASL users', { users: users.join() })
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const path of paths) proposeAcl(pipeline, path, acl)
   })
 }

@@ -8,17 +8,17 @@ import type { VoterLimit } from '../../pipeline/memory/tree-limit.ts'
 
 export type TreeLimits = ReadonlyMap<PeerId, number>
 
-export interface TreeLimitStore {
+export interface SavedTreeLimits {
   load(): TreeLimits
   /** Saves the limits in the background. It never throws, even if the write fails. */
   save(limits: TreeLimits): void
 }
 
 export class VoterLimits {
-  readonly #store: TreeLimitStore | undefined
+  readonly #store: SavedTreeLimits | undefined
   #all: TreeLimits
 
-  constructor(store: TreeLimitStore | undefined) {
+  constructor(store: SavedTreeLimits | undefined) {
     this.#store = store
     this.#all = store?.load() ?? new Map()
   }

@@ -234,7 +234,7 @@ export class DiskTasks implements HistoryWriter {
   }
 
   /**
-   * Starts writing the appended entries. This is called at the end of each `Pipeline.turn`. If all
+   * Starts writing the appended entries. This is called at the end of each `Pipeline.cycle`. If all
    * those entries are already committed, other members have made them durable. No client is waiting
    * for this member's disk in that case, so the write can be delayed.
    */
@@ -455,8 +455,8 @@ export class DiskTasks implements HistoryWriter {
     }
     this.#lastAppended = log.lastZxid
     if (ackTo !== undefined && isRun) this.#acks.push({ zxid: log.lastZxid, link: ackTo, isRun })
-    // Appends are normally flushed at the end of the `Pipeline.turn` that made them. A queued disk
-    // task runs outside any `Pipeline.turn`, so it must flush the log itself.
+    // Appends are normally flushed at the end of the `Pipeline.cycle` that made them. A queued disk
+    // task runs outside any `Pipeline.cycle`, so it must flush the log itself.
     if (this.#isBusy) log.flush()
   }
 

@@ -82,7 +82,7 @@ export class EffectRunner {
   readonly #alarms = new Map<AlarmName, Alarm>()
   /**
    * Whether a transaction has been committed while handling the current I/O event
-   * (`Pipeline.turn`).
+   * (`Pipeline.cycle`).
    */
   #hasCommitted = false
   #configWritten: Promise<void> = Promise.resolve()
@@ -108,7 +108,7 @@ export class EffectRunner {
   }
 
   /**
-   * Sends the packets that were produced in the current `Pipeline.turn` (the work for one I/O
+   * Sends the packets that were produced in the current `Pipeline.cycle` (the work for one I/O
    * event). The leader sends proposals before it writes its own log, so that all members write
    * their logs at the same time. The leader also sends commits before it replies to clients. So if
    * a client gets its reply and then reads from another member, it usually sees its own write.
@@ -260,7 +260,7 @@ export class EffectRunner {
   async #askOracle(token: number): Promise<void> {
     const askedAtMs = this.#options.clock.monotonicMs()
     const mayLeadAlone = await this.#options.askOracle()
-    this.#parts.pipeline.turn(() => {
+    this.#parts.pipeline.cycle(() => {
       this.#parts.input({ on: 'oracle', token, mayLeadAlone })
       if (mayLeadAlone && !this.#parts.isStopped()) this.#parts.leases.confirmedByOracle(askedAtMs)
     })

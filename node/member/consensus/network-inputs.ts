@@ -89,7 +89,7 @@ export class NetworkInputs implements NetworkEvents {
 
   onPackets(link: LinkId, packets: readonly QuorumPacket[]): void {
     this.#parts.join.onData(link)
-    this.#parts.pipeline.turn(() => {
+    this.#parts.pipeline.cycle(() => {
       this.#parts.leases.heard(link, this.#parts.pipeline.time.nowMs)
       for (let at = 0; at < packets.length; ) {
         const first = packets[at]!

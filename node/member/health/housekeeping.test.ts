@@ -74,7 +74,7 @@ class Scene {
     for (const endMs = this.#nowMs + ms; this.#nowMs < endMs; ) {
       this.#nowMs += CHECK_MS
       this.member.clock.nowMs += CHECK_MS
-      this.member.pipeline.turn(() => undefined)
+      this.member.pipeline.cycle(() => undefined)
       for (const { ms: each, callback } of this.#every) if (this.#nowMs % each === 0) callback()
       await settle()
     }

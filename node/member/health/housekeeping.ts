@@ -12,11 +12,11 @@ import type { DataDirs } from '../../storage/file-names.ts'
 import { newestIntactSnapshot, purgeBefore, purgeOldFiles } from '../../storage/purge.ts'
 import type { SnapshotKeeper } from '../../storage/snapshots/snapshot-keeper.ts'
 import { logBetweenSnapshots } from '../../storage/space.ts'
-import { DiskSpaceWatch } from './disk-space-watch.ts'
-import { DiskStallWatch, type DiskStallWatchOptions } from './disk-stall-watch.ts'
+import { DiskSpaceMonitor } from './disk-space-monitor.ts'
+import { DiskStallMonitor, type DiskStallMonitorOptions } from './disk-stall-monitor.ts'
 import { MemoryReport } from './memory-report.ts'
-import { SetAsideWatch } from './set-aside-watch.ts'
-import { SlowDiskWatch } from './slow-disk.ts'
+import { SetAsideMonitor } from './set-aside-monitor.ts'
+import { SlowDiskMonitor } from './slow-disk.ts'
 
 interface HousekeepingPorts {
   readonly disk: Disk
@@ -61,7 +61,7 @@ interface Lead {
   readonly fullVoters: () => readonly PeerId[]
   /** Whether this member has no role. */
   readonly isLooking: () => boolean
-  readonly writer: DiskStallWatchOptions['writer']
+  readonly writer: DiskStallMonitorOptions['writer']
   /**
    * A write to the transaction log may seem slow only because the whole process was paused. Returns
    * the number of milliseconds that such pauses can explain.
@@ -72,11 +72,11 @@ interface Lead {
 }
 
 export class Housekeeping {
-  readonly space: DiskSpaceWatch
-  readonly stall: DiskStallWatch
-  readonly slowDisk: SlowDiskWatch
+  readonly space: DiskSpaceMonitor
+  readonly stall: DiskStallMonitor
+  readonly slowDisk: SlowDiskMonitor
   readonly memory: MemoryReport
-  readonly setAside: SetAsideWatch
+  readonly setAside: SetAsideMonitor
   #leadsOthers = false
   readonly #config: Config
   readonly #pipeline: Pipeline
@@ -105,7 +105,7 @@ export class Housekeeping {
     this.#lead = lead
     const { storage } = this.#config
     const isPurging = storage.purge.intervalMs > 0
-    this.space = new DiskSpaceWatch({
+    this.space = new DiskSpaceMonitor({
       disk: ports.disk,
       dirs,
       log: ports.log,
@@ -115,19 +115,19 @@ export class Housekeeping {
       // decision may send an input to consensus, which isn't allowed at that point.
       onChange: () => ports.timers.soon(() => this.decideOnWrites()),
     })
-    this.stall = new DiskStallWatch({
+    this.stall = new DiskStallMonitor({
       log: ports.log,
       dir: dirs.logs,
-      // While a write is waiting for free space, don't let `DiskStallWatch` see it. The problem is
-      // already reported as a full disk.
+      // While a write is waiting for free space, don't let `DiskStallMonitor` see it. The problem
+      // is already reported as a full disk.
       writer: () => (this.space.isWaiting ? undefined : lead.writer()),
       committed: () => pipeline.database.lastZxid,
       thresholdMs: storage.fsyncWarningThresholdMs,
       excusedMs: () => lead.excusedWriteMs?.() ?? 0,
     })
-    this.slowDisk = new SlowDiskWatch(() => pipeline.ports.clock.monotonicMs())
+    this.slowDisk = new SlowDiskMonitor(() => pipeline.ports.clock.monotonicMs())
     this.memory = new MemoryReport(pipeline, ports.log)
-    this.setAside = new SetAsideWatch(ports.disk, dirs, pipeline.ports.clock, ports.log)
+    this.setAside = new SetAsideMonitor(ports.disk, dirs, pipeline.ports.clock, ports.log)
   }
 
   /**
@@ -231,7 +231,7 @@ export class Housekeeping {
     // A member without a role can't become a leader or follower until the hanging disk write ends.
     // So disconnect its clients, which then move to other members.
     if (this.stall.writingForMs >= limitMs && this.#lead.isLooking()) {
-      pipeline.turn(() => stopServing(pipeline, 'the disk of this member hangs'))
+      pipeline.cycle(() => stopServing(pipeline, 'the disk of this member hangs'))
     }
   }
 
@@ -326,7 +326,7 @@ function closeIdle(pipeline: Pipeline): void {
   const { config } = pipeline
   const { clock } = pipeline.ports
   const nowMs = clock.monotonicMs()
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const connection of pipeline.connections) {
       const isFresh = connection.phase === ConnectionPhase.fresh
       const limitMs = isFresh

@@ -40,7 +40,7 @@ export class MemoryReport {
       this.#log.info('the memory limit has changed', { limitBytes: memory.shares.limitBytes })
     }
     const mustReview = isNewLimit || limits.heldBack.size > 0 || !memory.canReviewWait
-    if (mustReview) this.#pipeline.turn(() => memory.review())
+    if (mustReview) this.#pipeline.cycle(() => memory.review())
     const [wasTreeFull, hadClient] = [this.#isTreeFull, this.#clientText !== undefined]
     const fullBytes = memory.tree.bytes * (wasTreeFull ? LOW_WATERMARK : 1)
     this.#isTreeFull = database.tree.footprintBytes >= fullBytes

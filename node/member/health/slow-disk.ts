@@ -6,7 +6,7 @@ const WRITES = 5
 /** The disk of an idle member may have recovered without a write to show it. */
 const KEPT_MS = 60_000
 
-export class SlowDiskWatch {
+export class SlowDiskMonitor {
   readonly #durationsMs = new Float64Array(WRITES)
   #next = 0
   #slowAtMs = Number.NEGATIVE_INFINITY

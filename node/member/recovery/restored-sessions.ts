@@ -44,7 +44,7 @@ export function closeRestoredSessions(
   const open = restored.filter(id => pipeline.database.sessions.has(id))
   if (open.length === 0) return
   pipeline.ports.log.info('closing the sessions of restored data', { sessions: open.length })
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const id of open) proposeCloseSession(pipeline, id)
   })
 }

@@ -390,7 +390,7 @@ test('a long reply to a four-letter word is sent in slices, as fast as the clien
   assert.equal(made, 4)
   assert.ok(monitor.isOpen)
   // As `nc` does at the end of its input; the answer has not been sent yet.
-  member.pipeline.turn(() => monitor.connection.hangUp())
+  member.pipeline.cycle(() => monitor.connection.hangUp())
   monitor.push(utf8Bytes('wchc'))
   for (let round = 2; round <= 10; round++) {
     member.timers.ring()

@@ -23,9 +23,9 @@ import { SMALL_OUTPUT_BYTES, UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy
 import type { NamespaceTraffic } from '../observe/namespace-traffic.ts'
 import type { LoadRanker } from '../observe/ranking.ts'
 import type { WaitingRequest } from '../requests/request.ts'
+import type { CycleTime } from '../scheduling/cycle.ts'
 import type { FairQueue } from '../scheduling/fair-queue.ts'
 import { TimeUsage } from '../scheduling/time-usage.ts'
-import type { TurnTime } from '../scheduling/turn.ts'
 import { ConnectionStats } from './connection-stats.ts'
 import { ConnectionOutput, type OutputOwner } from './output.ts'
 import { PauseReason } from './pause-reason.ts'
@@ -110,7 +110,7 @@ export interface ConnectionOwner extends OutputOwner<Connection> {
    * the client sent.
    */
   closed(connection: Connection, reason: string, isRefused: boolean): void
-  readonly time: Pick<TurnTime, 'nowMs' | 'wallMs'>
+  readonly time: Pick<CycleTime, 'nowMs' | 'wallMs'>
   readonly config: Config
   /**
    * Called when the connection may be able to continue. It is then served at once, or waits for its
@@ -646,11 +646,11 @@ export class Connection implements Watcher, FrameHandler, MemoryHolder {
 
   /**
    * Schedules another attempt to send withheld output, because the `SendGate` may allow it now. The
-   * attempt is made at the end of the current `Pipeline.turn`.
+   * attempt is made at the end of the current `Pipeline.cycle`.
    */
   retryOutput(): void {
     if (this.withheldBytes > 0) this.out()
-    else if (this.output.isBehind) this.#owner.outputs.flushAtEndOfTurn(this)
+    else if (this.output.isBehind) this.#owner.outputs.flushAtEndOfCycle(this)
   }
 
   baseBytes(): number {

@@ -63,7 +63,7 @@ export class ConnectionDrain {
 
   /** Closes the remaining connections without waiting for their replies. */
   closeAll(): void {
-    this.#pipeline.turn(() => {
+    this.#pipeline.cycle(() => {
       for (const connection of this.#pipeline.connections) connection.close(this.#reason)
     })
   }
@@ -119,7 +119,7 @@ export class IdleCloser {
    */
   closeIdle(nowMs: number, idleMs: number, afterReplyMs: number = idleMs): void {
     const maxClosed = DRAIN_BURST + (this.#count * (nowMs - this.#startedMs)) / DRAIN_SPREAD_MS
-    this.#pipeline.turn(() => {
+    this.#pipeline.cycle(() => {
       for (const connection of this.#connections) {
         if (this.#closedIdle >= maxClosed) return
         const silenceMs = this.#answeredMs.has(connection) ? afterReplyMs : idleMs

@@ -88,7 +88,7 @@ function playAtRandom(seed: number): void {
     }
   }
   const expected = expectEvents(member, clients)
-  const setGate = (endMs: number) => pipeline.turn(() => pipeline.gate.openUntil(endMs, false))
+  const setGate = (endMs: number) => pipeline.cycle(() => pipeline.gate.openUntil(endMs, false))
   const ofClients: ((client: TestClient, path: string) => unknown)[] = [
     (client, path) => addWatch(client, path, random.int(2)),
     (client, path) => client.read(random.pick([OpCode.exists, OpCode.getChildren]), path, true),
@@ -99,7 +99,7 @@ function playAtRandom(seed: number): void {
     (client, path) => client.setData(path, null),
     client => client.read(OpCode.getData, LARGE),
     client => client.ping(),
-    client => pipeline.turn(() => client.connection.addId(SECRET)),
+    client => pipeline.cycle(() => client.connection.addId(SECRET)),
     client => (client.isReading = false),
     client => client.drain(random.int(30_000)),
     client => random.int(10) === 0 && client.cut(),
@@ -172,7 +172,7 @@ test('a direct event costs the same however far its watcher is behind', t => {
   writer.create('/b/open')
   const watchers = watchersOf(member, 40, '/a')
   for (const client of watchers) {
-    member.pipeline.turn(() => client.connection.addId(SECRET))
+    member.pipeline.cycle(() => client.connection.addId(SECRET))
     addWatch(client, '/b', persistentRecursive)
     client.read(OpCode.exists, '/end', true)
   }
@@ -211,14 +211,14 @@ test('the statistics count shared events like others', () => {
 test('a client that authenticates gets no events of earlier changes that it could not read', () => {
   const { member, waiting, writer } = burst(1)
   const [late, early] = waiting as [TestClient, TestClient]
-  member.pipeline.turn(() => early.connection.addId(SECRET))
+  member.pipeline.cycle(() => early.connection.addId(SECRET))
   createSecret(writer, '/secret')
   member.loop.endRound()
   member.useUpSlice()
   late.otherQueuedBytes = early.otherQueuedBytes = 1 << 16
   member.finish()
   for (const client of [late, early]) {
-    member.pipeline.turn(() => client.connection.addId(SECRET))
+    member.pipeline.cycle(() => client.connection.addId(SECRET))
     client.otherQueuedBytes = 0
     client.drain()
   }
@@ -251,7 +251,7 @@ test('the rest of a long backlog is withheld when the member loses its lease', (
   client.drain()
   member.finish()
   assert.ok(client.events.length > 0 && client.events.length < 100)
-  pipeline.turn(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
+  pipeline.cycle(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
   member.finish()
   assert.equal(client.events.length, 100)
 })

@@ -50,7 +50,7 @@ test('a postponed notification is withheld if the member has lost its lease mean
   pipeline.gate.close()
   member.loop.runUntilIdle()
   assert.equal(client.events.length, 0)
-  pipeline.turn(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
+  pipeline.cycle(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
   assert.equal(client.events.length, 1)
 })
 

@@ -91,7 +91,7 @@ function answerWord(
       timers.after(SLOW_READER_MS, () => slices.run(step))
       return false
     }
-    pipeline.turn(() => sendSlice(pipeline, connection, word, pieces))
+    pipeline.cycle(() => sendSlice(pipeline, connection, word, pieces))
     return connection.isOpen
   }
   slices.run(step)

@@ -69,7 +69,7 @@ test('long lists between writes keep their order, also after they have waited fo
   })
   member.settle()
   assert.equal(reader.queuedBytes(), 0)
-  pipeline.turn(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
+  pipeline.cycle(() => pipeline.gate.openUntil(Number.POSITIVE_INFINITY, false))
   for (const [i, xid] of xids.entries()) {
     assert.ok(namesIn(reader, xid).names.join() === NAMES.slice(i + 1).join(), `list ${i}`)
   }

@@ -1,7 +1,7 @@
 /**
  * Holds everything that a connection has to send, in order. Usually that is one buffer, which goes
- * to the socket at the end of the current `Pipeline.turn` (the work for one I/O event). Output that
- * can't be sent yet waits in a queue. It passes through these stages:
+ * to the socket at the end of the current `Pipeline.cycle` (the work for one I/O event). Output
+ * that can't be sent yet waits in a queue. It passes through these stages:
  *
  *   buffer -> withheld by the `SendGate` -> waiting for room in the socket -> socket
  *
@@ -17,7 +17,7 @@ import { ByteStream, type Stream } from '../../tree/streams.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { MemoryHolder } from '../memory/held-memory.ts'
 import { SMALL_OUTPUT_BYTES } from '../memory/policy.ts'
-import { type OutputBuffers, outputMemoryBytes, slackBytes } from '../scheduling/turn.ts'
+import { type OutputBuffers, outputMemoryBytes, slackBytes } from '../scheduling/cycle.ts'
 import { EventBacklog, type EventReader } from './event-backlog.ts'
 
 /** The queue goes to the socket in pieces of at most this size, which fit into one TLS write. */
@@ -159,7 +159,8 @@ export class ConnectionOutput<Client extends Receiver> {
   get isStreaming(): boolean {
     if (this.#inserts !== undefined || this.#passedBytes > 0) return true
     if (this.#hasMark && !this.#withholdsEvents) return true
-    // Withheld notifications don't count, because they may be waiting for the client's next request.
+    // Withheld notifications don't count, because they may be waiting for the client's next
+    // request.
     return this.#withholdsReply && this.#withheldBytes > this.#copiedBytes
   }
 
@@ -229,7 +230,7 @@ export class ConnectionOutput<Client extends Receiver> {
     this.#events ??= new EventBacklog(this.#client, this.#lastEventNumber)
     this.#events.add(cursor)
     if (!this.#isBehind && this.#buffer === undefined && !this.#isPostponed) {
-      this.#owner.outputs.flushAtEndOfTurn(this.#client)
+      this.#owner.outputs.flushAtEndOfCycle(this.#client)
     }
     this.#isBehind = true
     return true
@@ -313,7 +314,7 @@ export class ConnectionOutput<Client extends Receiver> {
 
   endPostponement(): void {
     this.#isPostponed = false
-    this.#owner.outputs.flushAtEndOfTurn(this.#client)
+    this.#owner.outputs.flushAtEndOfCycle(this.#client)
   }
 
   /**
@@ -380,7 +381,7 @@ export class ConnectionOutput<Client extends Receiver> {
       if (!this.#sendShared()) this.#sendPiece(this.#pieceMaxBytes())
       if (this.#mayHaveMore && this.#client.yieldIfBusy()) break
     }
-    if (this.#isBehind && !this.#isQueueing) outputs.flushAtEndOfTurn(this.#client)
+    if (this.#isBehind && !this.#isQueueing) outputs.flushAtEndOfCycle(this.#client)
   }
 
   get #mayHaveMore(): boolean {

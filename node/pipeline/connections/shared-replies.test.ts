@@ -26,7 +26,7 @@ function setUp(nameBytes = 2000) {
   for (const type of [OpCode.getData, OpCode.getChildren]) {
     for (let i = 0; i < 2; i++) writer.read(type, '/p')
   }
-  const review = () => pipeline.turn(() => pipeline.memory.review())
+  const review = () => pipeline.cycle(() => pipeline.memory.review())
   const checkAllReleased = () => {
     member.clock.nowMs += UNUSED_MAX_MS + 1000
     review()
@@ -105,7 +105,7 @@ test('a closing socket keeps its bytes when the list changes', () => {
   const { member, writer, names, slowReader } = setUp()
   const reader = slowReader()
   reader.read(OpCode.getChildren, '/p')
-  member.pipeline.turn(() => reader.connection.endAfterFlush('the member stops'))
+  member.pipeline.cycle(() => reader.connection.endAfterFlush('the member stops'))
   writer.delete(`/p/${names[20]}`)
   member.settle()
   writer.read(OpCode.getChildren, '/p')

@@ -86,7 +86,7 @@ export class ClientShedding {
     for (const connection of this.#chosen) if (!connection.isOpen) this.#chosen.delete(connection)
     if (this.#chosen.size > 0 && nowMs < this.#endMs) return false
     this.#closer.stop()
-    if (this.#closesBusy) this.#pipeline.turn(() => this.#closeBusy())
+    if (this.#closesBusy) this.#pipeline.cycle(() => this.#closeBusy())
     return true
   }
 

@@ -46,7 +46,7 @@ function memberAs(role: RoleName, more: Partial<EnsemblePort> = {}) {
   assumeRole(pipeline, role)
   const revalidated = (session: SessionId, isMove: boolean, agoMs = 0) => {
     const data = encodeRevalidate({ session, timeoutMs: 8000, isMove, agoMs })
-    pipeline.turn(() =>
+    pipeline.cycle(() =>
       onForwardedPacket(pipeline, 7, {
         type: PacketType.revalidate,
         zxid: NO_ZXID,

@@ -108,7 +108,7 @@ test('deferred reads wait until their client reads, unless a write follows them'
   // Its reads had to be executed, but their values stay in the tree.
   assert.ok(lazy.connection.output.heldBytes + lazy.queuedBytes() < UNREAD_REPLIES_PAUSE_BYTES)
   assert.ok(lazy.isOpen)
-  member.pipeline.turn(() => lazy.connection.close('the client has left'))
+  member.pipeline.cycle(() => lazy.connection.close('the client has left'))
   assert.ok(slow.isOpen)
   while (slow.queuedBytes() > 0) {
     assert.ok(slow.queuedBytes() < UNREAD_REPLIES_PAUSE_BYTES + 1_000_000)

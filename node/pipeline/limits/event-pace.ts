@@ -11,7 +11,7 @@ import type { Watches } from '../../tree/watches.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { PipelinePorts } from '../ports.ts'
-import type { TurnTime } from '../scheduling/turn.ts'
+import type { CycleTime } from '../scheduling/cycle.ts'
 
 /** A watcher is far behind if this much is waiting for it, or an eighth of the feeds' limit. */
 const FAR_BEHIND_BYTES: number = 1 << 20
@@ -27,7 +27,7 @@ interface Owner {
   readonly connections: Iterable<Connection>
   readonly memory: MemoryBudget
   readonly ports: PipelinePorts
-  readonly time: Pick<TurnTime, 'nowMs'>
+  readonly time: Pick<CycleTime, 'nowMs'>
   readonly watches: Watches
 }
 
@@ -93,7 +93,7 @@ export class EventPace {
     writer.delay(delayMs, ports.timers, () => this.#delayed.delete(writer))
   }
 
-  /** Call this at the end of a `Pipeline.turn`. */
+  /** Call this at the end of a `Pipeline.cycle`. */
   checkIfDue(): void {
     const { memory, time, watches } = this.#owner
     const { bytes } = watches.feeds

@@ -59,7 +59,7 @@ test('a client with unread replies can go on sending, and gets all replies in or
 test('requests that were read ahead are executed even if the client closes its side', () => {
   const { member, client } = behind(256 * MIB)
   client.create('/last', VALUE)
-  member.pipeline.turn(() => client.connection.hangUp())
+  member.pipeline.cycle(() => client.connection.hangUp())
   readAll(client)
   ok(member.database.tree.find('/last') >= 0)
   equal(client.isOpen, false)
@@ -81,7 +81,7 @@ test('reading ahead counts towards the budget, and stops before other clients su
 test('a client that never reads has a limit even on a large member', () => {
   const { member, client } = behind(8192 * MIB)
   ok(Math.abs(flood(client) - READ_AHEAD_MAX_BYTES) < MIB)
-  member.pipeline.turn(() => client.drain())
+  member.pipeline.cycle(() => client.drain())
   equal(client.isPaused, false)
 })
 

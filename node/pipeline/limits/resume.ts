@@ -50,7 +50,7 @@ function endHold({ limits }: Pipeline, connection: Connection): boolean {
 /**
  * Resumes work that back-pressure has held up. It executes throttled requests if the limits allow
  * it, and wakes each of the `connections` that no longer needs to be paused. The pipeline calls
- * this after handling an I/O event (`Pipeline.turn`).
+ * this after handling an I/O event (`Pipeline.cycle`).
  */
 export function resumeHeldWork(pipeline: Pipeline, connections: readonly Connection[]): void {
   if (pipeline.limits.mayTakeThrottled) releaseThrottled(pipeline)

@@ -54,7 +54,7 @@ export class SessionLimits {
   /**
    * `onClosed` is called after a timer of this class has closed a connection. Other connections may
    * have been waiting for the resources that this frees. The pipeline normally resumes them at the
-   * end of an I/O event (`Pipeline.turn`), but timers run outside those events.
+   * end of an I/O event (`Pipeline.cycle`), but timers run outside those events.
    */
   constructor(
     keys: Config['limits']['perSession'],

@@ -88,7 +88,7 @@ test('shared events and the output of single clients count towards one limit', (
     stall(watchers[0]!)
     write(LIMIT_BYTES * 0.4)
     member.connect().otherQueuedBytes = unreadBytes
-    member.pipeline.turn(() => member.pipeline.memory.review())
+    member.pipeline.cycle(() => member.pipeline.memory.review())
     return reasons
   }
   assert.deepEqual(reasonsWith(LIMIT_BYTES * 0.5), [])

@@ -16,7 +16,7 @@ function smallMember(system: Partial<SystemMemory> = {}) {
   const ports = { memory: { ...fixedMemory(64 * MIB), ...system } }
   const member = new TestMember({ config: { maxClientCnxns: 0 }, ports })
   const { memory } = member.pipeline
-  return { member, memory, review: () => member.pipeline.turn(() => memory.review()) }
+  return { member, memory, review: () => member.pipeline.cycle(() => memory.review()) }
 }
 
 /** Sets up to `count` watches of 16 KiB each, and returns how many it has got. */
@@ -37,7 +37,7 @@ test('with many connections, the regular review waits only for a while, and only
     const member = new TestMember({ config: { maxClientCnxns: 0 }, ports })
     const { memory } = member.pipeline
     for (let i = 0; i < 2000; i++) member.open()
-    member.pipeline.turn(() => memory.review())
+    member.pipeline.cycle(() => memory.review())
     member.advance(500)
     assert.equal(memory.canReviewWait, mayWait)
     member.advance(500)
@@ -246,7 +246,7 @@ test('a large buffer with little output leads to a review, also while the gate i
     const { connection } = member.connect()
     if (isClosed) member.pipeline.gate.close()
     const review = t.mock.method(memory, 'review')
-    member.pipeline.turn(() => connection.out().reserve(4 * MIB))
+    member.pipeline.cycle(() => connection.out().reserve(4 * MIB))
     assert.equal(review.mock.callCount(), 1)
   }
 })

@@ -50,7 +50,7 @@ const REVIEW_WAITS_MS_PER_HOLDER = 0.5
 const FEEDS_PART: number = 1 / 4
 /** The budget is reviewed whenever the feeds have grown by this fraction of their limit. */
 const FEEDS_STEP_PART: number = 1 / 16
-/** Closing a connection is slow, so thousands of watchers are spread over several turns. */
+/** Closing a connection is slow, so thousands of watchers are spread over several cycles. */
 const WATCHERS_DROPPED_AT_ONCE = 64
 const EMPTY_QUEUES: SocketQueues = { sendBytes: 0, receiveBytes: 0 }
 
@@ -65,7 +65,7 @@ interface Owner {
   readonly config: Config
   readonly database: Database
   readonly sessionCount: number
-  turn(work: () => void): void
+  cycle(work: () => void): void
   /** Called after each review, because the limits for clients may have changed. */
   onReview(): void
 }
@@ -227,7 +227,7 @@ export class MemoryBudget {
   add(holder: MemoryHolder): void {
     this.#holdings.set(holder, new HeldMemory(holder))
     this.#creditBytes -= holder.baseBytes()
-    if (this.#creditBytes < 0) this.#owner.turn(() => this.review())
+    if (this.#creditBytes < 0) this.#owner.cycle(() => this.review())
   }
 
   /** Stops tracking the memory of a connection whose socket has closed. */
@@ -237,7 +237,7 @@ export class MemoryBudget {
 
   /**
    * Records that the member's memory use may have grown by `bytes`. Call this only inside
-   * `Pipeline.turn`.
+   * `Pipeline.cycle`.
    */
   charge(bytes: number): void {
     this.#creditBytes -= bytes
@@ -245,8 +245,8 @@ export class MemoryBudget {
   }
 
   /**
-   * Reviews the budget if the feeds have grown much. Call this at the end of a `Pipeline.turn`, when
-   * the watchers that keep up have got their events.
+   * Reviews the budget if the feeds have grown much. Call this at the end of a `Pipeline.cycle`,
+   * when the watchers that keep up have got their events.
    */
   followFeeds(): void {
     if (this.#owner.database.watches.feeds.bytes > this.#feedsDueBytes) this.review()
@@ -287,7 +287,7 @@ export class MemoryBudget {
 
   /**
    * Measures the memory of all clients, and applies the policy. Call this only inside
-   * `Pipeline.turn`.
+   * `Pipeline.cycle`.
    */
   review(): void {
     const { footprintBytes, replies } = this.#owner.database.tree
@@ -325,7 +325,7 @@ export class MemoryBudget {
 
   /**
    * Ends the connections that the budget has chosen to disconnect during the current
-   * `Pipeline.turn`.
+   * `Pipeline.cycle`.
    */
   endDropped(): void {
     if (this.#dropped.length === 0) return
@@ -393,21 +393,21 @@ export class MemoryBudget {
     this.forget(holder)
     holder.drop()
     if (this.#pinnedBytes === 0 && replyBytes > 0) {
-      this.#ports.timers.after(0, () => this.#owner.turn(() => (this.#pinnedBytes = 0)))
+      this.#ports.timers.after(0, () => this.#owner.cycle(() => (this.#pinnedBytes = 0)))
     }
     this.#pinnedBytes += replyBytes
   }
 
   /**
-   * Schedules another call of `review`, in a new `Pipeline.turn`. Reads that are waiting for memory
-   * are served at the end of that turn, if their replies now fit.
+   * Schedules another call of `review`, in a new `Pipeline.cycle`. Reads that are waiting for
+   * memory are served at the end of that turn, if their replies now fit.
    */
   #retryLater(): void {
     if (this.#willRetry) return
     this.#willRetry = true
     this.#ports.timers.after(RETRY_MS, () => {
       this.#willRetry = false
-      this.#owner.turn(() => {
+      this.#owner.cycle(() => {
         this.review()
         for (const holder of this.#holdings.keys()) holder.continueLongReply?.()
       })

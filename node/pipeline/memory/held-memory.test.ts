@@ -42,7 +42,7 @@ function budget(system: Partial<SystemMemory> = {}) {
   const { memory } = member.pipeline
   const review = (afterMs = 0) => {
     member.clock.nowMs += afterMs
-    member.pipeline.turn(() => memory.review())
+    member.pipeline.cycle(() => memory.review())
   }
   const add = (sizes: Partial<ReturnType<typeof fakeHolder>['state']>, address?: string) => {
     const fake = fakeHolder(address)

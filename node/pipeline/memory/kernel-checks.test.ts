@@ -23,7 +23,7 @@ function checksInAMinute(pings: boolean) {
   for (let second = 1; second <= 60; second++) {
     member.advance(1000)
     if (pings && second % 10 === 0) client.ping()
-    member.pipeline.turn(() => member.pipeline.memory.review())
+    member.pipeline.cycle(() => member.pipeline.memory.review())
   }
   ok(client.isOpen)
   return checks

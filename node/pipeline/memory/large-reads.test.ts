@@ -34,7 +34,7 @@ function crowded(count: number, system: Partial<SystemMemory> = {}, config: Keys
   const pass = (ms: number) => {
     member.advance(ms)
     member.timers.ring()
-    member.pipeline.turn(() => memory.review())
+    member.pipeline.cycle(() => memory.review())
     for (const client of [other, ...clients]) if (!client.connection.isPaused) client.ping()
     member.settle()
   }

@@ -134,7 +134,7 @@ test('each part of a multi counts, unless the multi fails', () => {
   ]
   for (const parts of [ops, ops.toReversed()])
     client.ask(OpCode.multi, out => writeMulti(out, parts))
-  member.pipeline.turn(() => proposeReap(member.pipeline, '/a/c'))
+  member.pipeline.cycle(() => proposeReap(member.pipeline, '/a/c'))
   member.settle()
   assert.equal(member.pipeline.metrics.write_per_namespace.of('a').count, 5)
 })

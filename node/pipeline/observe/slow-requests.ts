@@ -127,7 +127,7 @@ export class SlowRequests {
 
   /**
    * Logs a write if it was slow. `committedMs` is the time from accepting the write to sending its
-   * reply. It is approximate, because the clock is read only once per I/O event (`Pipeline.turn`).
+   * reply. It is approximate, because the clock is read only once per I/O event (`Pipeline.cycle`).
    */
   written(
     connection: Connection,

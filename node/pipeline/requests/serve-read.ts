@@ -60,8 +60,8 @@ export function serveRead(
     else output.flushIfLarge()
   }
   // Read the real clock, because the pipeline's cached time doesn't advance while it handles one
-  // I/O event (`Pipeline.turn`). The latency must include the time spent on earlier reads in the
-  // same turn.
+  // I/O event (`Pipeline.cycle`). The latency must include the time spent on earlier reads in the
+  // same cycle.
   const endedMs = clock.monotonicMs()
   const latencyMs = endedMs - receivedAtMs
   countLatency(pipeline, connection, pipeline.metrics.readlatency, latencyMs, zxid)

@@ -4,7 +4,6 @@
  * Connections with work wait in one queue, and are served in periods called slices. Each gets a
  * short turn, in order of arrival, so that no connection waits forever. Only at the start of a
  * slice may connections overtake, so that a client with few requests hardly notices the others.
- * In this file, "turn" always means a connection's turn in this queue, and not `Pipeline.turn`.
  *
  * In the break between two slices, the event loop reads the sockets, serves the other members and
  * accepts new connections.

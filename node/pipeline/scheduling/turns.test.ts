@@ -178,7 +178,7 @@ for (const how of ['hangs up', 'is reset']) {
     member.useUpSlice()
     client.ask(OpCode.closeSession)
     if (how === 'is reset') pipeline.broke(client.connection, 'reset')
-    else pipeline.turn(() => client.connection.hangUp())
+    else pipeline.cycle(() => client.connection.hangUp())
     member.finish()
     assert.deepEqual([database.sessions.size, client.isOpen], [0, false])
   })
@@ -187,7 +187,7 @@ for (const how of ['hangs up', 'is reset']) {
 test('clients that hang up together are closed in turns', () => {
   const { member, clients } = timed(3, 0)
   member.useUpSlice()
-  for (const { connection } of clients) member.pipeline.turn(() => connection.hangUp())
+  for (const { connection } of clients) member.pipeline.cycle(() => connection.hangUp())
   assert.equal(member.pipeline.connections.size, 3)
   member.finish()
   assert.equal(member.pipeline.connections.size, 0)
@@ -201,7 +201,7 @@ test('a request overtakes the clients that have hung up before it', () => {
   loop.runUntilIdle()
   loop.workMs = () => 50 - pipeline.connections.size
   member.useUpSlice()
-  for (const { connection } of others) pipeline.turn(() => connection.hangUp())
+  for (const { connection } of others) pipeline.cycle(() => connection.hangUp())
   client.ping()
   while (client.replies.length < 2) loop.endRound()
   assert.ok(pipeline.connections.size >= 50 - TIME_SLICE_MS)

@@ -46,7 +46,7 @@ export function missingAuth(pipeline: Pipeline, connection: Connection): string 
  * for as long as they stay connected. The sessions survive, and their clients must log in again.
  */
 export function closeRemovedUsers(pipeline: Pipeline, isKnown: (user: string) => boolean): void {
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const connection of pipeline.connections) {
       if (connection.ids.some(({ scheme, id }) => scheme === 'sasl' && !isKnown(id))) {
         connection.close('its SASL user was removed')
@@ -166,7 +166,7 @@ function inSlice(pipeline: Pipeline, connection: Connection, answer: () => boole
   pipeline.ports.slices.run(() => {
     hasRun = true
     if (!connection.isPausedFor(PauseReason.login)) continues = answer()
-    else pipeline.turn(() => answerLate(pipeline, connection, answer))
+    else pipeline.cycle(() => answerLate(pipeline, connection, answer))
     return false
   })
   if (!hasRun) connection.pause(PauseReason.login)

@@ -122,7 +122,7 @@ function isPartAllowed(subtrees: AllowedSubtrees, reader: Reader, type: number):
  * watches in that subtree.
  */
 export function updateConfinements(pipeline: Pipeline): void {
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const connection of pipeline.connections) {
       const user = connection.ids.find(({ scheme }) => scheme === 'sasl')?.id
       const { sasl } = pipeline.schemes

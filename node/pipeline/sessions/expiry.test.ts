@@ -158,7 +158,7 @@ test('a leader that has paused reads from its learners before it expires session
   assert.equal(member.undelivered, 0)
   member.clock.nowMs += 1000
   const touches = encodeSessionTouches([{ session: spoke.session!, timeoutMs: 4000 }])
-  pipeline.turn(() => onSessionTouches(pipeline, 1, touches))
+  pipeline.cycle(() => onSessionTouches(pipeline, 1, touches))
   member.clock.nowMs += 1000
   timers.alarm?.()
   timers.readSockets()

@@ -120,7 +120,7 @@ export function adoptSessions(pipeline: Pipeline): void {
     // These ephemeral znodes belong to a session that no longer exists, so nothing else would
     // delete them. Propose a closeSession for that session to delete them (disk.md "Fuzzy snapshots
     // and replay").
-    pipeline.turn(() => {
+    pipeline.cycle(() => {
       proposeCloseSession(pipeline, owner as SessionId)
     })
   }
@@ -153,7 +153,7 @@ export function expireSessions(pipeline: Pipeline): number {
     ...local.expire(nowMs),
   ]
   if (silent.length + due.length > 0) {
-    pipeline.turn(() => {
+    pipeline.cycle(() => {
       for (const session of silent) disconnectSilent(pipeline, session, nowMs, marginMs)
       for (const session of due) expire(pipeline, session)
     })

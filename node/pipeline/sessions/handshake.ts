@@ -46,7 +46,7 @@ export function releaseConnects(pipeline: Pipeline): void {
   const waiting = pipeline.awaitingElection
   if (waiting === undefined) return
   pipeline.awaitingElection = undefined
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (const [connection, request] of waiting) {
       // Don't attach a client that has given up. It may have moved to another member, and its
       // session must stay there.

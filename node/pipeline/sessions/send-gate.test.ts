@@ -102,7 +102,7 @@ test('after the lease, a client is served until it takes a lock', () => {
   const member = new TestMember()
   const { clock, pipeline } = member
   const client = member.connect()
-  pipeline.turn(() => pipeline.gate.openUntil(clock.nowMs, false, clock.nowMs + 1000))
+  pipeline.cycle(() => pipeline.gate.openUntil(clock.nowMs, false, clock.nowMs + 1000))
   const xid = client.read(OpCode.exists, '/')
   client.create('/lock', null, EPHEMERAL)
   member.settle()
@@ -135,7 +135,7 @@ test('without a lease a member sends nothing, also to a new client, until it is 
   const member = new TestMember()
   const { clock, pipeline } = member
   const client = member.connect()
-  const renew = (): void => pipeline.turn(() => pipeline.gate.openUntil(clock.nowMs + 100, false))
+  const renew = (): void => pipeline.cycle(() => pipeline.gate.openUntil(clock.nowMs + 100, false))
   renew()
   member.advance(100)
   const xid = client.read(OpCode.exists, '/')
@@ -175,9 +175,9 @@ for (const [when, renewedMs, isOpen] of [
     const [connection] = pipeline.connections
     assert.ok(connection !== undefined)
     gate.confirmed(connection, connection.doubt)
-    pipeline.turn(() => gate.openUntil(clock.nowMs + 100, true))
+    pipeline.cycle(() => gate.openUntil(clock.nowMs + 100, true))
     member.advance(renewedMs)
-    pipeline.turn(() => gate.openUntil(clock.nowMs + 1000, true))
+    pipeline.cycle(() => gate.openUntil(clock.nowMs + 1000, true))
     assert.equal(gate.isOpen(connection), isOpen)
     gate.confirmed(connection, connection.doubt)
     assert.ok(gate.isOpen(connection))
@@ -211,7 +211,7 @@ test('a shared value waits for the lease like any other reply', () => {
   member.pipeline.gate.close()
   const xid = client.read(OpCode.getData, '/lock')
   assert.equal(client.receivedBytes, receivedBytes)
-  member.pipeline.turn(() => member.pipeline.gate.openUntil(1e9, false))
+  member.pipeline.cycle(() => member.pipeline.gate.openUntil(1e9, false))
   assert.equal(client.last.xid, xid)
 })
 
@@ -230,7 +230,7 @@ test('a withheld reply leaves after a long wait for the lease, though a notifica
   writer.create('/b')
   member.settle()
   member.advance(3000)
-  pipeline.turn(() => pipeline.gate.openUntil(1e9, false))
+  pipeline.cycle(() => pipeline.gate.openUntil(1e9, false))
   assert.deepEqual([watcher.last.xid, watcher.events.length], [xid, 2])
 })
 

@@ -11,14 +11,14 @@ import { provenSilenceMs, sendWindowMs } from '../../sessions/lease-times.ts'
 import { ENDING_TIMEOUT_MS, type Session, type SessionTracker } from '../../sessions/tracker.ts'
 import type { Database } from '../../tree/database.ts'
 import type { Connection } from '../connections/connection.ts'
-import type { TurnTime } from '../scheduling/turn.ts'
+import type { CycleTime } from '../scheduling/cycle.ts'
 
 interface GateOwner {
   readonly config: Config
   readonly connections: Iterable<Connection>
   readonly database: Database
   readonly sessions: { readonly global: SessionTracker }
-  readonly time: Pick<TurnTime, 'nowMs'>
+  readonly time: Pick<CycleTime, 'nowMs'>
   /** Restarts the timeout of the session, and calls `SendGate.touched`. */
   touch(connection: Connection, session: Session): void
   /**

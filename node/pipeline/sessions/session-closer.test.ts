@@ -251,7 +251,7 @@ for (const [at, where] of ['the leader', 'a learner'].entries()) {
     lead(ensemble.leader)
     const client = owner(ensemble, at, DELETIONS_IN_FLIGHT_MAX + 1)
     const { pipeline } = ensemble.leader
-    pipeline.turn(() => proposeCloseSession(pipeline, client.session!))
+    pipeline.cycle(() => proposeCloseSession(pipeline, client.session!))
     client.create('/late')
     ensemble.settle()
     assert.deepEqual([client.isOpen, client.last.err], [false, ErrorCode.ok])

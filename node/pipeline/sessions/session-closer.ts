@@ -100,7 +100,7 @@ export class SessionCloser implements SessionCloserPort {
 
   readonly #step = (): void => {
     const queue = this.#queue
-    this.#pipeline.turn(() => {
+    this.#pipeline.cycle(() => {
       for (let next = queue.peek(); next !== undefined; next = queue.peek()) {
         if (this.#queued.get(next.id) !== next) queue.shift()
         else if (this.#closeAtOnce(next.id, next.close)) this.#queued.delete(queue.shift()!.id)

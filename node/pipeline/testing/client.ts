@@ -168,7 +168,7 @@ export class TestClient implements Transport {
   /** Simulates a failure of the client's machine. */
   cut(): void {
     this.isEnded = true
-    this.member.pipeline.turn(() => this.connection.close('the connection broke'))
+    this.member.pipeline.cycle(() => this.connection.close('the connection broke'))
   }
 
   /** Reads `bytes` bytes of the output that the member has queued, or all of it by default. */

@@ -118,7 +118,7 @@ export class TestEnsemble {
     member.durableZxid = entry.zxid
     const { zxid, bytes } = entry
     const own = member === this.leader
-    member.pipeline.turn(() => deliverEntry(member.pipeline, own ? entry : { zxid, bytes }))
+    member.pipeline.cycle(() => deliverEntry(member.pipeline, own ? entry : { zxid, bytes }))
   }
 
   /**
@@ -132,7 +132,7 @@ export class TestEnsemble {
     this.#syncs = this.#syncs.filter(sync => !due.includes(sync))
     for (const { token, link } of due) {
       if (link === undefined) {
-        pipeline.turn(() => syncConfirmed(pipeline, token))
+        pipeline.cycle(() => syncConfirmed(pipeline, token))
       } else {
         const packet = { type: PacketType.sync, zxid: UNUSED_ZXID, data: null, authinfo: null }
         this.#toLearnerOn(link)?.push({ is: 'packet', packet })
@@ -146,7 +146,7 @@ export class TestEnsemble {
     const { pipeline } = member
     for (const what of this.#toLearner[link]!.splice(0, count)) {
       if (what.is === 'commit') this.#deliver(member, what.entry)
-      else pipeline.turn(() => onLeaderAnswer(pipeline, what.packet))
+      else pipeline.cycle(() => onLeaderAnswer(pipeline, what.packet))
     }
   }
 
@@ -154,7 +154,7 @@ export class TestEnsemble {
   pumpLeader(link: number, count: number): void {
     const { pipeline } = this.leader
     for (const what of this.#toLeader[link]!.splice(0, count)) {
-      pipeline.turn(() => {
+      pipeline.cycle(() => {
         if (what.is === 'packet') onForwardedPacket(pipeline, this.#linkIds[link]!, what.packet)
         else onSessionTouches(pipeline, this.#linkIds[link]!, what.data)
       })

@@ -32,7 +32,7 @@ test('a short run is applied at once, and schedules nothing', () => {
 test('a long run takes one piece in each round, and later work keeps its place', () => {
   const { backlog, done, loop } = backlogOf(3 * COMMIT_PIECE_MS)
   backlog.afterwards(() => done.push('sync'))
-  backlog.onTurnEnd()
+  backlog.onCycleEnd()
   backlog.add({ zxid: zxid(99n), bytes: new Uint8Array(0) })
   loop.endRound()
   assert.deepEqual(done, upTo(2 * COMMIT_PIECE_MS))

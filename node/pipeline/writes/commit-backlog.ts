@@ -22,20 +22,24 @@ const ENTRY_BYTES = 256
 
 export class CommitBacklog {
   readonly #loop: EventLoop
-  readonly #turn: (work: () => void) => void
+  readonly #cycle: (work: () => void) => void
   readonly #apply: (entry: TxnEntry) => void
   /** The transactions, and the work that must follow them, in order. */
   readonly #waiting = new RingQueue<TxnEntry | (() => void)>()
   #bytes = 0
-  /** Undefined until the first transaction of the current `Pipeline.turn`. */
+  /** Undefined until the first transaction of the current `Pipeline.cycle`. */
   #pieceEndMs: number | undefined = undefined
   /** The CPU time at which the next piece was scheduled. Undefined if none is. */
   #pausedAtMs: number | undefined = undefined
   #isApplying = false
 
-  constructor(loop: EventLoop, turn: (work: () => void) => void, apply: (entry: TxnEntry) => void) {
+  constructor(
+    loop: EventLoop,
+    cycle: (work: () => void) => void,
+    apply: (entry: TxnEntry) => void,
+  ) {
     this.#loop = loop
-    this.#turn = turn
+    this.#cycle = cycle
     this.#apply = apply
   }
 
@@ -71,7 +75,7 @@ export class CommitBacklog {
     while (this.#waiting.length > 0) this.#takeNext()
   }
 
-  onTurnEnd(): void {
+  onCycleEnd(): void {
     this.#pieceEndMs = undefined
   }
 
@@ -90,7 +94,7 @@ export class CommitBacklog {
   #schedule(): void {
     if (this.#pausedAtMs !== undefined) return
     this.#pausedAtMs = this.#loop.cpuMs()
-    this.#loop.nextRound(() => this.#turn(this.#applyPiece))
+    this.#loop.nextRound(() => this.#cycle(this.#applyPiece))
   }
 
   readonly #applyPiece = (): void => {

@@ -44,7 +44,7 @@ const entryReader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
  */
 export function deliverUpTo(pipeline: Pipeline, upTo: Zxid): void {
   const { commits, proposed } = pipeline
-  pipeline.turn(() => {
+  pipeline.cycle(() => {
     for (;;) {
       // The oldest proposals may already be waiting in the backlog.
       const own = proposed.at(commits.length)

@@ -61,7 +61,7 @@ test('a huge multi is applied and answered, though only its bytes were kept', ()
 test('the member itself can replace an open ACL of any version', () => {
   const member = new TestMember()
   for (const perms of [Perms.admin, Perms.read]) {
-    member.pipeline.turn(() => proposeAcl(member.pipeline, '/', [{ ...ACL[0]!, perms }]))
+    member.pipeline.cycle(() => proposeAcl(member.pipeline, '/', [{ ...ACL[0]!, perms }]))
     member.settle()
     assert.equal(member.database.tree.acl(ROOT)[0]?.perms, perms)
   }

@@ -236,7 +236,7 @@ test('a container survives if a write in flight gives it a child or replaces it'
   client.create('/filled/child')
   client.delete('/replaced')
   client.create('/replaced')
-  for (const path of paths) member.pipeline.turn(() => proposeReap(member.pipeline, path))
+  for (const path of paths) member.pipeline.cycle(() => proposeReap(member.pipeline, path))
   member.settle()
   assert.deepEqual(
     paths.filter(path => member.database.tree.find(path) === NOT_FOUND),

@@ -57,7 +57,7 @@ export class ZnodeReaper {
 
   #reapSome(): void {
     const perWakeUp = Math.max(1, Math.floor((this.#options.maxPerMinute * WAKE_UP_MS) / 60_000))
-    this.#pipeline.turn(() => this.#propose(perWakeUp))
+    this.#pipeline.cycle(() => this.#propose(perWakeUp))
     if (this.#due.length === 0) return
     const pauseMs = Math.max(1, (60_000 * perWakeUp) / Math.max(1, this.#options.maxPerMinute))
     this.#next = this.#timers.after(pauseMs, () => this.#reapSome())

@@ -19,13 +19,13 @@ interface Contact {
    */
   readonly isApache: boolean
   readonly hasLeader: boolean
-  readonly heardAtTurn: number
+  readonly heardAtResend: number
 }
 
 export class PeerContacts {
   readonly #contacts = new Map<PeerId, Contact>()
   /** How many times this process has resent its vote. */
-  #turns = 0
+  #resends = 0
   readonly #unreachable = new Set<PeerId>()
   /**
    * Members that were running zkcluster, rather than Apache, when their election connection last
@@ -57,7 +57,11 @@ export class PeerContacts {
     if (stance === undefined) this.#withoutStance.add(from)
     else this.#withoutStance.delete(from)
     const hasLeader = state !== SenderState.looking
-    this.#contacts.set(from, { isApache: disk === undefined, hasLeader, heardAtTurn: this.#turns })
+    this.#contacts.set(from, {
+      isApache: disk === undefined,
+      hasLeader,
+      heardAtResend: this.#resends,
+    })
   }
 
   onPeerUp(id: PeerId): void {
@@ -71,9 +75,9 @@ export class PeerContacts {
   }
 
   onVoteRepeated(): void {
-    this.#turns++
-    for (const [id, { heardAtTurn }] of this.#contacts) {
-      if (this.#turns - heardAtTurn >= UNANSWERED_MAX) this.#contacts.delete(id)
+    this.#resends++
+    for (const [id, { heardAtResend }] of this.#contacts) {
+      if (this.#resends - heardAtResend >= UNANSWERED_MAX) this.#contacts.delete(id)
     }
   }
 
@@ -82,7 +86,7 @@ export class PeerContacts {
    * leader.
    */
   get isCutOff(): boolean {
-    return this.#turns >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
+    return this.#resends >= UNANSWERED_MAX && ![...this.#contacts.values()].some(it => it.hasLeader)
   }
 
   /**

@@ -54,19 +54,19 @@ function agrees(a: Ballot, b: Ballot): boolean {
  * A member that finds no leader logs the reason after it has resent its vote 5 times, which takes a
  * few seconds. It repeats the message after every 15 further resends, which take half a minute.
  */
-const FIRST_REMINDER_TURN = 5
-const REMINDER_TURNS = 15
+const FIRST_REMINDER_RESEND = 5
+const REMINDER_RESENDS = 15
 /**
  * How many times the member resends its vote before it may ask an administrator for a decision.
  * Early in an election, the members' reports about their disks date from different moments.
  * Together they may suggest a conflict that doesn't exist, so the member waits for newer reports.
  */
-const QUESTION_TURN = 3
+const QUESTION_RESEND = 3
 /**
  * A voter that hasn't been heard from counts as absent only after the `notify` timer has fired this
  * many times. Before that, its messages may just be delayed by a long distance.
  */
-const HEARD_TURN = 2
+const HEARD_RESEND = 2
 /**
  * How many of one peer's votes are answered between two firings of the `notify` timer. An answer is
  * a vote too, so two members can answer each other without end: a voter answers every vote of an
@@ -91,7 +91,7 @@ export class Election {
   readonly #returned = new Set<PeerId>()
   readonly #answerCounts = new Map<PeerId, number>()
   readonly #disks: DiskRules
-  #turns = 0
+  #resends = 0
   #proposal: Vote
   #intervalMs: number
   #isWaiting = false
@@ -141,7 +141,7 @@ export class Election {
     }
     this.#notifyAll()
     this.#core.contacts.onVoteRepeated()
-    if (++this.#turns >= QUESTION_TURN) this.#explain()
+    if (++this.#resends >= QUESTION_RESEND) this.#explain()
     if (this.#reviewCandidates()) this.#voteAgain(this.#ownVote(), 'other candidates')
     const { maxNotificationMs, minNotificationMs } = this.#core.options
     const leftMs = Math.max(this.#candidates.readmitAtMs - this.#elapsedMs, 2 * minNotificationMs)
@@ -182,7 +182,7 @@ export class Election {
    */
   get #isDeadlocked(): boolean {
     const { me, members } = this.#core
-    if (this.#turns < HEARD_TURN || this.#proposal.leader !== NO_VOTE) return false
+    if (this.#resends < HEARD_RESEND || this.#proposal.leader !== NO_VOTE) return false
     return !isQuorumOfAll(members.rules, id => id !== me && !this.#abstaining.has(id))
   }
 
@@ -193,7 +193,7 @@ export class Election {
   #reviewCandidates(): boolean {
     const { me, survey, voting } = this.#core
     const isFirstElection = survey.standing.isStarting && voting.elected === undefined
-    const isEarly = this.#turns < HEARD_TURN
+    const isEarly = this.#resends < HEARD_RESEND
     const takesPart = (id: PeerId): boolean =>
       id === me || (!this.#unreachable.has(id) && (isEarly || this.#heard.has(id)))
     return this.#candidates.review(takesPart, isEarly && isFirstElection)
@@ -544,7 +544,7 @@ export class Election {
     const ballots = [...this.#established.values()]
     const isLed = ballots.some(ballot => Number(ballot.leader) === me && this.#hasDouble(ballot))
     const isOut = ballots.some(ballot => survey.staysOutOf(ballot))
-    const isEarly = this.#turns < FIRST_REMINDER_TURN
+    const isEarly = this.#resends < FIRST_REMINDER_RESEND
     const question = isOut
       ? undefined
       : adminQuestionOf(this.#core, this.#disks.verdict, statuses, {
@@ -555,7 +555,7 @@ export class Election {
     const former = survey.question
     if (question !== undefined) this.#core.ask(question.kind, question.text)
     else if (!survey.hasConflicts) survey.ask(undefined)
-    if (this.#turns % REMINDER_TURNS !== FIRST_REMINDER_TURN) return
+    if (this.#resends % REMINDER_RESENDS !== FIRST_REMINDER_RESEND) return
     if (survey.question === undefined)
       this.#core.note('no leader yet', statusFacts(this.#core, statuses))
     else if (former?.kind === survey.question.kind)

@@ -540,7 +540,7 @@ test('an observer takes the followers in turn, and probes its master instead of 
   const core = coreOf({ me: 4, hasObserverMasters: true, connectRetryMs: [1] })
   for (const id of [1, 3, 1]) {
     const learner = new TestLearner(core).reach('serving')
-    const reactions = Array.from({ length: 5 }, () => learner.alarm('watch'))
+    const reactions = Array.from({ length: 5 }, () => learner.alarm('leaderCheck'))
     match(reactions.join(), new RegExp(`probe ${id} observerMaster`))
   }
 })

@@ -44,7 +44,7 @@ import { answerEpoch } from '../synchronisation/epochs.ts'
 import { activatePreceding, configBeforeNamed } from '../synchronisation/preceding-config.ts'
 import { SyncBuffer } from '../synchronisation/sync-buffer.ts'
 import { Follower } from './follower.ts'
-import { LeaderWatch } from './leader-watch.ts'
+import { LeaderMonitor } from './leader-monitor.ts'
 import type { LearnerPhase } from './learner-phase.ts'
 
 /**
@@ -67,7 +67,7 @@ export class Learner {
   readonly #core: PeerCore
   readonly #admission: DiskAdmission
   readonly #silence: SilenceCounter
-  readonly #watch: LeaderWatch
+  readonly #monitor: LeaderMonitor
   readonly #stream: Follower | Observer
   /** Serves observers while this member follows. */
   #master: ObserverMaster | undefined = undefined
@@ -112,7 +112,7 @@ export class Learner {
     this.#silence = new SilenceCounter(
       core.options.connectLimitTicks || core.options.initLimitTicks,
     )
-    this.#watch = new LeaderWatch(core, leader, {
+    this.#monitor = new LeaderMonitor(core, leader, {
       isBusy: () => this.#phase === 'promising' || this.#phase === 'logging',
       isConnecting: () => this.#phase === 'connecting',
       hasMaster: () => this.#servedBy !== undefined,
@@ -150,14 +150,14 @@ export class Learner {
   get stance(): LeaderContactReport {
     return {
       ...NO_LEADER_CONTACT_REPORT,
-      isServed: this.#watch.isServed,
-      doubts: this.#watch.doubts,
+      isServed: this.#monitor.isServed,
+      doubts: this.#monitor.doubts,
     }
   }
 
   start(): void {
     this.#setTick()
-    this.#watch.start()
+    this.#monitor.start()
     this.#connect()
     if (this.#isLeaderDown) this.expectSignOfLife(1)
   }
@@ -183,8 +183,8 @@ export class Learner {
 
   /** Handles a voter's notification. */
   onNotification(from: PeerId, notification: Notification): void {
-    if (this.#watch.onNotification(from, notification)) this.#depose()
-    else if (from === this.leader && !this.#watch.isServed) this.#onElected(notification)
+    if (this.#monitor.onNotification(from, notification)) this.#depose()
+    else if (from === this.leader && !this.#monitor.isServed) this.#onElected(notification)
   }
 
   /**
@@ -234,7 +234,12 @@ export class Learner {
   /** Closes the links and clears the alarms of this role. */
   stop(): void {
     if (this.#phase === 'serving') this.#core.rememberCommitted()
-    this.#core.clearAlarms(AlarmName.tick, AlarmName.watch, AlarmName.connect, AlarmName.catchUp)
+    this.#core.clearAlarms(
+      AlarmName.tick,
+      AlarmName.leaderCheck,
+      AlarmName.connect,
+      AlarmName.catchUp,
+    )
     if (this.#expectsSignOfLife) this.#core.clearAlarms(AlarmName.handOver)
     if (this.#link >= 0) {
       const member = this.#servedBy ?? this.leader
@@ -300,7 +305,7 @@ export class Learner {
         else this.#core.emit({ do: 'close', link: input.link, reason: 'this member does not lead' })
         return
       case 'durable':
-        this.#watch.onDurable(input.upTo)
+        this.#monitor.onDurable(input.upTo)
         return
       case 'propose':
       case 'answer':
@@ -332,7 +337,7 @@ export class Learner {
 
   #onProgress(): void {
     this.#silence.reset()
-    this.#watch.onReached()
+    this.#monitor.onReached()
   }
 
   /** Returns the followers that this observer may connect to instead of the leader. */
@@ -376,8 +381,8 @@ export class Learner {
   }
 
   #onConnected(attempt: number, link: LinkId): void {
-    if (this.#watch.isServed) {
-      this.#watch.onReached()
+    if (this.#monitor.isServed) {
+      this.#monitor.onReached()
       const reason = 'this second link only checked that the leader is up'
       this.#core.emit({ do: 'close', link, reason })
       return
@@ -410,7 +415,7 @@ export class Learner {
       // without recording it as a failed leader.
       this.#core.leave(`leader ${this.leader} shows no sign of life (connecting)`)
     }
-    if (name === AlarmName.watch && this.#watch.onAlarm()) this.#depose()
+    if (name === AlarmName.leaderCheck && this.#monitor.onAlarm()) this.#depose()
     if (name === AlarmName.catchUp) {
       if (this.#phase === 'delivering') this.#deliver()
       else this.#master?.onCatchUp()
@@ -445,7 +450,7 @@ export class Learner {
    * member, this member prefers other candidates in the next election.
    */
   #giveUp(reason: string): void {
-    if (this.#watch.isServed || this.#servedBy !== undefined) this.#core.leave(reason)
+    if (this.#monitor.isServed || this.#servedBy !== undefined) this.#core.leave(reason)
     else this.#core.leaveFailed(this.leader, reason)
   }
 
@@ -456,7 +461,7 @@ export class Learner {
       // log for the transactions that we need. So if it went silent before it had synchronised us,
       // record a failure. Repeated failures make this member wait longer for the next observer
       // master.
-      if (this.#watch.isServed) this.#core.leave(reason)
+      if (this.#monitor.isServed) this.#core.leave(reason)
       else this.#core.leaveFailed(this.#servedBy, reason)
       return
     }
@@ -474,7 +479,7 @@ export class Learner {
 
   #onPacket(received: QuorumPacket): void {
     this.#silence.reset()
-    this.#watch.onPacket(received)
+    this.#monitor.onPacket(received)
     try {
       if (this.#phase === 'serving' || this.#phase === 'delivering') this.#onStream(received)
       else if (received.type !== PacketType.ping) this.#onSyncPacket(received)
@@ -714,7 +719,7 @@ export class Learner {
     invariant(this.#core.disk.currentEpoch === this.#epoch, 'a durable history is delivered')
     this.#phase = 'delivering'
     this.#core.onServed(this.#epoch)
-    this.#watch.onServed()
+    this.#monitor.onServed()
     this.#core.send([this.#link], ackPacket(epochZxid(this.#epoch)))
     this.#deliver()
   }

@@ -1,6 +1,6 @@
 /**
  * Adds two things to the leader's pings: how long learners should wait for a silent leader, and
- * whether the leader is stuck (see `leader-watch.ts`). For example, a leader is stuck if it can
+ * whether the leader is stuck (see `leader-monitor.ts`). For example, a leader is stuck if it can
  * send but not receive, or if it reaches only voters whose disks hang. Followers that weren't told
  * would stay with a stuck leader until syncLimit has passed.
  */

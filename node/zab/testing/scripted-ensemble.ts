@@ -464,7 +464,7 @@ export class ScriptedEnsemble {
         invariant(false, `a scripted ensemble has neither logs nor compression: ${effect.do}`)
         return
       case 'setAlarm':
-        if (effect.name !== 'tick' && effect.name !== 'watch')
+        if (effect.name !== 'tick' && effect.name !== 'leaderCheck')
           this.#say(`${id} alarm ${effect.name} +${effect.afterMs}ms`)
         member.alarms.set(effect.name, this.#nowMs + effect.afterMs)
         return

@@ -181,7 +181,7 @@ function loseOneDisk(world: TestWorld): void {
 }
 
 function disturbWatches({ random }: TestWorld, watches: TestWatches): void {
-  const kinds = watches.cache.stores.map(({ source }) => source.kind)
+  const kinds = watches.cache.caches.map(({ source }) => source.kind)
   watches.lagMs = random.pick([0, 2000, 10_000, 60_000])
   watches.hung = new Set(random.oneIn(2) ? [] : kinds.filter(() => random.oneIn(3)))
   watches.failureOdds = random.pick([0, 5, 50])

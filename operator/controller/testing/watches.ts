@@ -1,7 +1,7 @@
 /** A model of the watches that fill the operator's cache. They can lag, hang, break and expire. */
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { Cache } from '../../cache/cache.ts'
-import type { Store } from '../../cache/store.ts'
+import type { WatchedObjects } from '../../cache/watched-objects.ts'
 import type { LiveObject } from '../../ports/kube-api.ts'
 import { structured, type TestKube } from './kube.ts'
 
@@ -24,7 +24,7 @@ export class TestWatches {
   failureOdds = 0
   readonly #kube: TestKube
   readonly #random: TestRandom
-  readonly #streams = new Map<Store, Stream>()
+  readonly #streams = new Map<WatchedObjects, Stream>()
 
   constructor(kube: TestKube, seed: number, watchesSecrets: boolean) {
     this.#kube = kube
@@ -41,39 +41,39 @@ export class TestWatches {
 
   /** One round of all watches. */
   run(): void {
-    for (const store of this.cache.stores) {
-      const stream = this.#streams.get(store)
-      if (stream === undefined || !store.isWatching) {
-        if (this.failureOdds === 0 || this.#random.oneIn(3)) this.#list(store)
+    for (const cached of this.cache.caches) {
+      const stream = this.#streams.get(cached)
+      if (stream === undefined || !cached.isWatching) {
+        if (this.failureOdds === 0 || this.#random.oneIn(3)) this.#list(cached)
       } else if (this.failureOdds > 0 && this.#random.oneIn(this.failureOdds)) {
-        store.isWatching = false
-      } else this.#deliver(store, stream)
+        cached.isWatching = false
+      } else this.#deliver(cached, stream)
     }
   }
 
-  #list(store: Store): void {
-    const sent = this.#selected(store, new Map())
-    this.#streams.set(store, { sent, events: [] })
-    store.replace([...sent.values()])
+  #list(cached: WatchedObjects): void {
+    const sent = this.#selected(cached, new Map())
+    this.#streams.set(cached, { sent, events: [] })
+    cached.replace([...sent.values()])
   }
 
-  #deliver(store: Store, stream: Stream): void {
+  #deliver(cached: WatchedObjects, stream: Stream): void {
     const { nowMs } = this.#kube
     const { sent, events } = stream
     const send = (type: string, object: LiveObject): void => {
       events.push({ type, object, dueMs: nowMs + this.#random.int(this.lagMs + 1) })
     }
-    stream.sent = this.#selected(store, sent)
+    stream.sent = this.#selected(cached, sent)
     for (const [uid, object] of sent) if (!stream.sent.has(uid)) send('DELETED', object)
     for (const [uid, object] of stream.sent) if (sent.get(uid) !== object) send('MODIFIED', object)
-    if (this.hung.has(store.source.kind)) return
+    if (this.hung.has(cached.source.kind)) return
     const late = this.lagMs === 0 ? -1 : events.findIndex(({ dueMs }) => dueMs > nowMs)
     const due = events.splice(0, late < 0 ? events.length : late)
-    for (const { type, object } of due) store.update(type, object)
+    for (const { type, object } of due) cached.update(type, object)
   }
 
   /** Returns copies of the objects that a watch selects. Unchanged ones are taken from `sent`. */
-  #selected({ source }: Store, sent: Stream['sent']): Stream['sent'] {
+  #selected({ source }: WatchedObjects, sent: Stream['sent']): Stream['sent'] {
     const [label = '', value] = source.selector.split('=')
     const selected = new Map<string, LiveObject>()
     for (const object of this.#kube.all(source.kind)) {

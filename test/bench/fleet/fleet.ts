@@ -6,7 +6,7 @@ import { KINDS, type Kind } from '../../../operator/api/kinds.ts'
 import { objectKeyOf } from '../../../operator/api/manifest.ts'
 import { conditionOf, listAt, objectAt, textAt } from '../../../operator/api/read.ts'
 import { formatTime } from '../../../operator/api/time.ts'
-import { Store } from '../../../operator/cache/store.ts'
+import { WatchedObjects } from '../../../operator/cache/watched-objects.ts'
 import { names } from '../../../operator/desired/names.ts'
 import { KubeClient, TIMEOUTS } from '../../../operator/io/kube-client.ts'
 import { watchAll } from '../../../operator/io/watches.ts'
@@ -27,9 +27,12 @@ export class Fleet {
   readonly #editor: KubeClient
   readonly #api: ApiServer
   readonly #realPort: number
-  readonly #stores = WATCHED.map(
+  readonly #caches = WATCHED.map(
     name =>
-      new Store({ ...KINDS[name], selector: '', clusterOf: () => undefined, wakes: [] }, namespace),
+      new WatchedObjects(
+        { ...KINDS[name], selector: '', clusterOf: () => undefined, wakes: [] },
+        namespace,
+      ),
   )
 
   constructor(account: KubeAccount, realPort: number) {
@@ -48,12 +51,12 @@ export class Fleet {
       wallMs: Date.now,
       facts: {},
     })
-    return watchAll({ client: this.#kube, log, stores: this.#stores, onWake: () => {}, signal })
+    return watchAll({ client: this.#kube, log, caches: this.#caches, onWake: () => {}, signal })
   }
 
   /** The objects of this kind whose condition Ready is True. */
   ready(kind: Kind): readonly LiveObject[] {
-    return this.#store(kind)
+    return this.#cached(kind)
       .list('')
       .filter(each => conditionOf(each, 'Ready')?.['status'] === 'True')
   }
@@ -188,11 +191,11 @@ export class Fleet {
   }
 
   #find(kind: Kind, name: string): LiveObject | undefined {
-    return this.#store(kind).get(namespace, name)
+    return this.#cached(kind).get(namespace, name)
   }
 
-  #store({ kind }: Kind): Store {
-    return this.#stores.find(({ source }) => source.kind === kind)!
+  #cached({ kind }: Kind): WatchedObjects {
+    return this.#caches.find(({ source }) => source.kind === kind)!
   }
 }
 

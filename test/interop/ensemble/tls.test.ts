@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { test } from 'node:test'
 import { Secret } from '../../../node/config/secret.ts'
-import { readTrustStore } from '../../../node/io/tls/stores.ts'
+import { readTrustStore } from '../../../node/io/tls/key-stores.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { fails, ok } from '../harness/client.ts'
 import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
@@ -71,11 +71,11 @@ test('a running ensemble switches to TLS and back, one member after the other', 
   })
 })
 
-type StoreType = 'JKS' | 'PKCS12'
+type KeyStoreType = 'JKS' | 'PKCS12'
 const QUIET = { stdio: 'pipe' } as const
 
 /** A key store made by keytool from a key and its certificates. */
-function keyStore(type: StoreType, name: string, ...texts: readonly string[]): string {
+function keyStore(type: KeyStoreType, name: string, ...texts: readonly string[]): string {
   const pem = tlsFile(`${name}.pem`, ...texts)
   const [p12, path] = [`${pem}.p12`, `${pem}.${type}`]
   const pass = `pass:${PASSWORD}`
@@ -88,13 +88,13 @@ function keyStore(type: StoreType, name: string, ...texts: readonly string[]): s
 }
 
 /** Adds our CA to a store, or creates the store. */
-function importAuthority(type: StoreType, path: string): void {
+function importAuthority(type: KeyStoreType, path: string): void {
   const ca = tlsFile('ca.pem', AUTHORITY.certificate)
   const to = ['-storetype', type, '-storepass', PASSWORD, '-noprompt']
   execFileSync('keytool', ['-importcert', '-file', ca, '-keystore', path, ...to], QUIET)
 }
 
-function javaStores(type: StoreType): Settings {
+function javaStores(type: KeyStoreType): Settings {
   const { key, certificate } = AUTHORITY.issue({ name: type, ...LOCALHOST })
   const keys = keyStore(type, type, key, certificate)
   const trusted = `${keys}.trusted`

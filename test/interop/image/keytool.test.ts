@@ -6,9 +6,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import type { StoreConfig } from '../../../node/config/config.ts'
+import type { KeyStoreConfig } from '../../../node/config/config.ts'
 import { Secret } from '../../../node/config/secret.ts'
-import { readKeyStore, readTrustStore } from '../../../node/io/tls/stores.ts'
+import { readKeyStore, readTrustStore } from '../../../node/io/tls/key-stores.ts'
 import { Authority } from '../../../tools/test-helpers/certificates.ts'
 
 const SCRIPT = join(import.meta.dirname, '../../../tools/stand-ins/bitnami-keytool.sh')
@@ -23,7 +23,7 @@ function keytool(...args: readonly string[]): void {
   execFileSync('sh', [SCRIPT, ...args], { cwd, stdio: 'pipe' })
 }
 
-function store(name: string): StoreConfig {
+function store(name: string): KeyStoreConfig {
   const password = new Secret(PASSWORD)
   return { path: join(cwd, name), password, passwordPath: undefined, type: 'JKS' }
 }

@@ -8,7 +8,7 @@ import { leaderOf, others } from '../scenes/shared-steps.ts'
 import { Violation } from '../violation.ts'
 import { BurstClient, type Part } from './burst.ts'
 import { HABITS, HeavyClient } from './heavy.ts'
-import { TurnWatch } from './turns.ts'
+import { TurnMonitor } from './turns.ts'
 
 /** The shortest that members grant. With slow requests, clients wait several times as long. */
 const TIMEOUT_MS = 400
@@ -38,7 +38,7 @@ async function overload(ensemble: Ensemble): Promise<void> {
     clients.push(new HeavyClient(world, elsewhere, 'writer', TIMEOUT_MS))
   }
   machine.loop?.setCost(requestMs)
-  const turns = new TurnWatch(machine, requestMs)
+  const turns = new TurnMonitor(machine, requestMs)
   workload.isOn = true
   await ensemble.run(OVERLOAD_REQUESTS * requestMs, () => {
     turns.check(world.nowMs)

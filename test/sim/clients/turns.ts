@@ -12,7 +12,7 @@ interface Wait {
   readonly dueMs: number
 }
 
-export class TurnWatch {
+export class TurnMonitor {
   /** The most connections that have waited together. */
   longestQueue = 0
   readonly #machine: Machine

@@ -171,7 +171,7 @@ export const CONSENSUS: readonly Mutant[] = [
   },
   {
     name: 'members that serve ask no others for their leader',
-    file: 'node/zab/disks/split-watch.ts',
+    file: 'node/zab/disks/split-monitor.ts',
     find: 'isAway(id) || this.#sightings.has(id)',
     replace: 'false',
     scene: 'a voter is recovered while the others serve',

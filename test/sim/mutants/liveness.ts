@@ -4,19 +4,19 @@ import type { Mutant } from './mutant.ts'
 const MISTAKES: readonly Mutant[] = [
   {
     name: 'followers never give up a silent leader',
-    file: 'node/zab/following/leader-watch.ts',
+    file: 'node/zab/following/leader-monitor.ts',
     find: 'if (this.#silentChecks < this.#limitChecks) return false',
     replace: 'return false',
   },
   {
     name: 'a follower gives up a silent leader without asking the others',
-    file: 'node/zab/following/leader-watch.ts',
+    file: 'node/zab/following/leader-monitor.ts',
     find: 'if (this.#learner.hasMaster()) return !this.#isCutOff',
     replace: 'return true',
   },
   {
     name: 'a leader gets no time to recover from an outage of the network',
-    file: 'node/zab/following/leader-watch.ts',
+    file: 'node/zab/following/leader-monitor.ts',
     find: 'DOUBT_CHECKS + 2 * this.#outageChecks',
     replace: 'DOUBT_CHECKS',
   },
@@ -49,7 +49,7 @@ const MISTAKES: readonly Mutant[] = [
   },
   {
     name: 'a starved voter is taken for a second ensemble',
-    file: 'node/zab/disks/split-watch.ts',
+    file: 'node/zab/disks/split-monitor.ts',
     find: ' || this.#isBehind(from, vote)',
     replace: '',
     scene: 'a starved voter and a vanished leader',

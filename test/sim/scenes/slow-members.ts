@@ -62,7 +62,7 @@ function handOvers({ machines }: Ensemble): () => readonly LogFacts[] {
 }
 
 function findingsAt({ server }: Machine): string {
-  const findings: readonly DelayFinding[] = server?.ensemble?.delayWatch.delays.findings ?? []
+  const findings: readonly DelayFinding[] = server?.ensemble?.delayMonitor.delays.findings ?? []
   return findings.map(({ kind, member }) => `${kind} ${member}`).join(', ')
 }
 

@@ -1,7 +1,7 @@
 /** A value that views subscribe to. */
 import { useEffect, useState } from 'preact/hooks'
 
-export class Store<T extends object> {
+export class Observable<T extends object> {
   #value: T
   readonly #listeners = new Set<(value: T) => void>()
 
@@ -25,12 +25,12 @@ export class Store<T extends object> {
   }
 }
 
-export function useStore<T extends object>(store: Store<T>): T {
-  const [value, setValue] = useState(store.value)
+export function useObservable<T extends object>(observable: Observable<T>): T {
+  const [value, setValue] = useState(observable.value)
   useEffect(() => {
     // The value may have changed since the view was drawn.
-    setValue(store.value)
-    return store.listen(setValue)
-  }, [store])
+    setValue(observable.value)
+    return observable.listen(setValue)
+  }, [observable])
   return value
 }

@@ -7,7 +7,7 @@ import { PacketType, ProtocolFeature } from '../../../lib/wire/records/quorum.ts
 import { quorumPacket } from '../core.ts'
 import { membership } from '../testing/configs.ts'
 import { coreOf, Driver, TXN, voteFor } from '../testing/driver.ts'
-import { LeaderWatch } from './leader-watch.ts'
+import { LeaderMonitor } from './leader-monitor.ts'
 
 const LEADER = 2
 const PING = withPingNotes(quorumPacket(PacketType.ping), { 'leader-timeout': 4000 })
@@ -25,7 +25,7 @@ function watching({ ping = PING, voters = 3, options = {} } = {}) {
   const driver = new Driver(core, { on: () => {} })
   const no = (): boolean => false
   const learner = { isBusy: no, isConnecting: no, hasMaster: no, probe: () => {} }
-  const watch = new LeaderWatch(core, LEADER, learner)
+  const watch = new LeaderMonitor(core, LEADER, learner)
   watch.onPacket(ping)
   watch.onServed()
   watch.onAlarm()

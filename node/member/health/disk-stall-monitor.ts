@@ -9,7 +9,7 @@ import type { LogWriter } from '../../storage/log/log-writer.ts'
 
 const WARN_AGAIN_MS = 30_000
 
-export interface DiskStallWatchOptions {
+export interface DiskStallMonitorOptions {
   readonly log: Log
   /** The directory of the transaction log. */
   readonly dir: string
@@ -27,8 +27,8 @@ export interface DiskStallWatchOptions {
   readonly excusedMs?: () => number
 }
 
-export class DiskStallWatch {
-  readonly #options: DiskStallWatchOptions
+export class DiskStallMonitor {
+  readonly #options: DiskStallMonitorOptions
   /** Where the log ended at the last check. */
   #durableZxid: Zxid | undefined = undefined
   /**
@@ -44,7 +44,7 @@ export class DiskStallWatch {
    */
   overtakenMs = 0
 
-  constructor(options: DiskStallWatchOptions) {
+  constructor(options: DiskStallMonitorOptions) {
     this.#options = options
   }
 

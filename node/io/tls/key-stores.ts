@@ -7,7 +7,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { pkcs12 } from 'node-forge'
-import type { StoreConfig } from '../../config/config.ts'
+import type { KeyStoreConfig } from '../../config/config.ts'
 import { readText } from '../disk/text-file.ts'
 import { isIssuedBy, isSameCertificate, isWithinValidity } from './certificate-path.ts'
 import { openSslReasonOf } from './openssl-reason.ts'
@@ -22,8 +22,8 @@ export interface TlsIdentity {
 }
 
 /** Thrown for a store that cannot be used. The message names the file and the problem. */
-export class StoreError extends Error {
-  override readonly name = 'StoreError'
+export class KeyStoreError extends Error {
+  override readonly name = 'KeyStoreError'
 
   /**
    * Whether the file couldn't be read at all. Such a failure may go away without any change to the
@@ -34,16 +34,16 @@ export class StoreError extends Error {
   }
 }
 
-type StoreKind = 'keyStore' | 'trustStore'
+type KeyStoreKind = 'keyStore' | 'trustStore'
 
 /** Files in a mounted Kubernetes Secret, as cert-manager creates it. */
-const SECRET_FILES: Readonly<Record<StoreKind, readonly string[]>> = {
+const SECRET_FILES: Readonly<Record<KeyStoreKind, readonly string[]>> = {
   keyStore: ['tls.key', 'tls.crt'],
   trustStore: ['ca.crt'],
 }
 
 /** The files of a store: the file itself, or those of a mounted Secret. */
-export function storeFiles({ path }: StoreConfig, kind: StoreKind): readonly string[] {
+export function storeFiles({ path }: KeyStoreConfig, kind: KeyStoreKind): readonly string[] {
   const isFolder = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
   return isFolder ? SECRET_FILES[kind].map(name => join(path, name)) : [path]
 }
@@ -58,25 +58,25 @@ interface Contents {
 /**
  * Reads every certificate in the store that has a private key, together with that key. A store may
  * hold several keys. A key may have several certificates, if an old one was kept next to the
- * renewed one. Rejects with StoreError if no certificate has a key.
+ * renewed one. Rejects with KeyStoreError if no certificate has a key.
  */
-export async function readKeyStore(store: StoreConfig): Promise<readonly TlsIdentity[]> {
+export async function readKeyStore(store: KeyStoreConfig): Promise<readonly TlsIdentity[]> {
   const { keys, certificates } = await readStore(store, 'keyStore')
   const identities = [...new Set(keys)].flatMap(key => identitiesOf(key, certificates))
   if (identities.length > 0) return identities
   const what = keys.length === 0 ? 'private key' : 'certificate of its private key'
-  throw new StoreError(`${store.path}: no ${what}; expected a file with both`)
+  throw new KeyStoreError(`${store.path}: no ${what}; expected a file with both`)
 }
 
 /**
  * Reads the trusted certificates. In a PEM file, all certificates are trusted. In other formats,
  * the trusted ones are the entries that keytool calls trustedCertEntry. A certificate that was
- * signed by a trusted one is trusted too. Rejects with StoreError.
+ * signed by a trusted one is trusted too. Rejects with KeyStoreError.
  */
-export async function readTrustStore(store: StoreConfig): Promise<readonly string[]> {
+export async function readTrustStore(store: KeyStoreConfig): Promise<readonly string[]> {
   const { trusted } = await readStore(store, 'trustStore')
   if (trusted.length > 0) return trusted
-  throw new StoreError(
+  throw new KeyStoreError(
     `${store.path}: no certificate of an authority; expected PEM, or what keytool -importcert makes`,
   )
 }
@@ -85,7 +85,7 @@ const JKS_MAGIC = 0xfeedfeed
 /** The first byte of a PKCS12 file, which is a DER sequence. */
 const DER_SEQUENCE = 0x30
 
-async function readStore(store: StoreConfig, kind: StoreKind): Promise<Contents> {
+async function readStore(store: KeyStoreConfig, kind: KeyStoreKind): Promise<Contents> {
   const { path, password, passwordPath } = store
   try {
     const secret =
@@ -98,11 +98,11 @@ async function readStore(store: StoreConfig, kind: StoreKind): Promise<Contents>
     return contents
   } catch (error) {
     const { message } = error instanceof Error ? error : new Error(String(error))
-    throw new StoreError(`${path}: ${message}`, { cause: error })
+    throw new KeyStoreError(`${path}: ${message}`, { cause: error })
   }
 }
 
-async function readBytes(bytes: Buffer, secret: string, kind: StoreKind): Promise<Contents> {
+async function readBytes(bytes: Buffer, secret: string, kind: KeyStoreKind): Promise<Contents> {
   if (bytes.length > 4 && bytes.readUInt32BE() === JKS_MAGIC) return readJks(bytes, secret)
   if (bytes[0] === DER_SEQUENCE) return readPkcs12(bytes, secret)
   return readPem(bytes.toString('latin1'), kind === 'keyStore' ? secret : undefined)

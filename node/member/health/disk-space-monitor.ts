@@ -23,7 +23,7 @@ const RECOVERED_FACTOR = 1.5
 /** The free space that the epoch files and configuration files need on the snapshot volume. */
 const SMALL_FILES_BYTES: number = 64 << 10
 
-export interface DiskSpaceWatchOptions {
+export interface DiskSpaceMonitorOptions {
   readonly disk: Disk
   readonly dirs: DataDirs
   readonly log: Log
@@ -42,8 +42,8 @@ export interface DiskSpaceWatchOptions {
   readonly hasOthers: () => boolean
 }
 
-export class DiskSpaceWatch {
-  readonly #options: DiskSpaceWatchOptions
+export class DiskSpaceMonitor {
+  readonly #options: DiskSpaceMonitorOptions
   #isShort = false
   #isChecking = false
   #reserveBytes = 0
@@ -61,7 +61,7 @@ export class DiskSpaceWatch {
    */
   scarcest: VolumeSpace | undefined = undefined
 
-  constructor(options: DiskSpaceWatchOptions) {
+  constructor(options: DiskSpaceMonitorOptions) {
     this.#options = options
   }
 

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { KINDS } from '../api/kinds.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
 import { SOURCES } from './sources.ts'
-import { Store } from './store.ts'
 import { wakesOf } from './wakes.ts'
+import { WatchedObjects } from './watched-objects.ts'
 
 const USERS = SOURCES.find(({ kind }) => kind === 'ZkUser')!
 
@@ -14,9 +14,9 @@ function user(name: string, cluster: string, more: object = {}): LiveObject {
 }
 
 test('every change except that of a status wakes the cluster', () => {
-  const store = new Store(USERS, '')
+  const cached = new WatchedObjects(USERS, '')
   const edits = (type: string, more: object) =>
-    wakesOf(USERS, store.update(type, user('a', 'zk', more))).map(({ isEdit }) => isEdit)
+    wakesOf(USERS, cached.update(type, user('a', 'zk', more))).map(({ isEdit }) => isEdit)
   deepEqual(edits('ADDED', { generation: 1 }), [false])
   deepEqual(edits('MODIFIED', { generation: 1, resourceVersion: '2' }), [])
   deepEqual(edits('MODIFIED', { generation: 1, uid: 'replaced' }), [true])
@@ -27,15 +27,15 @@ test('every change except that of a status wakes the cluster', () => {
 })
 
 test('a new list wakes only the clusters whose changes the watch has missed', () => {
-  const store = new Store(USERS, '')
-  store.replace([user('a', 'same'), user('b', 'deleted'), user('c', 'left')])
+  const cached = new WatchedObjects(USERS, '')
+  cached.replace([user('a', 'same'), user('b', 'deleted'), user('c', 'left')])
   const moved = user('c', 'joined', { generation: 2, resourceVersion: '2' })
-  const changes = store.replace([user('a', 'same'), moved])
+  const changes = cached.replace([user('a', 'same'), moved])
   const woken = changes.flatMap(change => wakesOf(USERS, change)).map(({ cluster }) => cluster)
   deepEqual(woken, ['apps/deleted', 'apps/left', 'apps/joined'])
   deepEqual(
-    woken.map(cluster => store.list(cluster)),
+    woken.map(cluster => cached.list(cluster)),
     [[], [], [moved]],
   )
-  equal(store.list('apps').length, 2)
+  equal(cached.list('apps').length, 2)
 })

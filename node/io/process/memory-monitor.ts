@@ -40,7 +40,7 @@ export function memoryOfProcess(): readonly Memory[] {
   ]
 }
 
-export function watchMemory(memory: Memory, timers: Pick<Timers, 'every'>, log: Log): void {
+export function monitorMemory(memory: Memory, timers: Pick<Timers, 'every'>, log: Log): void {
   let isReported = false
   let limitBytes = memory.limitBytes()
   timers.every(PERIOD_MS, () => {

@@ -49,7 +49,7 @@ interface Opinion {
   readonly atCheck: number
 }
 
-/** What `LeaderWatch` needs from its learner. */
+/** What `LeaderMonitor` needs from its learner. */
 interface Watched {
   /**
    * Whether the learner is waiting for its own disk, in which case the silence isn't the leader's
@@ -68,7 +68,7 @@ interface Watched {
   probe(): void
 }
 
-export class LeaderWatch {
+export class LeaderMonitor {
   readonly #core: PeerCore
   readonly #leader: PeerId
   readonly #learner: Watched
@@ -125,7 +125,7 @@ export class LeaderWatch {
   start(): void {
     if (this.#core.options.leaderTimeoutMs === 0) return
     const afterMs = this.#limitMs / LIMIT_CHECKS
-    this.#core.emit({ do: 'setAlarm', name: AlarmName.watch, afterMs })
+    this.#core.emit({ do: 'setAlarm', name: AlarmName.leaderCheck, afterMs })
   }
 
   /** Called once the leader has a quorum and this member's log is durable. */

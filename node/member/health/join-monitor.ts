@@ -18,7 +18,7 @@ const RECENT_MS = 60_000
 /** A link that has delivered data this recently is working. */
 const FLOWING_MS = 500
 
-export interface JoinWatchOptions {
+export interface JoinMonitorOptions {
   readonly describe: () => Pick<PeerDescription, 'id' | 'role' | 'phase' | 'committedConfig'>
   readonly observerMasterPort?: number
   readonly clock: Pick<Clock, 'monotonicMs'>
@@ -37,8 +37,8 @@ interface Attempt {
   error: string | undefined
 }
 
-export class JoinWatch {
-  readonly #options: JoinWatchOptions
+export class JoinMonitor {
+  readonly #options: JoinMonitorOptions
   readonly #warnings: WarningLimiter
   /** The members to which an election connection is open. */
   readonly #connected = new Set<PeerId>()
@@ -47,7 +47,7 @@ export class JoinWatch {
   /** Since when the member hasn't served. Undefined while it serves. */
   #outSinceMs: number | undefined
 
-  constructor(options: JoinWatchOptions) {
+  constructor(options: JoinMonitorOptions) {
     this.#options = options
     this.#warnings = new WarningLimiter(options.log, options.clock)
   }

@@ -54,7 +54,7 @@ interface Sighting {
   readonly isRival: boolean
 }
 
-export class SplitBrainWatch {
+export class SplitBrainMonitor {
   readonly #core: PeerCore
   readonly #leader: PeerId
   readonly #sightings = new Map<PeerId, Sighting>()

@@ -44,7 +44,7 @@ const PAUSES_IN_WRITE = 4
 const CPU_PERIOD_MS = 100
 const OFFSET_STEP_MS = 38
 
-interface DelayWatchOptions {
+interface DelayMonitorOptions {
   readonly me: PeerId
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
   readonly network: DelayNetwork
@@ -71,16 +71,16 @@ export interface EnsembleDelays {
   readonly findings: readonly DelayFinding[]
 }
 
-export class DelayWatch {
+export class DelayMonitor {
   readonly measurements: DelayMeasurements
-  readonly #options: DelayWatchOptions
+  readonly #options: DelayMonitorOptions
   readonly #findings = new LastingConditions<DelayFinding>()
   readonly #evacuation = new ClientEvacuation()
   #dueMs = Number.POSITIVE_INFINITY
   #offsetMs = 0
   #alarm: Alarm | undefined = undefined
 
-  constructor(options: DelayWatchOptions) {
+  constructor(options: DelayMonitorOptions) {
     this.#options = options
     this.measurements = new DelayMeasurements(options.me, options.network)
   }

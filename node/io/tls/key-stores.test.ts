@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import forge from 'node-forge'
 import { Authority } from '../../../tools/test-helpers/certificates.ts'
-import type { StoreConfig } from '../../config/config.ts'
+import type { KeyStoreConfig } from '../../config/config.ts'
 import { Secret } from '../../config/secret.ts'
-import { readKeyStore, readTrustStore, StoreError, type TlsIdentity } from './stores.ts'
+import { KeyStoreError, readKeyStore, readTrustStore, type TlsIdentity } from './key-stores.ts'
 
 // test/interop/ensemble/tls.test.ts reads the files of keytool, JKS among them.
 
@@ -21,7 +21,7 @@ const other = authority.issue({ name: 'other' })
 const PASSWORD = 'secret '
 const NONE: TlsIdentity = { key: '', certificates: [] }
 
-function store(name: string, content: string | Uint8Array, password?: string): StoreConfig {
+function store(name: string, content: string | Uint8Array, password?: string): KeyStoreConfig {
   const path = join(folder, name)
   writeFileSync(path, content)
   const secret = password === undefined ? undefined : new Secret(password)
@@ -55,7 +55,7 @@ test('a key can have a password, which a file may contain', async () => {
     passwordPath,
   })
   assert.equal(key, own.key)
-  await assert.rejects(readKeyStore(store('locked.pem', locked, 'wrong')), StoreError)
+  await assert.rejects(readKeyStore(store('locked.pem', locked, 'wrong')), KeyStoreError)
   const trusted = await readTrustStore(store('locked.pem', locked))
   assert.deepEqual(names(trusted), ['CN=own'], 'trusted certificates need no password')
 })
@@ -82,7 +82,10 @@ test('PKCS12: keys and authorities are read under any file name', async () => {
 
 test('errors name the unusable file', async () => {
   const gone = { path: '/nowhere/k.pem', password: undefined, passwordPath: undefined, type: 'PEM' }
-  await assert.rejects(readKeyStore(gone as StoreConfig), /^StoreError: \/nowhere\/k\.pem: ENOENT/)
+  await assert.rejects(
+    readKeyStore(gone as KeyStoreConfig),
+    /^KeyStoreError: \/nowhere\/k\.pem: ENOENT/,
+  )
   await assert.rejects(readKeyStore(store('a', own.certificate)), /a: no private key; expected/)
   await assert.rejects(
     readKeyStore(store('b', own.key + other.certificate)),
@@ -90,6 +93,6 @@ test('errors name the unusable file', async () => {
   )
   await assert.rejects(readTrustStore(store('c', own.key)), /c: no certificate of an authority/)
   await assert.rejects(readTrustStore(store('d', 'hello')), /d: neither PEM, PKCS12 nor JKS/)
-  await assert.rejects(readTrustStore(store('e', new Uint8Array([0x30, 1, 2]))), StoreError)
+  await assert.rejects(readTrustStore(store('e', new Uint8Array([0x30, 1, 2]))), KeyStoreError)
   await assert.rejects(readTrustStore(store('f', '')), /f: neither/)
 })

@@ -1,16 +1,16 @@
 /** The TLS settings of commands that act as clients, in the form that zkCli.sh takes them. */
 import { X509Certificate } from 'node:crypto'
 import type { ConnectionOptions, TLSSocket } from 'node:tls'
-import type { StoreConfig } from '../../config/config.ts'
+import type { KeyStoreConfig } from '../../config/config.ts'
 import { splitWords } from '../../config/jvm-flags.ts'
 import { Secret } from '../../config/secret.ts'
 import { withShellFiles } from '../image/shell-files.ts'
 import { isWithinValidity, judgeCertificate } from './certificate-path.ts'
+import { readKeyStore, readTrustStore } from './key-stores.ts'
 import { issuersOf } from './peer-certificates.ts'
-import { readKeyStore, readTrustStore } from './stores.ts'
 import { OPENSSL_STRENGTH } from './weakness.ts'
 
-type ClientStores = Pick<ConnectionOptions, 'key' | 'cert' | 'ca' | 'checkServerIdentity'> & {
+type ClientKeyStores = Pick<ConnectionOptions, 'key' | 'cert' | 'ca' | 'checkServerIdentity'> & {
   /** Returns the reason to refuse a server's certificate, if there is one. */
   readonly objectionTo?: (socket: TLSSocket) => string | undefined
 }
@@ -33,8 +33,8 @@ export function clientFlags(
 }
 
 /** Loads the stores that the keys `zookeeper.ssl.*` name. */
-export async function storesOf(properties: ReadonlyMap<string, string>): Promise<ClientStores> {
-  const store = (kind: string): StoreConfig | undefined => {
+export async function storesOf(properties: ReadonlyMap<string, string>): Promise<ClientKeyStores> {
+  const store = (kind: string): KeyStoreConfig | undefined => {
     const valueOf = (name: string): string | undefined => {
       return properties.get(`zookeeper.ssl.${kind}.${name}`)
     }
@@ -69,7 +69,7 @@ export async function storesOf(properties: ReadonlyMap<string, string>): Promise
  * all of them are tried, as the members and zkCli.sh do. OpenSSL alone would try only one, and
  * could refuse a valid certificate.
  */
-function trustIn(certificates: readonly string[]): ClientStores {
+function trustIn(certificates: readonly string[]): ClientKeyStores {
   const authorities = certificates.map(pem => new X509Certificate(pem))
   return {
     ca: [...certificates],

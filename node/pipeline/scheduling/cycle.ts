@@ -3,15 +3,15 @@ import { Writer } from '../../../lib/wire/writer.ts'
 import { freeArrayNow } from '../../tree/free-array.ts'
 
 /**
- * The current time during one `Pipeline.turn`, which handles one I/O event. The clock is read once,
- * and everything in that turn counts as happening at that time.
+ * The current time during one `Pipeline.cycle`, which handles one I/O event. The clock is read
+ * once, and everything in that cycle counts as happening at that time.
  */
-export class TurnTime {
+export class CycleTime {
   /** The monotonic time. */
   nowMs: number
-  isInTurn = false
+  isInCycle = false
   readonly #clock: Clock
-  /** The wall-clock time, or -1 if it hasn't been read in the current `Pipeline.turn`. */
+  /** The wall-clock time, or -1 if it hasn't been read in the current `Pipeline.cycle`. */
   #wallMs = -1
 
   constructor(clock: Clock) {
@@ -20,18 +20,18 @@ export class TurnTime {
   }
 
   begin(): void {
-    this.isInTurn = true
+    this.isInCycle = true
     this.nowMs = this.#clock.monotonicMs()
   }
 
   end(): void {
-    this.isInTurn = false
+    this.isInCycle = false
     this.#wallMs = -1
   }
 
   /** The wall-clock time, as clients see it. */
   wallMs(): number {
-    if (!this.isInTurn) return this.#clock.wallMs()
+    if (!this.isInCycle) return this.#clock.wallMs()
     if (this.#wallMs < 0) this.#wallMs = this.#clock.wallMs()
     return this.#wallMs
   }
@@ -39,7 +39,7 @@ export class TurnTime {
 
 /**
  * How many connections may get their notifications and large replies right away within one
- * `Pipeline.turn`. If the member is busy, any further connections wait in the `FairQueue`.
+ * `Pipeline.cycle`. If the member is busy, any further connections wait in the `FairQueue`.
  */
 export const SENT_AT_ONCE = 16
 /**
@@ -73,8 +73,8 @@ export function slackBytes({ bytes }: Writer, length: number): number {
 }
 
 /**
- * The output buffers for one `Pipeline.turn`, which handles one I/O event. A connection borrows a
- * buffer while it has something to send. The buffer is flushed when the turn ends.
+ * The output buffers for one `Pipeline.cycle`, which handles one I/O event. A connection borrows a
+ * buffer while it has something to send. The buffer is flushed when the cycle ends.
  */
 export class OutputBuffers<Connection> {
   #toFlush: Connection[] = []
@@ -85,14 +85,14 @@ export class OutputBuffers<Connection> {
   readonly #pieces: (Writer | undefined)[] = []
   readonly #bufferBytes: number
 
-  /** `bufferBytes` is roughly how much output may wait for the end of a `Pipeline.turn`. */
+  /** `bufferBytes` is roughly how much output may wait for the end of a `Pipeline.cycle`. */
   constructor(bufferBytes: number) {
     this.#bufferBytes = bufferBytes
   }
 
   /**
    * Checks whether a connection's output is so large that it should be sent now, instead of at the
-   * end of the current `Pipeline.turn`.
+   * end of the current `Pipeline.cycle`.
    */
   isLarge({ bytes, length }: Writer): boolean {
     if (length > REUSED_MAX_BYTES / 2 || bytes.length > REUSED_MAX_BYTES) return true
@@ -100,8 +100,8 @@ export class OutputBuffers<Connection> {
   }
 
   /**
-   * Whether more than `SENT_AT_ONCE` connections have output in the current `Pipeline.turn`. If so,
-   * notifications and large replies for further connections should be postponed.
+   * Whether more than `SENT_AT_ONCE` connections have output in the current `Pipeline.cycle`. If
+   * so, notifications and large replies for further connections should be postponed.
    */
   get isCrowded(): boolean {
     return this.#toFlush.length > SENT_AT_ONCE
@@ -118,12 +118,12 @@ export class OutputBuffers<Connection> {
     return connections
   }
 
-  flushAtEndOfTurn(connection: Connection): void {
+  flushAtEndOfCycle(connection: Connection): void {
     this.#toFlush.push(connection)
   }
 
   borrow(connection: Connection): Writer {
-    this.flushAtEndOfTurn(connection)
+    this.flushAtEndOfCycle(connection)
     this.#borrowers++
     const writer = this.#free.pop()
     if (writer === undefined) return new Writer(FIRST_BYTES)

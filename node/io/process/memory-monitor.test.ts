@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Log } from '../../../lib/base/ports.ts'
-import { watchMemory } from './memory-watch.ts'
+import { monitorMemory } from './memory-monitor.ts'
 
 test('a member warns before its memory is full, and again after it has recovered', () => {
   const told: unknown[] = []
@@ -14,7 +14,7 @@ test('a member warns before its memory is full, and again after it has recovered
     tick = callback
     return { cancel: silent }
   }
-  watchMemory({ name: 'heap', limitBytes: () => 100, usedBytes: () => used }, { every }, log)
+  monitorMemory({ name: 'heap', limitBytes: () => 100, usedBytes: () => used }, { every }, log)
   for (used of [50, 85, 91, 95, 85, 92, 70, 93]) tick()
   deepEqual(told, [91, 93])
 })

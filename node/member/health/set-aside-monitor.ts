@@ -10,7 +10,7 @@ import { listSetAside } from '../../storage/recovery/set-aside.ts'
 
 const WARN_AGAIN_MS = 600_000
 
-export class SetAsideWatch {
+export class SetAsideMonitor {
   readonly #disk: Disk
   readonly #dirs: DataDirs
   readonly #clock: Clock

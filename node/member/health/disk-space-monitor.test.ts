@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { dataDirs } from '../../storage/file-names.ts'
 import { MemoryDisk } from '../../storage/memory-disk.ts'
 import { RecordingLog, settle } from '../../storage/testing/fixtures.ts'
-import { DiskSpaceWatch, type DiskSpaceWatchOptions } from './disk-space-watch.ts'
+import { DiskSpaceMonitor, type DiskSpaceMonitorOptions } from './disk-space-monitor.ts'
 
 const MIB: number = 1 << 20
 /** Of this, 64 MiB are reserved for the log. */
@@ -12,14 +12,14 @@ const SIZE_BYTES: number = 1024 * MIB
 interface Scene {
   readonly disk: MemoryDisk
   readonly log: RecordingLog
-  readonly watch: DiskSpaceWatch
+  readonly watch: DiskSpaceMonitor
   readonly changes: boolean[]
   /** Other files take everything except this. */
   readonly leave: (freeBytes: number) => void
 }
 
 function scene(
-  reclaimSpace: DiskSpaceWatchOptions['reclaimSpace'] = [],
+  reclaimSpace: DiskSpaceMonitorOptions['reclaimSpace'] = [],
   hasOthers: boolean = false,
   dataLogDir: string = '/data',
 ): Scene {
@@ -28,7 +28,7 @@ function scene(
   const changes: boolean[] = []
   let freeBytes = SIZE_BYTES
   disk.space = async () => ({ sizeBytes: SIZE_BYTES, freeBytes })
-  const watch: DiskSpaceWatch = new DiskSpaceWatch({
+  const watch: DiskSpaceMonitor = new DiskSpaceMonitor({
     disk,
     dirs: dataDirs('/data', dataLogDir),
     log,

@@ -4,7 +4,7 @@ import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { NO_LOG } from '../../pipeline/testing/member.ts'
 import type { QuorumPortCall, Role } from '../../zab/effects.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
-import { JoinWatch } from './join-watch.ts'
+import { JoinMonitor } from './join-monitor.ts'
 
 const CONFIG = parseMembership([1, 2, 3].map(n => `server.${n}=zk${n}:2888:3888`).join('\n'), true)
 const LINK = 7
@@ -16,7 +16,7 @@ function member(peers = [2, 3]) {
     phase: 'looking' as PeerDescription['phase'],
     warnings: [] as unknown[],
   }
-  const watch = new JoinWatch({
+  const watch = new JoinMonitor({
     describe: () => ({ id: 1, ...state, committedConfig: CONFIG }),
     observerMasterPort: 2191,
     clock: { monotonicMs: () => state.nowMs },
@@ -32,9 +32,9 @@ function member(peers = [2, 3]) {
   return { watch, state, become, call }
 }
 
-const refused = (watch: JoinWatch) => watch.onConnectFailed(1, 'timed out')
-const opened = (watch: JoinWatch) => watch.onConnected(1, LINK)
-const heard = (watch: JoinWatch) => watch.onData(LINK)
+const refused = (watch: JoinMonitor) => watch.onConnectFailed(1, 'timed out')
+const opened = (watch: JoinMonitor) => watch.onConnected(1, LINK)
+const heard = (watch: JoinMonitor) => watch.onData(LINK)
 
 for (const [name, port, events, expected] of [
   [

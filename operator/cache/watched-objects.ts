@@ -8,7 +8,7 @@ export interface Change {
   readonly after: LiveObject | undefined
 }
 
-export class Store {
+export class WatchedObjects {
   readonly source: Source
   /** Empty for all namespaces. */
   readonly namespace: string
