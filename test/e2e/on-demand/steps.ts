@@ -2,7 +2,7 @@
 
 export interface Sample {
   readonly seconds: number
-  /** The mean utilization of the voters, and that of the voters or the observers if it is higher. */
+  /** The mean utilization of the voters, and that of the busier StatefulSet. */
   readonly voterPercent: number
   readonly busiestPercent: number
   /** The number of observers that the pool asks for. */
