@@ -92,9 +92,9 @@ export class Hold {
   }
 
   /**
-   * A signal that aborts as soon as another client may have become the owner. That happens if the
-   * session may have expired, or if the znode was deleted. The hold then removes its znode, so that
-   * the znode doesn't block other clients.
+   * A signal that aborts when the hold is lost. If the client loses contact, that happens before
+   * the session can expire. It also happens if the znode was deleted. The hold then removes its
+   * znode, so that the znode doesn't block other clients.
    */
   get signal(): AbortSignal {
     return this.#aborter.signal

@@ -54,7 +54,7 @@ The file \`java.env\` is read by the [drop-in images](../migrate/image.md) and b
 You can set most keys either in zoo.cfg or with \`-Dzookeeper.<key>\`. If you set both, zoo.cfg wins.
 Keys that are marked (zoo.cfg) work only in that file, and keys that begin with \`-D\` work only as flags.
 
-If a key is unknown, the member logs a warning and suggests a similar key. If there is none, the
+If a key is unknown, the member logs a warning and suggests a similar key. If no key is similar, the
 member gives only the line number and hides the line from its AdminServer, because the line may be a
 piece of a password. If a key appears twice,
 the last value applies. A comment must be on its own line. Integer properties can also be written
