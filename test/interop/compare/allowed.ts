@@ -1,6 +1,7 @@
 /**
  * The accepted differences from Apache, with their reasons. Any other difference is a failure.
- * docs/reference/differences.md has the same list for users.
+ * docs/reference/differences.md lists each of them under "Unusual requests". That page also has
+ * many differences that the comparison doesn't exercise.
  */
 import type { Entry } from './transcript.ts'
 
