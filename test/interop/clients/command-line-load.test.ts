@@ -146,7 +146,10 @@ for (const kind of serverKinds()) {
     const { findings, unchecked } = JSON.parse(secure.stdout) as Diagnosis
     assert.match(findings[0]?.text ?? '', /^The certificate of the server .* expires in 5 hours/)
     assert.ok(findings.some(({ text }) => text.endsWith('quotas are not enforced.')))
-    assert.match(unchecked.join('\n'), /No AdminServer answered[^]*--quick/)
+    // For our members, the status has the gap. For Apache's, only the doctor needs the AdminServer.
+    const gap = kind === 'ours' ? /No AdminServer answered/ : /the AdminServer does not answer/
+    assert.match(unchecked.join('\n'), gap)
+    assert.match(unchecked.join('\n'), /--admin-port[^]*--quick/)
     assert.equal(secure.code, 1)
   })
 }
