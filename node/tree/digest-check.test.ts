@@ -65,13 +65,17 @@ test('one comparison covers many transactions, up to a limit', () => {
   equal(check.mismatches, 2)
 })
 
-test('the digest of a snapshot is compared exactly at its zxid', () => {
+test('a snapshot that differs from its digest may contain a part of the next transaction', () => {
   const wrongAt = (at: bigint) => ({ zxid: zxid(at), treeDigest: 1n })
-  deepEqual(verdicts(wrongAt(7n), [true, true, true]), [true, false, true])
-  deepEqual(
-    [4n, 5n].map(at => checked(wrongAt(at)).check.mismatches),
-    [0, 1],
-  )
+  deepEqual(verdicts(wrongAt(7n), [true, true, true, true]), [true, true, true, true])
+  deepEqual(verdicts(wrongAt(7n), [true, true, false, true]), [true, true, false, true])
+  equal(checked(wrongAt(5n)).tell(true, false), false, 'a refused write explains nothing')
+  const mismatchesWithoutLog = (at: bigint): number => {
+    const { check } = checked(wrongAt(at))
+    check.end()
+    return check.mismatches
+  }
+  deepEqual([4n, 5n].map(mismatchesWithoutLog), [0, 1])
 })
 
 test('the last digest of a log is compared at its end', () => {

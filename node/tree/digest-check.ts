@@ -49,6 +49,12 @@ export class DigestCheck {
    * unknown format version.
    */
   #expected: TxnDigest | null = null
+  /**
+   * The digest of the loaded snapshot, while the next transaction may still explain why the tree
+   * differs from it. Apache records a transaction's zxid only after it has changed the tree, so its
+   * snapshot may contain a part of the transaction that follows the stated one.
+   */
+  #doubted: bigint | null = null
   #uncompared = 0
   #hasLoggedCharset = false
 
@@ -74,7 +80,14 @@ export class DigestCheck {
    */
   after({ zxid, body, digest }: Txn): boolean {
     if (!this.#enabled) return true
-    if (this.#awaited !== null) return this.#checkExactPoint(zxid)
+    if (this.#awaited !== null) {
+      this.#checkExactPoint(zxid)
+      return true
+    }
+    if (this.#doubted !== null) {
+      const isKnown = digest?.version === DIGEST_VERSION
+      return this.#endDoubt(isKnown ? BigInt.asUintN(64, digest.treeDigest) : this.#doubted)
+    }
     // An error transaction has no digest and changes nothing, so the previous transaction's digest
     // is still valid.
     if (body.type === OpCode.error) return true
@@ -104,6 +117,7 @@ export class DigestCheck {
    */
   end(): void {
     this.compare()
+    if (this.#doubted !== null) this.#endDoubt(this.#doubted)
     if (!this.#enabled || this.#awaited === null) return
     this.#log.warn('log ends before the snapshot is exact', {
       zxid: hex(this.#database.lastZxid),
@@ -111,12 +125,18 @@ export class DigestCheck {
     })
   }
 
-  #checkExactPoint(reached: Zxid): boolean {
+  #checkExactPoint(reached: Zxid): void {
     const point = this.#awaited
-    if (point === null || reached < point.zxid) return true
+    if (point === null || reached < point.zxid) return
     this.#awaited = null
-    if (!this.#enabled || point.treeDigest === null || reached !== point.zxid) return true
-    return this.#compareWith(point.treeDigest)
+    if (!this.#enabled || point.treeDigest === null || reached !== point.zxid) return
+    if (this.#database.tree.digests.matches(point.treeDigest)) this.#compareWith(point.treeDigest)
+    else this.#doubted = point.treeDigest
+  }
+
+  #endDoubt(expected: bigint): boolean {
+    this.#doubted = null
+    return this.#compareWith(expected)
   }
 
   #compareWith(expected: bigint): boolean {
