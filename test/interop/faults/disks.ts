@@ -93,6 +93,11 @@ export class FullDisks implements FaultInjector {
 
 /** Few writes per second: a worn-out or overloaded disk. */
 const SLOW: Speed = { writes: 2 }
+/**
+ * On such a disk, a commit takes 1.5 to 3 seconds, and a request may have to wait for two of them.
+ * The clients give up after 4 seconds, so only some of their requests are answered in time.
+ */
+const SLOW_QUORUM_MS = 40_000
 /** A write above this limit is logged as slow. Members with healthy disks hardly ever exceed it. */
 export const SLOW_WRITE_MS = 400
 /** One block takes longer than the leader waits for an answer. */
@@ -120,7 +125,7 @@ export class SlowDisks implements FaultInjector {
     }
     // Now every commit needs a slow disk, but some commits must succeed.
     const { followers } = await this.#roles()
-    await this.#during(followers, SLOW, 3)
+    await this.#during(followers, SLOW, 3, SLOW_QUORUM_MS)
     await ensemble.awaitServing(ensemble.members)
   }
 
@@ -138,14 +143,19 @@ export class SlowDisks implements FaultInjector {
     return { leader, followers: ensemble.members.filter(member => member !== leader) }
   }
 
-  async #during(members: readonly Member[], speed: Speed, writes: number): Promise<void> {
+  async #during(
+    members: readonly Member[],
+    speed: Speed,
+    writes: number,
+    limitMs?: number,
+  ): Promise<void> {
     const { disks } = this.#scene
     const names = members.map(({ id }) => id).join(', ')
     this.done.push(`slow, ${JSON.stringify(speed)}: ${names}`)
     const before = members.map(countSlowWrites)
     try {
       for (const member of members) disks.of(member).slowDown(member.server.pid, speed)
-      await awaitProgress(this.#scene, writes)
+      await awaitProgress(this.#scene, writes, limitMs)
       await pause(SLOW_MS)
     } finally {
       for (const member of members) disks.of(member).speedUp()
