@@ -577,8 +577,7 @@ export class Peer {
     if (active instanceof Leader || active instanceof Learner) active.stop()
     else if (active !== undefined) this.#core.clearAlarms(AlarmName.notify, AlarmName.finalize)
     else this.#core.clearAlarms(AlarmName.startElection)
-    if (active instanceof Learner && next === undefined)
-      this.#core.masters.onLeaderLost(active.leader)
+    if (active instanceof Learner && next === undefined) this.#core.masters.onLost(active.leader)
     this.#wasObserving = active instanceof Learner && this.#core.isObserver
     this.#active = undefined
     this.#splitMonitor = undefined

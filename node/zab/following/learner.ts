@@ -457,6 +457,7 @@ export class Learner {
   #depose(): void {
     if (this.#servedBy !== undefined) {
       const reason = `observer master ${this.#servedBy} is silent (${this.#phase})`
+      this.#core.masters.onLost(this.#servedBy)
       // A silent observer master may only be slow, because it sends nothing while it searches its
       // log for the transactions that we need. So if it went silent before it had synchronised us,
       // record a failure. Repeated failures make this member wait longer for the next observer

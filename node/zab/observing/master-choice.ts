@@ -8,8 +8,8 @@ export class ObserverMasterChoice {
    * The number of attempts to connect to a follower since a follower last accepted this observer.
    */
   #failures = 0
-  /** The leader that this member has lost, until it hears from that voter again. */
-  #lostLeader: PeerId | undefined = undefined
+  /** The leaders and observer masters that this member has lost, until it hears from them again. */
+  readonly #lost = new Set<PeerId>()
 
   constructor(me: PeerId, failuresMax: number) {
     this.#attempts = me
@@ -32,20 +32,22 @@ export class ObserverMasterChoice {
   }
 
   /**
-   * Returns the voters that may serve this observer. A lost leader's machine may have vanished, and
+   * Returns the voters that may serve this observer. A lost voter's machine may have vanished, and
    * an attempt to connect to it would then take a whole timeout.
    */
   mastersAmong(voters: readonly PeerId[], leader: PeerId): readonly PeerId[] {
-    return voters.filter(id => id !== leader && id !== this.#lostLeader)
+    return voters.filter(id => id !== leader && !this.#lost.has(id))
   }
 
-  /** Called when this member leaves `leader`, and no successor has been appointed. */
-  onLeaderLost(leader: PeerId): void {
-    this.#lostLeader = leader
+  /**
+   * Called when this member leaves a silent master, or a leader that has appointed no successor.
+   */
+  onLost(id: PeerId): void {
+    this.#lost.add(id)
   }
 
   onHeard(id: PeerId): void {
-    if (id === this.#lostLeader) this.#lostLeader = undefined
+    this.#lost.delete(id)
   }
 
   onAccepted(): void {

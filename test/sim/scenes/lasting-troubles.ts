@@ -126,6 +126,24 @@ async function observersLoseVanishedLeader(ensemble: Ensemble): Promise<void> {
   await within(ensemble, 1000, 'the observers serve', () => rest.every(isBack))
 }
 
+/** After a leader's crash, both observers use the only other follower, which then vanishes. */
+async function observersLoseVanishedMaster(ensemble: Ensemble): Promise<void> {
+  const { machines, net } = ensemble
+  const first = leaderOf(ensemble)
+  const before = epoch(first)
+  const isBack = (machine: Machine): boolean =>
+    machine.serving !== undefined && epoch(machine) > before
+  first.keepOff(false)
+  await ensemble.until('the others serve', () => others(ensemble, first).every(isBack))
+  first.start()
+  await ensemble.until('the first leader follows', () => isBack(first))
+  const master = machines.slice(0, 3).find(each => each !== first && !each.isLeading)!
+  const observers = machines.slice(3)
+  for (const way of [{ from: master.id }, { to: master.id }]) net.add({ ...way, effect: 'drop' })
+  await ensemble.run(6000)
+  invariant(observers.every(isBack), 'the observers serve again after one timeout')
+}
+
 function withVoters(voters: number): Partial<Scene> {
   return { size: { ...members(voters, 0), timeoutsMs: [40_000] }, settings: DEFAULTS, seeds: 2 }
 }
@@ -147,6 +165,11 @@ export const LASTING_TROUBLES: readonly Scene[] = [
     seeds: 2,
   }),
   scene("the leader vanishes behind the observers' masters", observersLoseVanishedLeader, {
+    size: { ...members(3, 2), timeoutsMs: [40_000] },
+    settings: [...DEFAULTS, 'observerMasterPort=2889'],
+    seeds: 2,
+  }),
+  scene("the observers' master vanishes", observersLoseVanishedMaster, {
     size: { ...members(3, 2), timeoutsMs: [40_000] },
     settings: [...DEFAULTS, 'observerMasterPort=2889'],
     seeds: 2,
