@@ -8,6 +8,10 @@ const FULL = { ...HEALTHY, isNearlyFull: true }
 const HUNG = { ...HEALTHY, overtakenMs: 60_000 }
 const PAUSING = { 3: { cpuMs: 900 } }
 const PAUSING_AND_BUSY = { 3: { cpuMs: 900, hasHeavyTraffic: true } }
+const SENDING = {
+  hasWaitingLearner: true,
+  reports: reportsOf({}, { 3: { hasHeavyTraffic: true } }),
+}
 const LEADER_IS_FAR = { 13: [30, 30], 23: [30, 30] } as const
 const MEMBER_1_IS_FAR = { 12: [80, 80], 13: [80, 80] } as const
 
@@ -84,6 +88,14 @@ const CASES: Readonly<Record<string, readonly [Partial<LeaderSituation>, string]
   'its disk is full, and a voter can only reach the other follower': [
     { disk: FULL, ...followersWith(true) },
     'fullDisk! 1',
+  ],
+  'its disk is full, and the missing voter is fetching a snapshot': [
+    { disk: FULL, ...followersWith(true), ...SENDING },
+    'stays',
+  ],
+  'its disk is full while an observer fetches a snapshot': [
+    { disk: FULL, ...SENDING },
+    'fullDisk! 1,2',
   ],
   'its disk is full, and a voter is down': [
     { disk: FULL, ...followersWith(true), reports: reportsOf({}, { 1: { links: [] } }) },

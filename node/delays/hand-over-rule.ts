@@ -115,13 +115,17 @@ export function chooseHandOver(situation: LeaderSituation): HandOverChoice | und
   // where it would have been without any hand-over.
   if (!situation.mindsSlowness || situation.isReturned) return undefined
   // The successor would have to send the snapshot again, and all writes would queue behind it.
-  if (situation.hasWaitingLearner && hasHeavyTraffic(reports, me)) return undefined
+  if (isSendingSnapshot(situation)) return undefined
   // The reports of a voter that has just left still look good, but the successor couldn't start
   // without this slow member.
   if (!isQuorum(hasSpace)) return undefined
   // The former leader needs its disk to join the successor, and serves no client until then.
   if (diskDelayMs(reports, me) >= JOIN_DISK_MOST_MS) return undefined
   return to('slow', false, fasterOf(situation, able))
+}
+
+function isSendingSnapshot({ hasWaitingLearner, me, reports }: LeaderSituation): boolean {
+  return hasWaitingLearner && hasHeavyTraffic(reports, me)
 }
 
 /** A follower that has just been cut off still looks healthy, so the others get their turn. */
@@ -139,6 +143,8 @@ function needsFullFollower({ followers, isQuorum, me }: LeaderSituation): boolea
 function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId): boolean {
   const { disk, followers, me, reports } = situation
   if (voter === me) return !disk.isNearlyFull
+  // That voter may be the one that is fetching the snapshot. It joins sooner if this leader stays.
+  if (isSendingSnapshot(situation)) return false
   if (followers.some(({ id }) => id === voter) || !hasHeardRecently(reports, successor, voter))
     return false
   // Two leaders with space must not keep handing over for a voter that joins neither of them.
