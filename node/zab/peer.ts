@@ -54,6 +54,8 @@ interface Appointment {
    * about it yet.
    */
   readonly isOwn: boolean
+  /** The time that this member has allowed for a slow link to the successor. */
+  readonly extraWaitMs: number
 }
 
 /**
@@ -554,7 +556,8 @@ export class Peer {
     this.#core.emit({ do: 'become', role: this.#role, leader, reason })
     active.start()
     if (appointment === undefined) return
-    if (active instanceof Learner) active.expectSignOfLife(appointment.isOwn ? 2 : 1)
+    if (active instanceof Learner)
+      active.expectSignOfLife(appointment.isOwn ? 2 : 1, appointment.extraWaitMs)
     else this.#announce()
   }
 
@@ -584,7 +587,9 @@ export class Peer {
     this.#role = 'looking'
     this.#isSettling = true
     this.#generation++
-    this.#appointment = next === undefined ? undefined : { next, isOwn: active instanceof Leader }
+    const isOwn = active instanceof Leader
+    const extraWaitMs = isOwn ? active.extraWaitMs : 0
+    this.#appointment = next === undefined ? undefined : { next, isOwn, extraWaitMs }
     const handOver = next === undefined ? {} : { isHandOver: true }
     this.#core.emit({ do: 'become', role: 'looking', leader: undefined, reason, ...handOver })
     this.#core.emit({ do: 'settle', generation: this.#generation, reload })

@@ -17,6 +17,12 @@ test('a distant leader stays when its line has just begun to lose packets', {
   await play({ seed: 613, isPaired: true })
 })
 
+test('a former leader keeps its clients while it joins its successor over a very slow line', {
+  tags: ['slow'],
+}, async () => {
+  await play({ seed: 731, isPaired: true })
+})
+
 test('no client is worse off in random scenes', { tags: ['slow'] }, async () => {
   for (const seed of seeds(RANDOM_SCENES)) await play({ seed, isPaired: true })
 })

@@ -167,10 +167,10 @@ export class Learner {
    * announce that it leads before the deadline. `messages` is the number of network trips to
    * allow for, each of which may take `ONE_WAY_MS`.
    */
-  expectSignOfLife(messages: number): void {
+  expectSignOfLife(messages: number, extraMs: number = 0): void {
     if (this.#expectsSignOfLife) return
     this.#expectsSignOfLife = true
-    const afterMs = messages * ONE_WAY_MS * this.#timeFactor
+    const afterMs = messages * ONE_WAY_MS * this.#timeFactor + extraMs
     this.#core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs })
   }
 

@@ -30,6 +30,8 @@ function understands(handle: LearnerHandle): boolean {
 export class HandOver {
   /** The requested successor. */
   readonly to: PeerId | undefined
+  /** See `HandOverRequest.extraWaitMs`. */
+  readonly extraWaitMs: number
   readonly #core: PeerCore
   readonly #handles: ReadonlyMap<PeerId, LearnerHandle>
   readonly #round: number
@@ -53,7 +55,8 @@ export class HandOver {
     this.to = to
     this.#round = round
     this.#preferred = preferred
-    this.#waitMs = SUCCESSOR_WAIT_MS + (extraWaitMs ?? 0)
+    this.extraWaitMs = extraWaitMs ?? 0
+    this.#waitMs = SUCCESSOR_WAIT_MS + this.extraWaitMs
     this.#standsBack = extraWaitMs !== undefined
     core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }

@@ -122,6 +122,11 @@ export class Leader {
     }
   }
 
+  /** The extra time that the present hand-over allows for its successor. */
+  get extraWaitMs(): number {
+    return this.#handOver?.extraWaitMs ?? 0
+  }
+
   start(): void {
     const afterMs = this.#core.options.tickTimeMs / 2
     this.#core.emit({ do: 'setAlarm', name: AlarmName.tick, afterMs })
