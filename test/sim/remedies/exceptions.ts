@@ -43,6 +43,9 @@ export class Exceptions {
   counts({ atMs, isRequest }: Cost, home: PeerId): boolean {
     const isLuck = this.#byLuck.some(strike => {
       if (atMs < strike.atMs) return false
+      // Only a follower's disk is meant to be replaced. The successor's is a crash of the leader,
+      // after which the clients stay with the members that they have fled to.
+      if (strike.isOfLeader && strike.trouble === NEW_DISK) return true
       if (strike.isOfLeader) return atMs < strike.atMs + NEXT_HAND_OVER_MS
       // A follower whose disk hangs loses its clients, whereas a leader would have kept them.
       return strike.trouble.isOfDisk === true && strike.victim === home
