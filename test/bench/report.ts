@@ -2,7 +2,9 @@
  * Writes the results as a Markdown page: medians over the rounds, and the ratio of the two servers.
  */
 
+import { readFileSync } from 'node:fs'
 import { cpus, loadavg, release, totalmem } from 'node:os'
+import { APACHE_VERSION } from '../interop/peers/apache.ts'
 import { type FigureGoal, figureGoal, loadGoal, type ScenarioName } from './goals.ts'
 import type { LoadResult } from './load/measure.ts'
 import { workloadNamed } from './load/workloads.ts'
@@ -16,6 +18,9 @@ export interface Machine {
   readonly memoryGb: number
   readonly kernel: string
   readonly node: string
+  /** The versions of the compared servers. */
+  readonly zkcluster: string
+  readonly apache: string
   /** Load average of the last minute at the start of the run. */
   readonly loadAverage: number
 }
@@ -42,12 +47,15 @@ export interface Results {
 
 export function thisMachine(): Machine {
   const list = cpus()
+  const manifest = new URL('../../package.json', import.meta.url)
   return {
     cpu: list[0]?.model.trim() ?? 'unknown',
     cores: list.length,
     memoryGb: Math.round(totalmem() / 2 ** 30),
     kernel: release(),
     node: process.version,
+    zkcluster: (JSON.parse(readFileSync(manifest, 'utf8')) as { version: string }).version,
+    apache: APACHE_VERSION,
     loadAverage: loadavg()[0] ?? 0,
   }
 }
@@ -56,7 +64,8 @@ export function describeMachine(machine: Machine): string {
   const facts = [
     `${machine.cpu}, ${machine.cores} cores, ${machine.memoryGb} GB`,
     `Linux ${machine.kernel}`,
-    `Node.js ${machine.node}`,
+    `zkcluster ${machine.zkcluster} on Node.js ${machine.node}`,
+    `Apache ZooKeeper ${machine.apache}`,
   ]
   return `${facts.join('; ')}.`
 }

@@ -8,7 +8,7 @@ import { freePorts } from '../../tools/test-helpers/free-ports.ts'
 import { ALLOCATOR_SETTING } from '../interop/harness/allocator.ts'
 import { fourLetter } from '../interop/harness/four-letter.ts'
 import { startLogged } from '../interop/harness/logged-process.ts'
-import { oldApachePeer } from '../interop/peers/apache.ts'
+import { apachePeer } from '../interop/peers/apache.ts'
 import { run } from '../interop/peers/command.ts'
 
 export type Kind = 'apache' | 'ours'
@@ -197,8 +197,7 @@ export class BenchServer {
     if (this.kind === 'ours')
       return ['env', [ALLOCATOR_SETTING, process.execPath, this.entry, config]]
     if (this.kind === 'bare') return [process.execPath, [BARE, config]]
-    // The stored results and their pages name this version, and a run may replace only some.
-    const { classPath } = await oldApachePeer('3.9.6')
+    const { classPath } = await apachePeer()
     const heap = `-Xmx${this.heapMb}m`
     return ['java', [heap, ...JVM_ARGUMENTS, '-cp', classPath, MAIN_CLASS, config]]
   }

@@ -25,7 +25,7 @@ export function storeResults(folder: string, run: Results): string {
   const name = join(folder, fileName(run))
   const runs = withRun(existsSync(`${name}.json`) ? readResults(`${name}.json`) : [], run)
   const head = [
-    `# zkcluster ("ours") and Apache ZooKeeper 3.9.6: ${configuration}`,
+    `# zkcluster ("ours") and Apache ZooKeeper: ${configuration}`,
     '',
     'CPU is that of all members per operation (per notification for watch loads, per cycle for storm',
     'and ephemeral). Goals are ratios ours / Apache unless they have a unit.',

@@ -176,6 +176,15 @@ export function headline(runs: readonly Run[]): string {
   ].join('\n')
 }
 
+/** Names every combination of versions and processor that the README's figures come from. */
+function comparedIn(runs: readonly Run[], apps: readonly AppResult[]): string {
+  const sentences = [...apps, ...runs.filter(({ loads }) => loads.length > 0)].map(
+    ({ machine }) =>
+      `We compared zkcluster ${machine.zkcluster} with Apache ZooKeeper ${machine.apache}, on a machine with ${machine.cores} cores (${machine.cpu}).`,
+  )
+  return [...new Set(sentences)].join('\n')
+}
+
 const CHART = 'docs/performance.svg'
 const CHART_IMAGE = `![A bar chart of zkcluster's CPU time as a share of Apache's, for each application workload](${CHART})`
 
@@ -222,7 +231,7 @@ export function summaryPages(): ReadonlyMap<string, string> {
   const apps = readApps(RESULTS)
   const root = join(import.meta.dirname, '..', '..')
   const partsByPage = {
-    'README.md': [[CHART_IMAGE, worstApps(apps), headline(runs)].join('\n\n')],
+    'README.md': [[comparedIn(runs, apps), CHART_IMAGE, worstApps(apps), headline(runs)].join('\n\n')],
     'test/bench/README.md': [missedGoals(runs, apps)],
     'docs/operate/sizing.md': [appsSizing(apps), sizing(runs), idleSessions(runs)],
   }

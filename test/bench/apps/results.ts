@@ -79,7 +79,7 @@ export function storeApp(folder: string, result: AppResult): void {
     ({ command, machine }) => `* \`${command}\`: ${describeMachine(machine)}`,
   )
   const page = [
-    '# Application workloads on zkcluster and Apache ZooKeeper 3.9.6',
+    '# Application workloads on zkcluster and Apache ZooKeeper',
     appsTable(results, 'apache'),
     'See the [method](../../README.md#application-workloads). The results come from these runs:',
     [...new Set(runs)].join('\n'),

@@ -14,7 +14,7 @@ interface Comparison extends Pick<Results, 'command' | 'machine' | 'members'> {
 
 export function etcdPage({ command, machine, members, etcdVersion, rounds }: Comparison): string {
   return [
-    `# zkcluster, Apache ZooKeeper 3.9.6 and etcd ${etcdVersion}: ${members} members`,
+    `# zkcluster, Apache ZooKeeper and etcd ${etcdVersion}: ${members} members`,
     '',
     `\`${command}\` on ${machine.cpu}, ${machine.cores} cores; Linux ${machine.kernel}; Node.js ${machine.node}.`,
     '',

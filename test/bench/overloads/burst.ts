@@ -85,7 +85,7 @@ export async function benchBursts(
   writeNotification(event, EventType.nodeDataChanged, PATH, 0n)
   const bareUs = await bareSendingUs(WATCHERS, WRITES * event.length, options.rounds)
   const page = [
-    '# A burst of writes with thousands of watchers, on zkcluster and Apache ZooKeeper 3.9.6',
+    '# A burst of writes with thousands of watchers, on zkcluster and Apache ZooKeeper',
     tableOf(['Watchers on', 'Cores', 'Server', ...Object.values(COLUMNS)], lines),
     `A bare Node.js server that only writes the same bytes needs ${digits((bareUs * 1000) / (WATCHERS * WRITES))} ns per event.`,
     `See the [method](../README.md#overloads). The results come from \`${command}\`: ${describeMachine(machine)}`,

@@ -79,7 +79,7 @@ async function benchStandalone(
   for (const other of names.slice(1)) process.stdout.write(`\n${tableFor(rows, other)}\n`)
   if (isAlone) return
   const page = [
-    '# Overloads of one member of zkcluster and of Apache ZooKeeper 3.9.6',
+    '# Overloads of one member of zkcluster and of Apache ZooKeeper',
     tableOf(
       ['Name', 'Load', 'Step'],
       wanted.map(({ name, title, step }) => [`\`${name}\``, title, step]),
