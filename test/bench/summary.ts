@@ -231,7 +231,9 @@ export function summaryPages(): ReadonlyMap<string, string> {
   const apps = readApps(RESULTS)
   const root = join(import.meta.dirname, '..', '..')
   const partsByPage = {
-    'README.md': [[comparedIn(runs, apps), CHART_IMAGE, worstApps(apps), headline(runs)].join('\n\n')],
+    'README.md': [
+      [comparedIn(runs, apps), CHART_IMAGE, worstApps(apps), headline(runs)].join('\n\n'),
+    ],
     'test/bench/README.md': [missedGoals(runs, apps)],
     'docs/operate/sizing.md': [appsSizing(apps), sizing(runs), idleSessions(runs)],
   }
