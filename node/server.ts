@@ -550,7 +550,7 @@ export class Server {
   #isLogBehind(): boolean {
     const { backlogMaxBytes, unwrittenMaxBytes } = this.pipeline.memory
     if (this.pipeline.commits.isFull) return true
-    if ((this.ensemble?.waitingBytes ?? 0) > backlogMaxBytes) return true
+    if (this.ensemble?.isDiskBehind(backlogMaxBytes) === true) return true
     return (this.#log?.pendingBytes ?? 0) > unwrittenMaxBytes
   }
 

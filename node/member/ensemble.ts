@@ -392,9 +392,9 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
     this.#input({ on: 'logRead', token, slice })
   }
 
-  /** The size of the log entries that are queued behind other disk tasks. */
-  get waitingBytes(): number {
-    return this.#disk.waitingBytes
+  /** Whether more input from the leader would only pile up in memory behind other disk tasks. */
+  isDiskBehind(backlogMaxBytes: number): boolean {
+    return this.#disk.waitingBytes > backlogMaxBytes || this.#disk.isReleasingTree
   }
 
   queuedBytes(link: LinkId): number | undefined {

@@ -79,8 +79,9 @@ export interface NetworkMemory {
   /** A link is closed when more than this many bytes are queued for its other end. */
   readonly backlogBytes: () => number
   /**
-   * Returns true if this member can't log or apply transactions as fast as the quorum commits them.
-   * The member stops reading from its links until it has caught up.
+   * Returns true if this member can't log or apply transactions as fast as the quorum commits them,
+   * or has no room for an incoming snapshot yet. The member stops reading from its links until it
+   * has caught up.
    */
   readonly isLogBehind: () => boolean
 }

@@ -543,6 +543,22 @@ for (const cause of ['given up for a snapshot that never came', 'ahead of the lo
   })
 }
 
+test('a snapshot must wait until the former tree has been released', async () => {
+  const disk = new MemoryDisk()
+  const { database } = await recoverDatabase(recoveryOptions(disk))
+  const tasks = await tasksOver(disk, {}, { database, bufferBytes: 1 })
+  disk.hold()
+  tasks.append({ do: 'append', entries: entries(1, 1), ackTo: undefined, isRun: false })
+  tasks.persist(1, [], [])
+  assert.equal(tasks.isReleasingTree, false)
+  tasks.releaseTreeFor(newDatabase())
+  await settle()
+  assert.deepEqual([tasks.isReleasingTree, database.tree.isDiscarded], [true, false])
+  disk.completeNext()
+  await tasks.stop()
+  assert.deepEqual([tasks.isReleasingTree, database.tree.isDiscarded], [false, true])
+})
+
 test('a restart finds the epochs, the identity and the recovery, which accepts a loss', async () => {
   const disk = new MemoryDisk()
   await (await DiskRecords.load(disk, '/data/version-2', new RecordingLog())).lose('a hole')

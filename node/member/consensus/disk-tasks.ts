@@ -176,6 +176,7 @@ export class DiskTasks implements HistoryWriter {
   #isCutRefused = false
   /** A snapshot that is being received or has been received, and isn't in use yet. */
   staged: Database | undefined = undefined
+  #isReleasingTree = false
 
   constructor(options: DiskTasksOptions, state: DiskState) {
     this.#options = options
@@ -279,11 +280,21 @@ export class DiskTasks implements HistoryWriter {
    */
   releaseTreeFor(incoming: Database): void {
     this.staged = incoming
+    this.#isReleasingTree = !this.#isHalted
     this.#enqueue(async () => {
       await this.#endSnapshots()
       await this.#checkFiles()
       this.#dropTree()
+      this.#isReleasingTree = false
     })
+  }
+
+  /**
+   * True while `releaseTreeFor` waits for the disk. The member must not read more of the snapshot
+   * meanwhile, or a slow disk would leave it with two whole trees.
+   */
+  get isReleasingTree(): boolean {
+    return this.#isReleasingTree
   }
 
   /** The last committed zxid that was recorded on disk, or undefined if none was recorded. */
@@ -379,6 +390,7 @@ export class DiskTasks implements HistoryWriter {
     this.#isHalted = true
     this.#tasks.clear()
     this.#waitingBytes = 0
+    this.#isReleasingTree = false
     this.#whenDurable?.()
     this.#whenHalted?.()
     this.#options.events.halted()
