@@ -1,6 +1,8 @@
 /** Data directories that one server writes and the other opens. */
+import assert from 'node:assert/strict'
 import { readdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, posix } from 'node:path'
+import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { acl, Client, ok, op } from '../harness/client.ts'
 import { type ServerKind, type ServerOptions, startServer } from '../harness/server.ts'
@@ -87,25 +89,38 @@ export async function dumpTree(port: number): Promise<Picture> {
   const client = await Client.connect(port)
   try {
     ok(await client.auth('digest', 'u:p'))
-    const lines: string[] = []
-    await dumpSubtree(client, '/', lines)
-    return lines
+    for (;;) {
+      const lines: string[] = []
+      if (await dumpSubtree(client, '/', lines)) return lines
+    }
   } finally {
     await client.close()
   }
 }
 
-async function dumpSubtree(client: Client, path: string, lines: string[]): Promise<void> {
-  const { data, stat } = ok(await client.getData(path))
-  const list = ok(await client.getAcl(path)).acl
+/** Returns false if a znode was deleted meanwhile, which happens when a session expires. */
+async function dumpSubtree(client: Client, path: string, lines: string[]): Promise<boolean> {
+  const [content, access, children] = await Promise.all([
+    client.getData(path),
+    client.getAcl(path),
+    client.getChildren(path),
+  ])
+  if (children.err === ErrorCode.noNode) {
+    const siblings = ok(await client.getChildren(posix.dirname(path)))
+    assert.ok(!siblings.includes(posix.basename(path)), `${path} is listed, but doesn't exist`)
+    return false
+  }
+  const { data, stat } = ok(content)
   const bytes = data === null ? 'null' : Buffer.from(data).toString('hex').slice(0, 64)
-  const facts = JSON.stringify({ stat, list }, (_key, value: unknown) =>
+  const facts = JSON.stringify({ stat, list: ok(access).acl }, (_key, value: unknown) =>
     typeof value === 'bigint' ? value.toString(16) : value,
   )
   lines.push(`${path} ${bytes} ${facts}`)
-  for (const name of ok(await client.getChildren(path))) {
-    await dumpSubtree(client, path === '/' ? `/${name}` : `${path}/${name}`, lines)
+  for (const name of ok(children)) {
+    if (!(await dumpSubtree(client, path === '/' ? `/${name}` : `${path}/${name}`, lines)))
+      return false
   }
+  return true
 }
 
 /**
