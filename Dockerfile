@@ -73,8 +73,9 @@ LABEL org.opencontainers.image.title="zkcluster" \
 # zk, zkCli.sh and zkServer.sh are in /app/bin. Without `env` in the image, use: node /app/bin/zk
 ENV NODE_ENV=production \
     PATH="${PATH:-/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin}:/app/bin"
-# Otherwise the C library keeps the memory of deleted znodes (docs/troubleshooting/memory.md).
-ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608
+# Otherwise the C library keeps the memory of deleted znodes (docs/troubleshooting/memory.md), and
+# a separate pool of free memory for each of V8's threads.
+ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608:glibc.malloc.arena_max=1
 # Any user may write to /data, /datalog and /logs. Root's group may also write to /conf, because
 # OpenShift runs containers as any user of that group.
 COPY --from=content --chown=1000:0 /folders/ /
@@ -103,7 +104,7 @@ LABEL org.opencontainers.image.title="zkcluster-minimal" \
       org.opencontainers.image.version="${VERSION}" \
       org.opencontainers.image.revision="${REVISION}"
 ENV NODE_ENV=production PATH=/usr/local/bin:/usr/bin:/app/bin
-ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608
+ENV GLIBC_TUNABLES=glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608:glibc.malloc.arena_max=1
 COPY --from=content --chown=1000:0 /folders/ /
 COPY --from=content /minimal/ /usr/bin/
 COPY --from=content /node/ /app/

@@ -1,8 +1,9 @@
 # Shared by the commands in this folder, which set ZK_HOME first.
 
 ZK_NODE="$ZK_HOME/lib/node"
-# With these settings, the C library returns the memory of deleted znodes to the system.
-export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608}"
+# With these settings, the C library returns the memory of deleted znodes to the system, and keeps
+# no separate pool of free memory for each of V8's threads.
+export GLIBC_TUNABLES="${GLIBC_TUNABLES:-glibc.malloc.mmap_threshold=393216:glibc.malloc.trim_threshold=8388608:glibc.malloc.arena_max=1}"
 
 fail() {
   echo "$1" >&2
