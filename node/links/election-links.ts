@@ -66,6 +66,8 @@ class PeerLink {
   attempt: Attempt | undefined = undefined
   /** The time of the first failure since the peer was last reached. */
   unreachedSinceMs: number | undefined = undefined
+  /** Until this time, a vote opens no new connection (see `REDIAL_MS`). */
+  redialAtMs = 0
   /** True while a probe is checking whether the peer's address still answers. */
   isChecking = false
   /** The newest message that couldn't be written yet, because `socket` was full. */
@@ -98,6 +100,13 @@ const UNREACHED_MS = 3000
  * answers are normal, because a peer with the same vote doesn't reply.
  */
 const UNANSWERED_MAX = 3
+/**
+ * A proxy, such as the sidecar of a service mesh, accepts connections for a member that is down,
+ * and then closes them. The member seems to come and go each time, which changes the vote, and each
+ * vote would connect again. So votes wait this long after a connection on which nothing arrived.
+ * That is less than the time after which a vote is repeated.
+ */
+const REDIAL_MS = 100
 const KEEP_ALIVE_MS = 10_000
 /**
  * An id that no member uses. It is below every id in a configuration, and far from the temporary
@@ -168,7 +177,7 @@ export class ElectionLinks {
     if (isNameless(to) && !this.#peers.has(to)) return
     const peer = this.#peer(to)
     if (peer.socket === undefined) {
-      this.#open(to)
+      if (this.#options.clock.monotonicMs() >= peer.redialAtMs) this.#open(to)
       return
     }
     peer.waiting = content
@@ -453,8 +462,10 @@ export class ElectionLinks {
     socket.keepAlive(KEEP_ALIVE_MS)
     const frames = messageCutter(socket, content => this.#events?.onNotification(id, content))
     peer.unanswered = 0
+    let isHeard = false
     socket.read(chunk => {
       if (peer.socket !== socket) return
+      isHeard = true
       peer.unanswered = 0
       frames.push(chunk)
     })
@@ -462,6 +473,7 @@ export class ElectionLinks {
     socket.onClose(() => {
       if (peer.socket !== socket) return
       peer.socket = undefined
+      peer.redialAtMs = isHeard ? 0 : this.#options.clock.monotonicMs() + REDIAL_MS
       // Don't report the peer as down while a new connection is being opened. The peer is reported
       // as up or down when that attempt ends.
       const isBeingReplaced = isCaller && peer.attempt !== undefined

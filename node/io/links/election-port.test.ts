@@ -1,5 +1,5 @@
 /** Which member connects to which on the election port. */
-import { deepEqual, equal } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { on, once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { after, type TestContext, test } from 'node:test'
@@ -136,6 +136,22 @@ test('a new connection repeats no earlier message', IN_TIME, async () => {
     await until('it ends', async () => !(await takes(small)))
   }
   three.stop()
+})
+
+test('votes do not keep connecting to a proxy that closes every connection', IN_TIME, async t => {
+  const [own = 0, peer = 0] = await freePorts(2)
+  const proxy = createServer(socket => socket.on('error', NOTHING).resume().end())
+  await once(proxy.listen(peer, '127.0.0.1'), 'listening')
+  const mine = links(3, members({ 2: peer, 3: own }))
+  const upAtMs: number[] = []
+  const onPeerUp = (): number => upAtMs.push(performance.now())
+  await mine.start({ onPeerUp, onPeerDown: NOTHING } as unknown as NetworkEvents, noneSeen)
+  t.after(() => [mine.stop(), proxy.close()])
+  while (upAtMs.length < 4) {
+    mine.notify(2, new Uint8Array([1]))
+    await new Promise(resolve => setImmediate(resolve))
+  }
+  ok(upAtMs[3]! - upAtMs[0]! > 250, `connected at ${upAtMs.join()}`)
 })
 
 async function callsBack(multiAddress: boolean, auth?: LinkAuth): Promise<void> {
