@@ -95,7 +95,6 @@ export class OpenLog implements LogFile {
 
   write(bytes: Uint8Array, at: number, done: Done): void {
     this.#running += 1
-    // The path is checked while the bytes are being written, so the check adds no delay.
     let waits = 2
     let failure: Error | null = null
     const end = (error: Error | null): void => {
@@ -104,7 +103,12 @@ export class OpenLog implements LogFile {
       if (failure === null) this.#wrote(bytes, at)
       this.#end(failure, done)
     }
+    this.#startWrite(bytes, at, end)
+    // The path is checked while the bytes are being written, so the check adds no delay.
     this.#checkPlace(end)
+  }
+
+  #startWrite(bytes: Uint8Array, at: number, end: fs.NoParamCallback): void {
     const blocks = this.#blocksFor(bytes, at)
     if (blocks === undefined) {
       this.#writeRest(bytes, at, this.#withZeros(bytes, at), end)
@@ -135,7 +139,7 @@ export class OpenLog implements LogFile {
     this.#running += 1
     // Check first, because extending the file would hide that it has been truncated.
     this.#checkPlace(stale => {
-      if (stale !== null) return this.#end(stale, done)
+      if (stale !== null) return queueMicrotask(() => this.#end(stale, done))
       fs.ftruncate(this.#fd, size, error => {
         if (error === null) this.#size = size
         this.#end(error, done)

@@ -1,4 +1,7 @@
-/** A log with group commit, written as the member writes its own, but without checksums. */
+/**
+ * A log with group commit, written as a standalone member writes its own, but without checksums.
+ * Members of an ensemble don't write on the event loop, which a stalled disk would freeze.
+ */
 import { constants, ftruncateSync, openSync } from 'node:fs'
 import { OpenLog } from '../../../node/io/disk/open-log.ts'
 
