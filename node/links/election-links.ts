@@ -66,8 +66,9 @@ class PeerLink {
   attempt: Attempt | undefined = undefined
   /** The time of the first failure since the peer was last reached. */
   unreachedSinceMs: number | undefined = undefined
-  /** Until this time, a vote opens no new connection (see `REDIAL_MS`). */
+  /** A vote opens no new connection before this time (see `REDIAL_MS`). */
   redialAtMs = 0
+  redial: Alarm | undefined = undefined
   /** True while a probe is checking whether the peer's address still answers. */
   isChecking = false
   /** The newest message that couldn't be written yet, because `socket` was full. */
@@ -104,7 +105,6 @@ const UNANSWERED_MAX = 3
  * A proxy, such as the sidecar of a service mesh, accepts connections for a member that is down,
  * and then closes them. The member seems to come and go each time, which changes the vote, and each
  * vote would connect again. So votes wait this long after a connection on which nothing arrived.
- * That is less than the time after which a vote is repeated.
  */
 const REDIAL_MS = 100
 const KEEP_ALIVE_MS = 10_000
@@ -177,7 +177,7 @@ export class ElectionLinks {
     if (isNameless(to) && !this.#peers.has(to)) return
     const peer = this.#peer(to)
     if (peer.socket === undefined) {
-      if (this.#options.clock.monotonicMs() >= peer.redialAtMs) this.#open(to)
+      this.#openForVote(to, peer)
       return
     }
     peer.waiting = content
@@ -200,6 +200,18 @@ export class ElectionLinks {
   /** Opens the connection if there is none. A failure isn't logged. */
   keepOpen(to: PeerId): void {
     if (this.#peers.get(to)?.socket === undefined) this.#open(to, [], 'quietly')
+  }
+
+  #openForVote(id: PeerId, peer: PeerLink): void {
+    const waitMs = peer.redialAtMs - this.#options.clock.monotonicMs()
+    if (waitMs <= 0) {
+      this.#open(id)
+      return
+    }
+    peer.redial ??= this.#options.timers.after(waitMs, () => {
+      peer.redial = undefined
+      if (peer.socket === undefined) this.#open(id)
+    })
   }
 
   #replaceIfSilent(id: PeerId, peer: PeerLink, how?: 'quietly'): void {
