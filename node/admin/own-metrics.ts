@@ -37,7 +37,8 @@ export const STATE_GAUGES = {
   zkcluster_watches_bytes: 'The memory that the watches on this member use.',
   zkcluster_watches_max_bytes:
     'The memory limit for watches, at which the member starts to reject new watches.',
-  zkcluster_clients_bytes: 'The memory that connections, watches, requests and replies use.',
+  zkcluster_clients_bytes:
+    'The memory that connections, watches, requests, replies and unsent events use.',
   zkcluster_clients_max_bytes:
     'The memory limit for clients, above which the member disconnects those that use the most.',
   zkcluster_memory_disconnections:
@@ -153,7 +154,8 @@ export const MNTR_GAUGES = {
   memory_used_bytes: 'The memory that the znodes and their ACLs use.',
   memory_refusal_bytes:
     'The memory limit for znodes, at which the member rejects writes that add data.',
-  memory_clients_bytes: 'The memory that connections, watches, requests and replies use.',
+  memory_clients_bytes:
+    'The memory that connections, watches, requests, replies and unsent events use.',
   memory_clients_max_bytes:
     'The memory that clients may use in total. Above it, the member disconnects those that use the most.',
   load_utilization_percent:

@@ -434,8 +434,8 @@ export interface MemoryView {
   readonly watchesBytes: number
   readonly watchesMaxBytes: number
   /**
-   * The memory for connections, watches, requests and replies. If it exceeds `clientsMaxBytes`, the
-   * member disconnects clients.
+   * The memory for connections, watches, requests, replies and unsent events. If it exceeds
+   * `clientsMaxBytes`, the member disconnects clients.
    */
   readonly clientsBytes: number
   readonly clientsMaxBytes: number

@@ -12,7 +12,8 @@ import { largestSubtree, type Subtree } from '../../tree/largest-subtree.ts'
 const LOW_WATERMARK = 0.95
 const TREE_REMEDY =
   "give the voters more memory, or delete znodes that their application no longer needs. Run zk du outside the member's container to find them"
-const CLIENT_REMEDY = 'correct or restart the client, or give this member more memory'
+const CLIENT_REMEDY =
+  'correct or restart the client, or give this member more memory. If many watchers fall behind at once, slow down the writer, or spread them over more members'
 
 export class MemoryReport {
   readonly #pipeline: Pipeline

@@ -77,6 +77,8 @@ export class ConnectionOutput<Client extends Receiver> {
   #buffer: Writer | undefined = undefined
   /** How many bytes of the buffer are notifications. */
   #eventBytes = 0
+  /** The size of the replies that were flushed since the queue and the socket were last empty. */
+  #flushedReplyBytes = 0
   /** The number of the last event that didn't come from a feed. */
   #lastEventNumber = 0
   /** Undefined until the connection's first event in a feed. */
@@ -175,6 +177,11 @@ export class ConnectionOutput<Client extends Receiver> {
    */
   get unsentBytes(): number {
     return this.length + this.#copiedBytes + this.#owner.memory.socketBytesOf(this.#client)
+  }
+
+  /** An upper bound for the part of `unsentBytes` and `streamedBytes` that isn't notifications. */
+  get unsentReplyBytes(): number {
+    return this.#flushedReplyBytes + this.length - this.#eventBytes + this.streamedBytes
   }
 
   /** How much of the next reply may be copied into memory. The rest has to be streamed. */
@@ -353,6 +360,10 @@ export class ConnectionOutput<Client extends Receiver> {
     const { gate, memory, outputs } = this.#owner
     const hasReply = buffer.length > this.#eventBytes
     const chargedBytes = outputMemoryBytes(buffer)
+    if (this.#queue === undefined && memory.socketBytesOf(this.#client) === 0) {
+      this.#flushedReplyBytes = 0
+    }
+    this.#flushedReplyBytes += buffer.length - this.#eventBytes
     outputs.flushed()
     this.#buffer = undefined
     this.#eventBytes = 0

@@ -5,7 +5,7 @@ import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../../lib/wire/records/proto.ts'
 import { SHARED_WATCHERS_MIN } from '../../tree/watch-table.ts'
 import { PauseReason } from '../connections/pause-reason.ts'
-import { UNREAD_REPLIES_MAX_BYTES } from '../memory/policy.ts'
+import { SMALL_OUTPUT_BYTES, UNREAD_REPLIES_MAX_BYTES } from '../memory/policy.ts'
 import type { TestClient } from '../testing/client.ts'
 import { NO_LOG, TestMember } from '../testing/member.ts'
 import { addWatch, watchersOf } from '../testing/watchers.ts'
@@ -126,6 +126,47 @@ test('a watcher that is behind can read and release its lock', () => {
   resume(holder)
   const kinds = holder.received.slice(2).map(({ kind }) => kind[0])
   assert.equal(kinds.join(''), 'e'.repeat(25) + 'r'.repeat(11))
+})
+
+for (const count of [1, SHARED_WATCHERS_MIN]) {
+  for (const [reads, isReleased] of [
+    [10, true],
+    [300, false],
+  ] as const) {
+    const outcome = isReleased ? 'releases its lock' : 'has to wait'
+    test(`with little room, one of ${count} watchers ${outcome} after ${reads} reads`, () => {
+      const { member, watchers, write } = setUp(count)
+      const holder = watchers[0]!
+      holder.create('/lock')
+      // Replies that the client has read long ago don't count.
+      for (let i = 0; i < 300; i++) holder.read(OpCode.getData, '/lock')
+      member.settle()
+      stall(holder)
+      write(100_000)
+      member.connect().otherQueuedBytes = LIMIT_BYTES * 0.3
+      member.pipeline.cycle(() => member.pipeline.memory.review())
+      assert.equal(member.pipeline.memory.allowanceBytes, SMALL_OUTPUT_BYTES)
+      for (let i = 0; i < reads; i++) holder.read(OpCode.getData, '/lock')
+      holder.delete('/lock')
+      member.settle()
+      assert.equal(member.database.tree.find('/lock') === -1, isReleased)
+    })
+  }
+}
+
+test('events that wait in a feed show in the memory of the clients', () => {
+  const { member, watchers, write } = setUp(SHARED_WATCHERS_MIN)
+  const { memory } = member.pipeline
+  const measure = (): [number, number] => {
+    member.pipeline.cycle(() => memory.review())
+    return [memory.clientsBytes, memory.clientsMaxBytes]
+  }
+  const [usedBefore, maxBefore] = measure()
+  stall(watchers[0]!)
+  write(LIMIT_BYTES / 2)
+  const [used, max] = measure()
+  assert.ok(used - usedBefore > LIMIT_BYTES * 0.45, `${used - usedBefore} bytes more`)
+  assert.ok(Math.abs(max - maxBefore) < LIMIT_BYTES / 10, `a limit of ${max}, not ${maxBefore}`)
 })
 
 test('a watcher that is behind has to wait once it has a mebibyte of unread replies', () => {

@@ -17,7 +17,11 @@ export function hasTooMuchUnreadOutput({ output }: Connection): boolean {
   const { streamedBytes } = output
   const bytes = output.unsentBytes + streamedBytes - eventBytes
   if (bytes <= SMALL_OUTPUT_BYTES) return false
-  return bytes > UNREAD_REPLIES_PAUSE_BYTES || output.roomBytes + eventBytes < streamedBytes
+  if (bytes > UNREAD_REPLIES_PAUSE_BYTES) return true
+  // The room shrinks with the unread output of all clients. A few replies are allowed even without
+  // room, so that a watcher can release its lock however many other watchers are behind.
+  if (output.unsentReplyBytes <= SMALL_OUTPUT_BYTES) return false
+  return output.roomBytes + eventBytes < streamedBytes
 }
 
 /**

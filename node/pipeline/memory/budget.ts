@@ -88,6 +88,8 @@ export class MemoryBudget {
   #creditBytes = 0
   /** The size of the feeds above which the next review is due. */
   #feedsDueBytes = 0
+  /** The size of the feeds at the last review. `#decision` covers the other memory of clients. */
+  #feedBytes = 0
   #decision: MemoryDecision<HeldMemory>
   /**
    * How far the memory use of the process, including its socket buffers, is above the level that it
@@ -114,13 +116,13 @@ export class MemoryBudget {
     return this.#shares
   }
 
-  /** The memory that is in use for clients. The tree isn't included. */
+  /** The memory that is in use for clients, including the feeds. The tree isn't included. */
   get clientsBytes(): number {
-    return this.#decision.usedBytes
+    return this.#decision.usedBytes + this.#feedBytes
   }
 
   get clientsMaxBytes(): number {
-    return this.#decision.maxBytes
+    return this.#decision.maxBytes + this.#feedBytes
   }
 
   /**
@@ -301,6 +303,7 @@ export class MemoryBudget {
     const freeBytes = decision.isCritical ? 0 : Math.max(0, decision.maxBytes - decision.usedBytes)
     replies.limit(Math.min(SHARED_MAX_BYTES, freeBytes * SHARED_PART), nowMs)
     this.#decision = decision
+    this.#feedBytes = feedBytes
     this.#creditBytes = decision.creditBytes
     for (const drop of decision.drops) this.#drop(drop)
     this.tree.leaveToClients(decision.admission.wantedBytes)
@@ -352,7 +355,7 @@ export class MemoryBudget {
     this.#areSocketsLarge = socketBytes > this.#decision.maxBytes / 4
     const checks = this.#kernelChecks
     const isContested =
-      this.#areSocketsLarge || this.isShortOfRoom || checks.holdMuchOf(this.clientsMaxBytes)
+      this.#areSocketsLarge || this.isShortOfRoom || checks.holdMuchOf(this.#decision.maxBytes)
     const isCheckDue = checks.isDue(isContested, nowMs)
     const byPeer = this.#areSocketsLarge || isCheckDue ? memory.socketBytesByPeer() : undefined
     const behind: HeldMemory[] = []
