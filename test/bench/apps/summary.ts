@@ -24,7 +24,7 @@ export function worstApps(results: readonly AppResult[]): string {
   return [
     `Over [${profiles.length} workloads modelled on applications](test/bench/results/apps/README.md), zkcluster needed`,
     `${percent(meanCpuRatio(profiles))} of Apache's CPU time (geometric mean). We also measured ${results.length - profiles.length} extreme cases.`,
-    `The worst result of all was ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
+    `The worst of these results was ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
   ].join('\n')
 }
 
