@@ -102,7 +102,8 @@ async function testPeers(
       return { now: UNTESTED, afterRestart: UNTESTED }
     }
     const first = await probes.testPorts(voter)
-    if (!first.isQuorumPortIdle || member.role() === 'none') return first
+    const mayOpen = first.isQuorumPortIdle || [first.now, first.afterRestart].some(isOnlyRefused)
+    if (!mayOpen || member.role() === 'none') return first
     await pause(PORT_OPENS_MS)
     return await probes.testPorts(voter)
   }
@@ -114,6 +115,14 @@ async function testPeers(
       return { id, isLinked, now, afterRestart }
     }),
   )
+}
+
+/**
+ * Whether only the quorum port has refused the connection. That port opens and closes with the
+ * member's role, so it may have been tested just before the member answered that it is open.
+ */
+function isOnlyRefused({ election, quorum }: PortsReach): boolean {
+  return election === true && typeof quorum === 'string' && quorum.includes('ECONNREFUSED')
 }
 
 function isAnyBehind(member: ExaminedMember, committed: Zxid | undefined): boolean {

@@ -35,6 +35,8 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
     frozen: new Set<number>(),
     committed: makeZxid(1, 500),
     ackedByOne: (): Zxid => world.committed,
+    /** Until then, member 1 refuses connections to its quorum port. */
+    refusesUntilMs: 0,
     examinations: 0,
     contacted: new Set<number>(),
   }
@@ -80,6 +82,10 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
       },
       testPorts: async to => {
         world.contacted.add(to.id)
+        if (to.id === 1 && Date.now() < world.refusesUntilMs) {
+          const now = { election: true, quorum: 'connect ECONNREFUSED' } as const
+          return { now, afterRestart: now, isQuorumPortIdle: false }
+        }
         const now = world.frozen.has(to.id) ? { election: 'no answer', quorum: 'no answer' } : OPEN
         return { now, afterRestart: now, isQuorumPortIdle: false }
       },
@@ -124,6 +130,18 @@ test('without a request, a fault shows within 32 seconds, and its repair within 
   world.files.clear()
   await pass(12_500)
   assert.equal(answers(), 'yes yes yes')
+})
+
+test('a refused quorum port counts only if it is not about to open', async t => {
+  const { world, leader, ask } = setUp(t)
+  const isRefused = async (forMs: number): Promise<boolean> => {
+    world.refusesUntilMs = Date.now() + forMs
+    await ask()
+    return JSON.stringify(leader.evidence().members.map(({ check }) => check?.peers)).includes(
+      'ECONNREFUSED',
+    )
+  }
+  assert.deepEqual([await isRefused(500), await isRefused(60_000)], [false, true])
 })
 
 test('a flood of requests causes one check on each member', async t => {
