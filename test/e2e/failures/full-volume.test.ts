@@ -16,6 +16,7 @@ import {
   restartAll,
   STEP_MS,
   uids,
+  zkIn,
 } from '../harness/members.ts'
 import {
   assertUnnoticed,
@@ -112,16 +113,16 @@ void test('a rollout waits while all volumes are completely full', async () => {
   await createEnsemble({ voters: 3, storage: { data: { size: '320Mi', storageClassName: CLASS } } })
   await ready(3)
   const [old, leading] = [await uids(), await leader()]
-  const exec = (pod: string, ...words: string[]): Promise<string> =>
-    kubectl('exec', pod, '-c', 'zookeeper', '--', ...words)
+  const fillUp = (pod: string): Promise<string> =>
+    kubectl('exec', pod, '-c', 'zookeeper', '--', 'node', '-e', FILL_UP)
   // After the first write, the log has room for new sessions.
-  await exec(leading, 'zk', 'create', '/first')
-  await Promise.all((await members()).map(pod => exec(pod.metadata.name, 'node', '-e', FILL_UP)))
+  await zkIn('default', leading, 'create', '/first')
+  await Promise.all((await members()).map(pod => fillUp(pod.metadata.name)))
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
   await pause(STEP_MS)
   assert.deepEqual([await kept(old), await leader()], [3, leading])
-  assert.match(await exec(leading, 'zk', 'ls', '/'), /first/)
+  assert.match(await zkIn('default', leading, 'ls', '/'), /first/)
   await patch({ storage: { data: { size: '1Gi' } } })
   await replaced(old)
   await ready(3)
