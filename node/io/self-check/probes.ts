@@ -71,12 +71,16 @@ function oneAtATime<A, T>(work: (argument: A) => Promise<T>): (argument: A) => P
   return argument => (running ??= work(argument).finally(() => (running = undefined)))
 }
 
-async function testPorts(
-  running: StartingPoint,
+export async function testPorts(
+  member: StartingPoint,
   start: Promise<NextStartFindings>,
   to: Member,
   isPod: boolean,
 ): Promise<TestedPorts> {
+  // The member may reload its JAAS file during the test. A result with the old password must not
+  // count for the new one.
+  const passwords = member.passwords?.()
+  const running = { ...member, passwords: () => passwords }
   const present = testBoth(running, to)
   const afterRestart = async (): Promise<PortsReach> => {
     const { next } = await start
