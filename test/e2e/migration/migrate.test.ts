@@ -427,7 +427,7 @@ void describe('live migration', () => {
     await reached('Shadow')
 
     await startLoad('rolling', { servers, env: LOAD })
-    await start({ ...options, reconfig: true, superPassword: PASSWORD })
+    await startApache({ ...options, reconfig: true, superPassword: PASSWORD })
     await reached('Shadow')
     await printElections(old)
     const { errors, expiredSessions } = await stopLoad('rolling')
