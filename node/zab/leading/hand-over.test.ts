@@ -15,18 +15,15 @@ interface Scenario {
   readonly behind?: readonly PeerId[]
   /** Members that do not answer the leader's ping. */
   readonly silent?: readonly PeerId[]
+  /** Members that answer that they are short of disk space. */
+  readonly full?: readonly PeerId[]
   readonly isOverdue?: boolean
   readonly to?: PeerId
+  readonly extraWaitMs?: number
 }
 
-/** The successor that member 1 chooses. */
-function successor({
-  preferred,
-  behind = [],
-  silent = [],
-  isOverdue,
-  to,
-}: Scenario): PeerId | undefined {
+/** A hand-over of member 1, after the answers to its ping. */
+function begun({ behind = [], silent = [], full = [], to, ...request }: Scenario) {
   const config = membership(3, 0)
   const core = new PeerCore({ ...DEFAULT_ZAB_OPTIONS, me: 1 }, emptyState(1), config, config)
   core.history.append({ zxid: makeZxid(1, 1), bytes: new Uint8Array(0) })
@@ -35,11 +32,16 @@ function successor({
     const last = behind.includes(id) ? NO_ZXID : core.history.last
     const handle = upToDateHandle(id, { features: 1, last })
     handle.pingSent(1)
-    if (!silent.includes(id)) handle.pingAnswered(true)
+    if (!silent.includes(id)) handle.pingAnswered(!full.includes(id))
     return [id, handle]
   })
-  const handOver = new HandOver(core, new Map(handles), { preferred, to }, 1)
-  if (isOverdue === true) handOver.onAlarm()
+  return { core, handOver: new HandOver(core, new Map(handles), { ...request, to }, 1) }
+}
+
+/** The successor that member 1 chooses. */
+function successor(scenario: Scenario): PeerId | undefined {
+  const { core, handOver } = begun(scenario)
+  if (scenario.isOverdue === true) handOver.onAlarm()
   handOver.tryFinish()
   return core.takeDeparture()?.next
 }
@@ -64,4 +66,12 @@ test('the successor has written everything', () => {
     [[], [3], [2, 3]].map(behind => successor({ behind })),
     [3, 2, undefined],
   )
+})
+
+test('a leader does not hand over by itself to a voter whose disk has filled up meanwhile', () => {
+  const mayBegin = (scenario: Scenario): boolean => begun(scenario).handOver.mayBegin
+  assert.equal(mayBegin({ to: 2, extraWaitMs: 0, full: [2] }), false)
+  assert.equal(mayBegin({ to: 2, extraWaitMs: 0, full: [3] }), true)
+  assert.equal(mayBegin({ to: 2, full: [2] }), true, 'an administrator has asked for that voter')
+  assert.equal(mayBegin({ full: [2, 3] }), true, 'the leader is stopping')
 })

@@ -37,7 +37,7 @@ export class HandOver {
   readonly #round: number
   readonly #preferred: readonly PeerId[]
   readonly #waitMs: number
-  readonly #standsBack: boolean
+  readonly #isOwnDecision: boolean
   #isOverdue = false
 
   /**
@@ -57,17 +57,23 @@ export class HandOver {
     this.#preferred = preferred
     this.extraWaitMs = extraWaitMs ?? 0
     this.#waitMs = SUCCESSOR_WAIT_MS + this.extraWaitMs
-    this.#standsBack = extraWaitMs !== undefined
+    this.#isOwnDecision = extraWaitMs !== undefined
     core.emit({ do: 'setAlarm', name: AlarmName.handOver, afterMs: this.#waitMs })
   }
 
   /**
    * Whether the leader may stop proposing. That is allowed when a possible successor has answered
    * the leader's ping. It is also allowed if there is no possible successor to wait for.
+   *
+   * A leader that hands over by its own decision has chosen a voter with disk space. But disks
+   * often fill up together, so the answer must confirm that. A successor that can't store its epoch
+   * would leave the ensemble without a leader.
    */
   get mayBegin(): boolean {
     const candidates = this.#candidates()
-    return candidates.length === 0 || candidates.some(handle => this.#hasAnswered(handle))
+    const isSuitable = (handle: LearnerHandle): boolean =>
+      this.#hasAnswered(handle) && !(this.#isOwnDecision && handle.hasSpace === false)
+    return candidates.length === 0 || candidates.some(isSuitable)
   }
 
   /**
@@ -97,7 +103,7 @@ export class HandOver {
     const { history } = core
     if (history.undelivered > 0) return
     const candidates = this.#candidates()
-    if (this.#standsBack && !core.failedLeaders.has(core.me)) core.failedLeaders.add(core.me)
+    if (this.#isOwnDecision && !core.failedLeaders.has(core.me)) core.failedLeaders.add(core.me)
     if (candidates.length === 0) {
       core.voting.resign()
       core.leave('hands over by an election')

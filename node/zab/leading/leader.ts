@@ -591,7 +591,9 @@ export class Leader {
   #onHandOverAlarm(): void {
     const to = this.#handOver?.to
     if (to !== undefined && this.#phase === 'established') {
-      this.#core.warn('keeps the leadership', { why: `successor ${to} does not answer` })
+      const isFull = this.#handles.get(to)?.hasSpace === false
+      const why = `successor ${to} ${isFull ? 'is short of disk space' : 'does not answer'}`
+      this.#core.warn('keeps the leadership', { why })
       this.#handOver = undefined
     }
     this.#handOver?.onAlarm()
