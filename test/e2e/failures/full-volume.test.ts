@@ -117,7 +117,12 @@ void test('a rollout waits while all volumes are completely full', async () => {
     kubectl('exec', pod, '-c', 'zookeeper', '--', 'node', '-e', FILL_UP)
   // After the first write, the log has room for new sessions.
   await zkIn('default', leading, 'create', '/first')
-  await Promise.all((await members()).map(pod => fillUp(pod.metadata.name)))
+  // A member looks at its disk twice a second. If the leader noticed first, it would hand over to a
+  // voter that can't store its epoch, and there would be no quorum for a rollout to endanger.
+  const followers = (await members()).map(pod => pod.metadata.name).filter(pod => pod !== leading)
+  await Promise.all(followers.map(fillUp))
+  await awaitCondition('StorageHealthy', 'False', /writes are refused/)
+  await fillUp(leading)
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
   await pause(STEP_MS)
