@@ -74,11 +74,16 @@ export const ALL_PARTS: readonly Part[] = [
     ...script(`docker/${name}`, 'test:docker', 'all', name),
     findObstacle: findDockerObstacle,
   })),
-  ...testsIn('test/e2e').map(name => ({
-    ...script(`e2e/${name}`, 'test:e2e', `/${name}.test.ts`),
-    findObstacle: findKubernetesObstacle,
-  })),
+  ...testsIn('test/e2e').map(scenario),
 ]
+
+function scenario(name: string): Part {
+  const part = script(`e2e/${name}`, 'test:e2e', `/${name}.test.ts`)
+  // One of its tests is about the minimal image, and is skipped with any other.
+  const command: Part['command'] =
+    name === 'everything' ? ['env', 'E2E_BASE=minimal', ...part.command] : part.command
+  return { ...part, command, findObstacle: findKubernetesObstacle }
+}
 
 function script(name: string, npmScript: string, ...args: readonly (string | number)[]): Part {
   return { name, command: ['npm', 'run', npmScript, '--', ...args.map(String)], limitMs: LIMIT_MS }
