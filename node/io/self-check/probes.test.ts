@@ -43,8 +43,8 @@ async function listen(t: TestContext, bytesBeforeLogin: number, onLogin: () => v
   const answer = { id: 2, isQuorumPortOpen: true, callsWithTls: false, callsWithSasl: true }
   const server = createServer(async socket => {
     socket.on('error', () => {})
-    while (bytesBeforeLogin > 0 && socket.read(bytesBeforeLogin) === null) {
-      await once(socket, 'readable')
+    if (bytesBeforeLogin > 0) {
+      while (socket.read(bytesBeforeLogin) === null) await once(socket, 'readable')
     }
     auth.accepted(socket, () => {
       socket.resume().end(encodePortAnswer(answer))
