@@ -121,7 +121,7 @@ void test('a rollout waits while all volumes are completely full', async () => {
   // voter that can't store its epoch, and there would be no quorum for a rollout to endanger.
   const followers = (await members()).map(pod => pod.metadata.name).filter(pod => pod !== leading)
   await Promise.all(followers.map(fillUp))
-  await awaitCondition('StorageHealthy', 'False', /writes are refused/)
+  await awaitCondition('StorageHealthy', 'False', /nearly full.* nearly full/)
   await fillUp(leading)
   await awaitCondition('Degraded', 'True', /may not stop.* cannot write/, 4 * STEP_MS)
   await restartAll()
