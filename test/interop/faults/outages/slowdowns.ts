@@ -151,6 +151,10 @@ function outageOf({ victimId, fault, culprit, watch, ...named }: Slowdown): Outa
   return { ...named, play }
 }
 
+/** The delay measurements and the self-checks both find the port, and either may be first. */
+const PORT_CLOSED =
+  /The quorum port of member 1 can't be reached|new connection to the quorum port of member 1:/
+
 const SLOW_LEADER = {
   victimId: 3,
   boundMs: RECOVERY_MS,
@@ -228,7 +232,7 @@ export const SLOWDOWNS: readonly Outage[] = [
     boundMs: NAMED_MS,
     measures: 'zk doctor warns after',
     fault: closedPort,
-    culprit: /The quorum port of member 1 can't be reached/,
-    watch: async ensemble => async () => /The quorum port/.test(await doctorSays(ensemble)),
+    culprit: PORT_CLOSED,
+    watch: async ensemble => async () => PORT_CLOSED.test(await doctorSays(ensemble)),
   }),
 ]
