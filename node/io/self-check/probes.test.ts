@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
+import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -41,7 +41,7 @@ async function listen(t: TestContext, bytesBeforeLogin: number, onLogin: () => v
   const { sasl } = (await startingPoint(t, 'right', [2882, 3882])).config.quorum!
   const auth = new SaslAuth({ sasl, isFipsMode: false, timeoutMs: 5000, log: SILENT_LOG })
   const answer = { id: 2, isQuorumPortOpen: true, callsWithTls: false, callsWithSasl: true }
-  const server = createServer(async socket => {
+  const serve = async (socket: Socket): Promise<void> => {
     socket.on('error', () => {})
     if (bytesBeforeLogin > 0) {
       while (socket.read(bytesBeforeLogin) === null) await once(socket, 'readable')
@@ -50,7 +50,8 @@ async function listen(t: TestContext, bytesBeforeLogin: number, onLogin: () => v
       socket.resume().end(encodePortAnswer(answer))
       onLogin()
     })
-  })
+  }
+  const server = createServer(socket => void serve(socket))
   await once(server.listen(0, '127.0.0.1'), 'listening')
   t.after(() => server.close())
   return (server.address() as AddressInfo).port
