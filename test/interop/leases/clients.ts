@@ -54,8 +54,8 @@ export class Clients {
     return this.rivals.find(({ plan }) => plan.library === library && plan.home !== home)
   }
 
-  startTraffic(): void {
-    const busy = this.holders.filter(({ plan }) => plan.traffic !== 'idle')
+  startTraffic(traffic: 'reads' | 'writes'): void {
+    const busy = this.holders.filter(({ plan }) => plan.traffic === traffic)
     for (const [i, holder] of busy.entries()) {
       void holder.work(REGISTERS[i % REGISTERS.length]!, new TestRandom(this.#random.int(2 ** 30)))
     }

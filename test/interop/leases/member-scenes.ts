@@ -84,7 +84,7 @@ async function loseSuccessor(stage: Stage): Promise<void> {
   await pause(1000)
   const ended = stage.ensemble.member(5).server.terminate()
   // An earlier write would show the leader that member 4 is behind.
-  await Promise.all([ended, pause(300).then(() => stage.clients.startTraffic())])
+  await Promise.all([ended, pause(300).then(() => stage.clients.startTraffic('writes'))])
 }
 
 async function killClients({ clients }: Stage): Promise<void> {
@@ -116,7 +116,11 @@ export const MEMBER_SCENES: readonly Scene[] = [
   timedFault('leader-killed', 8, ({ ensemble }) => ensemble.member(3).server.kill()),
   timedFault('quorum-lost', 15, loseQuorum),
   timedFault('minority-of-five', 30, cut(4, 5), { voters: 5 }),
-  timedFault('successor-vanished', 25, loseSuccessor, { voters: 5, silent: [4], startsIdle: true }),
+  timedFault('successor-vanished', 25, loseSuccessor, {
+    voters: 5,
+    silent: [4],
+    delaysWrites: true,
+  }),
   // The pause is longer than a lease, and far shorter than syncLimit and leader.timeoutMs.
   timedFault('leader-paused-sync-30', 14, suspend(3), {
     syncLimit: 30,

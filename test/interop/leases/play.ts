@@ -47,7 +47,9 @@ export async function play(
     await witnesses.open(ensemble)
     await clients.open(scene.sessions(idsOf(scene), random), network)
     await takeLocks(clients, witnesses)
-    if (scene.startsIdle !== true) clients.startTraffic()
+    // kazoo notices a silent server only until its reads begin, so late reads would compare luck.
+    clients.startTraffic('reads')
+    if (scene.delaysWrites !== true) clients.startTraffic('writes')
     await pause(2000 + random.int(2000))
     for (const { name, connections, isConnected } of clients.holders) {
       assert.ok(

@@ -32,8 +32,8 @@ export interface Scene {
   readonly sessions: (members: readonly number[], random: Random) => readonly SessionPlan[]
   /** The homes whose clients get no close from their member, and must notice silence. */
   readonly silent?: readonly number[]
-  /** The traffic begins only when the scene starts it. */
-  readonly startsIdle?: boolean
+  /** The writes begin only when the scene starts them. */
+  readonly delaysWrites?: boolean
   /**
    * `ends`: all sessions expire, as soon as with Apache. `stays`: all sessions go on, and keep
    * their connections and get their events as with Apache. `told`: only the promise counts.
