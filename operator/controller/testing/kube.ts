@@ -1,17 +1,15 @@
 /**
- * A model of the API server, the StatefulSet controller and kubelets, for tests. It is simplified
- * on purpose: server-side apply supports only one field manager, and label selectors only test for
- * equality.
+ * A model of the API server, for tests. It is simplified on purpose: server-side apply supports
+ * only one field manager, and label selectors only test for equality.
  */
 import type { Random } from '../../../lib/base/ports.ts'
 import { type KubeAnswer, KubeError, kubeErrorOf } from '../../../lib/kubernetes/errors.ts'
 import { isObject } from '../../api/defaults.ts'
 import type { JsonObject, Manifest, ObjectKey, OwnerReference } from '../../api/manifest.ts'
-import { canonicalJson, contentHash } from '../../api/manifest.ts'
+import { canonicalJson } from '../../api/manifest.ts'
 import { conditionOf, listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
 import { selectorMatches } from '../../api/selectors.ts'
 import { formatTime } from '../../api/time.ts'
-import { POD_NAME_LABEL } from '../../desired/labels.ts'
 import type {
   EventRecord,
   KubeApi,
@@ -83,11 +81,6 @@ export class TestKube implements KubeApi {
   /** The Kubernetes Events that the simulated controllers have recorded, newest last. */
   readonly #told: LiveObject[] = []
   /**
-   * The backoff state of each StatefulSet that has failed to create a pod, by the StatefulSet's
-   * uid.
-   */
-  readonly #tries = new Map<string, { of: string; pauseMs: number; nextMs: number }>()
-  /**
    * The uids of the ZkObservers resources in which the operator is the only field manager of
    * `replicas`.
    */
@@ -97,7 +90,7 @@ export class TestKube implements KubeApi {
 
   constructor(random: Random) {
     this.#random = random
-    this.volumes.tell = (uid, reason, message) => this.#tell({ uid }, message, reason)
+    this.volumes.tell = (uid, reason, message) => this.tell({ uid }, message, reason)
   }
 
   get(key: ObjectKey): Promise<LiveObject | undefined> {
@@ -205,7 +198,7 @@ export class TestKube implements KubeApi {
       this.terminate(found)
     } else {
       if (options.orphan !== true) this.delete(found)
-      else if (this.#mayRelease(found)) this.release(found)
+      else if (this.mayRelease(found)) this.release(found)
       else this.terminate(found)
     }
     this.#call('after', `remove ${key.kind}`)
@@ -221,7 +214,7 @@ export class TestKube implements KubeApi {
   }
 
   /** The garbage collector updates the owner and all that it owns, which the policy may refuse. */
-  #mayRelease(owner: Mutable): boolean {
+  mayRelease(owner: Mutable): boolean {
     const owned = [...this.objects.values()].filter(
       each => each.metadata.ownerReferences?.[0]?.uid === owner.metadata.uid,
     )
@@ -357,94 +350,6 @@ export class TestKube implements KubeApi {
     this.#touch(object)
   }
 
-  /** One round of the StatefulSet controller. */
-  runSets(): void {
-    for (const set of this.all('StatefulSet')) {
-      if (set.metadata.deletionTimestamp !== undefined) {
-        if (this.#mayRelease(set)) this.release(set)
-        continue
-      }
-      const template = JSON.stringify(objectAt(set, 'spec', 'template'))
-      const revision = `${set.metadata.name}-${contentHash(template)}`
-      const { generation } = set.metadata
-      const status = { observedGeneration: generation, updateRevision: revision }
-      this.setStatus(set, status)
-      this.#keepRevision(set, revision)
-      const replicas = numberAt(set, 'spec', 'replicas') ?? 1
-      for (let ordinal = 0; ordinal < replicas; ordinal++) this.#runPod(set, ordinal, revision)
-      for (const pod of this.podsOf(set)) {
-        const ordinal = Number(pod.metadata.name.slice(set.metadata.name.length + 1))
-        if (ordinal >= replicas) this.terminate(pod)
-      }
-      for (const claim of this.all('PersistentVolumeClaim')) {
-        const { name, deletionTimestamp } = claim.metadata
-        const pod = name.slice(name.indexOf('-') + 1)
-        const isLeft = pod.startsWith(`${set.metadata.name}-`) && !this.find('Pod', pod)
-        if (isLeft && deletionTimestamp !== undefined) this.delete(claim)
-      }
-    }
-  }
-
-  /**
-   * Runs the simulated Deployment controller once. It supports at most one pod per Deployment, and
-   * only the Recreate strategy.
-   */
-  runDeployments(): void {
-    for (const owner of this.all('Deployment')) {
-      const template = structured(objectAt(owner, 'spec', 'template'))
-      const name = `${owner.metadata.name}-${contentHash(template)}`
-      const isWanted = numberAt(owner, 'spec', 'replicas') === 1
-      const [pod] = this.podsOf(owner)
-      if (pod !== undefined && (!isWanted || pod.metadata.name !== name)) this.terminate(pod)
-      const isDue = isWanted && pod === undefined
-      const message = isDue ? this.checkQuota(name, template) : undefined
-      this.setStatus(owner, { conditions: message ? [{ type: 'ReplicaFailure', message }] : [] })
-      if (!isDue || message !== undefined) continue
-      const { namespace } = owner.metadata
-      const ownerReferences = [{ ...ownerOf(owner), kind: 'Deployment' }]
-      const metadata = { ...objectAt(template, 'metadata'), name, namespace, ownerReferences }
-      this.create({ ...template, apiVersion: 'v1', kind: 'Pod', metadata })
-    }
-  }
-
-  /**
-   * Checks whether the StatefulSet controller should try to create pods now. After a pod has been
-   * refused, the controller backs off until a delay has passed or the StatefulSet changes.
-   */
-  #isTried({ metadata, spec }: Mutable): boolean {
-    const known = this.#tries.get(metadata.uid)
-    const isSame = known?.of === canonicalJson({ spec, annotations: metadata.annotations })
-    return !isSame || this.nowMs >= known.nextMs
-  }
-
-  #refused({ metadata, spec }: Mutable): void {
-    const pauseMs = Math.min(2 * (this.#tries.get(metadata.uid)?.pauseMs ?? 1000), 1_000_000)
-    const of = canonicalJson({ spec, annotations: metadata.annotations })
-    this.#tries.set(metadata.uid, { of, pauseMs, nextMs: this.nowMs + pauseMs })
-  }
-
-  /**
-   * Maintains the ControllerRevisions that `kubectl rollout undo` needs. It keeps at most
-   * `revisionHistoryLimit` unused revisions.
-   */
-  #keepRevision(set: Mutable, name: string): void {
-    const { namespace } = set.metadata
-    const template = objectAt(set, 'spec', 'template')
-    if (this.find('ControllerRevision', name) === undefined) {
-      const labels = objectAt(template, 'metadata', 'labels') as Record<string, string>
-      const metadata = { name, namespace, labels, ownerReferences: [ownerOf(set)] }
-      const data = { spec: { template: structured(template) } }
-      this.create({ apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, data })
-    }
-    const live = new Set([name, ...this.podsOf(set).map(pod => revisionOf(pod))])
-    const old = this.all('ControllerRevision').filter(
-      ({ metadata }) =>
-        metadata.ownerReferences?.[0]?.uid === set.metadata.uid && !live.has(metadata.name),
-    )
-    const limit = numberAt(set, 'spec', 'revisionHistoryLimit') ?? 10
-    for (const each of old.slice(0, Math.max(0, old.length - limit))) this.delete(each)
-  }
-
   podsOf(set: Mutable): Mutable[] {
     return this.all('Pod').filter(
       pod => pod.metadata.ownerReferences?.[0]?.uid === set.metadata.uid,
@@ -463,68 +368,8 @@ export class TestKube implements KubeApi {
     )
   }
 
-  #runPod(set: Mutable, ordinal: number, revision: string): void {
-    const { name, namespace } = set.metadata
-    const podName = `${name}-${ordinal}`
-    const known = this.find('Pod', podName)
-    for (const claim of listAt(set, 'spec', 'volumeClaimTemplates')) {
-      const claimName = `${textAt(claim, 'metadata', 'name')}-${podName}`
-      const found = this.find('PersistentVolumeClaim', claimName)
-      // A PVC that is being deleted remains until the pod that uses it is gone.
-      const isGone = found?.metadata.deletionTimestamp !== undefined && known === undefined
-      if (found !== undefined && !isGone) continue
-      if (found !== undefined) this.delete(found)
-      const labels = objectAt(claim, 'metadata', 'labels') as Record<string, string>
-      const spec = structured(objectAt(claim, 'spec'))
-      const policy = objectAt(set, 'spec', 'persistentVolumeClaimRetentionPolicy')
-      const owned = { ownerReferences: [ownerOf(set)] }
-      const isOwned = policy['whenDeleted'] === 'Delete'
-      const metadata = { name: claimName, namespace, labels, ...(isOwned ? owned : {}) }
-      const wanted = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec }
-      const refusal = known === undefined ? this.policy?.(wanted) : undefined
-      if (refusal !== undefined) {
-        const what = `create Claim ${claimName} Pod ${podName} in StatefulSet ${name}`
-        return this.#tell(set.metadata, `${what} failed error: ${refusal}`)
-      }
-      this.create(wanted)
-    }
-    const owner = ownerOf(set)
-    if (known !== undefined) {
-      // Pods without an owner are adopted.
-      if (known.metadata.ownerReferences === undefined) {
-        this.update(known, () => (known.metadata.ownerReferences = [owner]))
-      }
-      return
-    }
-    if (!this.#isTried(set)) return
-    const template = objectAt(set, 'spec', 'template')
-    const metadata = { ...objectAt(template, 'metadata'), name: podName, namespace }
-    const refusal =
-      this.refusePod(podName) ??
-      this.policy?.({ apiVersion: 'v1', kind: 'Pod', metadata }) ??
-      this.checkQuota(podName, template)
-    if (refusal !== undefined) this.#refused(set)
-    const outcome = refusal === undefined ? 'successful' : `failed error: ${refusal}`
-    this.#tell(set.metadata, `create Pod ${podName} in StatefulSet ${name} ${outcome}`)
-    if (refusal !== undefined) return
-    const labels = objectAt(template, 'metadata', 'labels') as Record<string, string>
-    const annotations = objectAt(template, 'metadata', 'annotations') as Record<string, string>
-    this.create({
-      apiVersion: 'v1',
-      kind: 'Pod',
-      metadata: {
-        name: podName,
-        namespace,
-        labels: { ...labels, 'controller-revision-hash': revision, [POD_NAME_LABEL]: podName },
-        annotations,
-        ownerReferences: [owner],
-      },
-      spec: structured(objectAt(template, 'spec')),
-      status: { phase: 'Pending' },
-    })
-  }
-
-  #tell({ uid }: { readonly uid: string }, message: string, reason: string = ''): void {
+  /** Records an event of one of Kubernetes' own controllers. */
+  tell({ uid }: { readonly uid: string }, message: string, reason: string = ''): void {
     if (this.dropsEvents) return
     const at = formatTime(this.nowMs)
     const metadata = { name: 'event', namespace: '', uid: '', resourceVersion: '' }
@@ -631,10 +476,6 @@ export class TestKube implements KubeApi {
   }
 }
 
-function revisionOf(pod: Mutable): string {
-  return pod.metadata.labels?.['controller-revision-hash'] ?? ''
-}
-
 /**
  * Returns the API server's response to a patch with the wrong uid. The API server reports an
  * attempt to change an immutable field. (For a delete with the wrong uid, it reports a failed
@@ -672,11 +513,6 @@ function checkVariables(found: Mutable, manifest: Manifest): void {
     if (other === undefined || hasValue(other) === hasValue(wanted)) continue
     throw new KubeError('Invalid', 'valueFrom: may not be specified when `value` is not empty')
   }
-}
-
-function ownerOf({ metadata: { name, uid } }: Mutable): OwnerReference {
-  const who = { apiVersion: 'apps/v1', kind: 'StatefulSet', name, uid }
-  return { ...who, controller: true, blockOwnerDeletion: true }
 }
 
 /** Merges owners by uid. At most one of them may be the controller. */

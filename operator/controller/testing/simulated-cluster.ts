@@ -29,6 +29,7 @@ import { linksOf, refusalOf } from './links.ts'
 import { TestNodes } from './nodes.ts'
 import { TestPki } from './pki.ts'
 import { TestWatches } from './watches.ts'
+import { TestWorkloads } from './workloads.ts'
 
 export const WORLD_SETTINGS: OperatorSettings = {
   image: 'node:good',
@@ -43,6 +44,7 @@ export class TestWorld {
   readonly random: TestRandom
   readonly kube: TestKube
   readonly nodes: TestNodes
+  readonly #workloads: TestWorkloads
   readonly ensemble: TestEnsemble
   readonly old: TestOldEnsemble
   readonly pki: TestPki = new TestPki()
@@ -86,6 +88,7 @@ export class TestWorld {
     this.random = new TestRandom(seed)
     this.kube = new TestKube(this.random)
     this.nodes = new TestNodes(this.kube)
+    this.#workloads = new TestWorkloads(this.kube)
     this.ensemble = new TestEnsemble(this.random)
     this.old = new TestOldEnsemble(this.ensemble)
     this.ensemble.isServed = () => this.kube.find('Service', 'zk') !== undefined
@@ -182,10 +185,10 @@ export class TestWorld {
     this.kube.nowMs += ms
     this.ensemble.nowMs = this.kube.nowMs
     this.kube.collectGarbage()
-    this.kube.runSets()
+    this.#workloads.runSets()
     this.kube.runClaims()
     if (this.nodes.areModelled) {
-      this.kube.runDeployments()
+      this.#workloads.runDeployments()
       this.nodes.schedule()
     }
     this.#runPods()
