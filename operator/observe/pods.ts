@@ -45,10 +45,16 @@ export function readPod(
     credentialsUid: metadata.annotations?.[Annotation.credentials],
     problem: podProblem(object),
     crashedMs: lastCrashTimeMs(object),
+    startedMs: memberStartTimeMs(object),
     isBeingRestored: isBeingRestored(object),
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
     ...readPodSetup(object),
   }
+}
+
+function memberStartTimeMs(pod: LiveObject): number | undefined {
+  const member = containerStatuses(pod).find(each => textAt(each, 'name') === MEMBER_CONTAINER_NAME)
+  return parseTime(textAt(member, 'state', 'running', 'startedAt'))
 }
 
 /**

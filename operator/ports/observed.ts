@@ -184,6 +184,8 @@ export interface ObservedPod extends PodSetup {
   readonly problem: string | undefined
   /** When a container that is in a crash loop last exited. Undefined if there is no crash loop. */
   readonly crashedMs?: number | undefined
+  /** When the member's container started. Undefined if it isn't running. */
+  readonly startedMs?: number | undefined
   /**
    * True while Velero is restoring the files in the pod's volumes. The pod must not be replaced
    * during that time, because Velero wouldn't continue the restore in a new pod.

@@ -156,6 +156,21 @@ test("a follower that was drained onto the firewalled leader's node moves first"
   await platform.untilWell()
 })
 
+test("the network isn't blamed while DNS catches up with a voter that has waited for a node", async () => {
+  const platform = await Platform.start()
+  const { world } = platform
+  const [, follower = ''] = platform.roles
+  for (const { metadata } of world.kube.all('Node')) platform.drain(metadata.name)
+  platform.draining = platform.nodeOf(follower)
+  await platform.run(LASTING_SECONDS)
+  world.ensemble.faults.blocks = (...ends) => ends.some(({ pod }) => pod === follower)
+  world.nodes.uncordon()
+  await platform.until('the voter runs', () => world.ensemble.processes.size === 3)
+  const isBlamed = (): boolean => /new connections/.test(platform.message('Ready'))
+  ok(!(await platform.run(30, isBlamed)), platform.message('Ready'))
+  await platform.until('a lasting failure is reported', isBlamed, 30)
+})
+
 test('no voter is blamed if DNS is down and one of them has restarted', async () => {
   const platform = await withFault(failDns)
   platform.world.deletePod(platform.roles[1]!)
@@ -286,7 +301,7 @@ test('the status admits it if Kubernetes refuses the held budget', async () => {
   match(platform.message('Degraded'), /Drains are not held/)
 })
 
-test('a rollout pages nobody while five voters tolerate a full volume', async () => {
+test('a rollout is not Degraded while five voters tolerate a full volume', async () => {
   const platform = await withFault(fillFollower, { voters: 5 })
   const before = uids(platform)
   platform.world.edit({ restartedAt: '2027-01-01T00:00:00Z' })
@@ -332,4 +347,15 @@ test('the event of a restart says what has changed, but no value', async () => {
     )
     equal(event?.message, `restarting zk-0, because ${cause}`)
   }
+})
+
+test('the event of a leader that cannot hand over also says what has changed', async () => {
+  const platform = await Platform.start()
+  const { world } = platform
+  const [leader] = platform.roles
+  world.ensemble.handOverFails = true
+  world.edit({ config: { maxClientCnxns: '300' } })
+  ok(await world.settle())
+  const message = world.kube.events.findLast(({ reason }) => reason === 'LeadPassed')?.message
+  ok(message?.endsWith(`restarting ${leader}, because zoo.cfg (maxClientCnxns) changed`), message)
 })

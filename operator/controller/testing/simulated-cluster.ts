@@ -391,7 +391,13 @@ export class TestWorld {
       })
       return
     }
-    this.kube.setStatus(pod, { ...this.#ready(pod, false), phase: 'Running', podIP: ip })
+    const running = { startedAt: formatTime(this.kube.nowMs) }
+    this.kube.setStatus(pod, {
+      ...this.#ready(pod, false),
+      phase: 'Running',
+      podIP: ip,
+      containerStatuses: [{ name: 'zookeeper', state: { running } }],
+    })
     const env = (name: string): string => {
       const found = listAt(container, 'env').find(each => textAt(each, 'name') === name)
       return textAt(found, 'value') ?? ''

@@ -27,7 +27,9 @@ const LINKING_MS = 40_000
  */
 function staysOut(observed: ObservedState, id: PeerId): boolean {
   const pod = voterPods(observed).find(each => each.id === id)
-  return pod?.answer?.isServing === false && observed.nowMs - pod.changedMs >= LINKING_MS
+  if (pod?.answer?.isServing !== false) return false
+  // A pod is also unready while it waits for a node, its volume or its image.
+  return observed.nowMs - Math.max(pod.changedMs, pod.startedMs ?? 0) >= LINKING_MS
 }
 
 /** Has one entry for each direction. A voter that isn't running can't be blamed, and is left out. */
