@@ -113,6 +113,17 @@ void describe('the manual', () => {
     await patch({ update: { minReadySeconds: 1 } })
   })
 
+  void test('writes a report in a pod', async () => {
+    const printed = await terminal.type('kubectl exec zk-0 -- zk report')
+    const copy = /kubectl cp \S+ (\S+)/.exec(printed)
+    assert.ok(copy !== null, printed)
+    await terminal.type(copy[0])
+    await terminal.follow('troubleshooting/stuck-member.md', '1. Save the evidence', 1)
+    for (const file of [copy[1], 'report.tar.gz']) {
+      assert.match(await terminal.type(`tar -tzf ${file}`), /members\/3\/settings\.json/)
+    }
+  })
+
   void test('restarts each member, and rebalances the clients', () =>
     unnoticed('restart', async () => {
       for (const block of [0, 1]) {
