@@ -43,7 +43,7 @@ const CASES: readonly [string, ObservedState, RegExp][] = [
   ['a pending reconfig', withAnswer(leader, { lastSeenConfig: LATER }), /in progress/],
   ['one unsynced follower', withLeader({ syncedFollowers: 1 }), /1 of 2 followers/],
   ['no count of followers', withAnswer(leader, { leader: undefined }), /does not report/],
-  ['a missing pod', { ...healthy, pods: [leader, follower] }, /has no pod/],
+  ['a missing pod', { ...healthy, pods: [leader, follower] }, /^the pod zk-\d is missing/],
   ['a stopping pod', withPod(follower, { isTerminating: true }), /is stopping/],
   ['an unready pod', withPod(follower, { isReady: false }), /is not ready/],
   ['a new pod', withPod(follower, { changedMs: healthy.nowMs }), /ready for less than/],

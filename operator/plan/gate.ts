@@ -19,6 +19,7 @@ import type { ObservedMember } from '../ports/observed.ts'
 import { allMembers, type ObservedPod, type ObservedState } from '../ports/observed.ts'
 import { isFresh } from './clocks.ts'
 import { splitBrainText } from './recovery/split-brain.ts'
+import { podNameOf } from './status/pod-names.ts'
 
 export interface OpenGate {
   readonly isSettled: true
@@ -167,7 +168,7 @@ function unsettledReason(
   const pod = allMembers(observed).find(
     each => (each.old !== undefined || each.isVoter) && each.id === id,
   )
-  if (pod === undefined) return `voter ${id} has no pod`
+  if (pod === undefined) return `the pod ${podNameOf(observed, id)} is missing`
   if (pod.old === undefined && pod.isTerminating)
     return `${pod.name} is stopping${problemSuffix(pod)}`
   const { answer } = pod

@@ -56,7 +56,7 @@ test('a tree at the memory limit is Degraded but Ready, and a higher limit cures
   await platform.untilWell()
 })
 
-test("a greedy client and an observer's shortage of memory page nobody", async () => {
+test("a greedy client and an observer's shortage of memory are not Degraded", async () => {
   const platform = await Platform.start({ observers: { replicas: 1 } })
   platform.isHealthy = true
   platform.world.ensemble.figures = ({ isVoter }) =>
@@ -111,7 +111,7 @@ test('further changes reach no second voter while the limit is too low', async (
   equal(untouched(), 0)
 })
 
-test('a lower limit that is enough for the data pages nobody', async () => {
+test('a lower limit that is enough for the data is never Degraded', async () => {
   const platform = await Platform.start()
   platform.isHealthy = true
   platform.world.ensemble.treeBytes = 100 * MIB

@@ -20,7 +20,7 @@ export class Platform {
   readonly world: TestWorld
   readonly administrator: Administrator
   isOperatorAway: boolean = false
-  /** Set this while nothing is wrong, so that no condition may page anyone. */
+  /** Set this while nothing is wrong, so that Degraded or a held drain fails the test. */
   isHealthy: boolean = false
   /** The node that is being drained. As `kubectl drain` does, each step tries the evictions again. */
   draining: string | undefined

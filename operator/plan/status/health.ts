@@ -1,6 +1,6 @@
 /**
- * Finds what users must hear about whatever the operator is doing: writes that fail, and drains
- * that are held. These findings only affect the status, so they never delay a repair.
+ * Finds failing writes and held drains, which the status reports beside the operator's current
+ * step. These findings only affect the status, so they never delay a repair.
  */
 import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import { judgeStops } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
@@ -26,7 +26,7 @@ import { moveAdvice, overrideAdvice, releaseCommand } from '../stops/ways-out.ts
 import { type ConditionFinding, conditionFalse, conditionTrue } from './finding.ts'
 
 export interface HealthFinding {
-  /** The contribution to the condition Degraded, which is False if nobody needs to act. */
+  /** The contribution to the condition Degraded, which is False if no action is needed. */
   readonly degraded: ConditionFinding
   /** A short clause for `kubectl get zk`. */
   readonly brief: string
@@ -150,7 +150,7 @@ function holdsFinding(
 
 /**
  * Five voters tolerate one full disk, but while a second voter restarts, no third one may stop.
- * That is the normal cost of a rollout or a drain, and no reason to page anyone.
+ * That is the normal cost of a rollout or a drain, so it must not trigger an alert.
  */
 function isOnlyPlannedWork(observed: ObservedState): boolean {
   return (

@@ -1,7 +1,7 @@
 /**
  * Decides what the voters' PodDisruptionBudget allows. A budget can't tell its pods apart, and must
- * stay safe whatever fails while the operator is away. So it holds the drains of all voters or of
- * none, and the status has a command for a voter that may move (ways-out.ts).
+ * stay safe if any voter fails while the operator is away. So it holds the drains of all voters or
+ * of none, and the status has a command for a voter that may move (ways-out.ts).
  */
 import { KINDS } from '../../api/kinds.ts'
 import type { DrainPolicy } from '../../desired/settings.ts'

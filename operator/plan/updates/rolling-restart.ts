@@ -84,12 +84,15 @@ function reasonToRestart(
   return growsAtStart(observed, pod) ? 'VolumeGrown' : undefined
 }
 
+function restartText(observed: ObservedState, pod: ObservedPod): string {
+  return reasonToRestart(observed, pod) === 'VolumeGrown'
+    ? `restarting ${pod.name} to finish resizing its file system`
+    : `restarting ${pod.name}, because ${changeText(observed, pod)}`
+}
+
 function restart(observed: ObservedState, pod: ObservedPod): Step {
   const reason = reasonToRestart(observed, pod) ?? 'Changed'
-  const what =
-    reason === 'Changed'
-      ? `restarting ${pod.name}, because ${changeText(observed, pod)}`
-      : `restarting ${pod.name} to finish resizing its file system`
+  const what = restartText(observed, pod)
   const message = restartsAsCure(observed, pod)
     ? `${what}. It could not come back as it is now, but this change may cure that, and the other voters don't need it`
     : what
@@ -127,7 +130,7 @@ function restartLeader(observed: ObservedState, leader: LeadingPod): Step {
     to: successor.id,
     thenRestart: true,
     growing: growingClaims(observed, leader),
-    message: `transferring leadership to ${successor.name} before restarting ${leader.name}`,
+    message: `transferring leadership to ${successor.name} before ${restartText(observed, leader)}`,
   }
 }
 
