@@ -57,7 +57,9 @@ export class TestWorkloads {
       if (pod !== undefined && (!isWanted || pod.metadata.name !== name)) this.#kube.terminate(pod)
       const isDue = isWanted && pod === undefined
       const message = isDue ? this.#kube.checkQuota(name, template) : undefined
-      this.#kube.setStatus(owner, { conditions: message ? [{ type: 'ReplicaFailure', message }] : [] })
+      this.#kube.setStatus(owner, {
+        conditions: message ? [{ type: 'ReplicaFailure', message }] : [],
+      })
       if (!isDue || message !== undefined) continue
       const { namespace } = owner.metadata
       const ownerReferences = [{ ...ownerOf(owner), kind: 'Deployment' }]
@@ -96,10 +98,12 @@ export class TestWorkloads {
       this.#kube.create({ apiVersion: 'apps/v1', kind: 'ControllerRevision', metadata, data })
     }
     const live = new Set([name, ...this.#kube.podsOf(set).map(pod => revisionOf(pod))])
-    const old = this.#kube.all('ControllerRevision').filter(
-      ({ metadata }) =>
-        metadata.ownerReferences?.[0]?.uid === set.metadata.uid && !live.has(metadata.name),
-    )
+    const old = this.#kube
+      .all('ControllerRevision')
+      .filter(
+        ({ metadata }) =>
+          metadata.ownerReferences?.[0]?.uid === set.metadata.uid && !live.has(metadata.name),
+      )
     const limit = numberAt(set, 'spec', 'revisionHistoryLimit') ?? 10
     for (const each of old.slice(0, Math.max(0, old.length - limit))) this.#kube.delete(each)
   }
