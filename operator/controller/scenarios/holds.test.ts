@@ -3,6 +3,7 @@ import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert
 import { test } from 'node:test'
 import type { JsonObject } from '../../api/manifest.ts'
 import { textAt } from '../../api/read.ts'
+import { formatTime } from '../../api/time.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { Platform } from '../testing/platform.ts'
 import { evicts, SEED, settled } from '../testing/scenario-helpers.ts'
@@ -156,15 +157,26 @@ test("a follower that was drained onto the firewalled leader's node moves first"
   await platform.untilWell()
 })
 
-test("the network isn't blamed while DNS catches up with a voter that has waited for a node", async () => {
+test("the network isn't blamed while DNS catches up with a voter that has waited for its volume", async () => {
   const platform = await Platform.start()
   const { world } = platform
   const [, follower = ''] = platform.roles
-  for (const { metadata } of world.kube.all('Node')) platform.drain(metadata.name)
-  platform.draining = platform.nodeOf(follower)
+  world.kube.volumes.canMount = () => false
+  world.deletePod(follower)
+  await platform.run(30)
+  // The kubelet reports a pod as unready as soon as it has a node.
+  const unready = {
+    type: 'Ready',
+    status: 'False',
+    lastTransitionTime: formatTime(world.kube.nowMs),
+  }
+  world.kube.setStatus(world.kube.find('Pod', follower)!, {
+    phase: 'Pending',
+    conditions: [unready],
+  })
   await platform.run(LASTING_SECONDS)
   world.ensemble.faults.blocks = (...ends) => ends.some(({ pod }) => pod === follower)
-  world.nodes.uncordon()
+  world.kube.volumes.canMount = () => true
   await platform.until('the voter runs', () => world.ensemble.processes.size === 3)
   const isBlamed = (): boolean => /new connections/.test(platform.message('Ready'))
   ok(!(await platform.run(30, isBlamed)), platform.message('Ready'))
@@ -356,6 +368,6 @@ test('the event of a leader that cannot hand over also says what has changed', a
   world.ensemble.handOverFails = true
   world.edit({ config: { maxClientCnxns: '300' } })
   ok(await world.settle())
-  const message = world.kube.events.findLast(({ reason }) => reason === 'LeadPassed')?.message
-  ok(message?.endsWith(`restarting ${leader}, because zoo.cfg (maxClientCnxns) changed`), message)
+  const message = world.kube.events.findLast(({ reason }) => reason === 'LeadPassed')?.message ?? ''
+  ok(message.endsWith(`restarting ${leader}, because zoo.cfg (maxClientCnxns) changed`), message)
 })

@@ -28,7 +28,7 @@ const LINKING_MS = 40_000
 function staysOut(observed: ObservedState, id: PeerId): boolean {
   const pod = voterPods(observed).find(each => each.id === id)
   if (pod?.answer?.isServing !== false) return false
-  // A pod is also unready while it waits for a node, its volume or its image.
+  // A pod is also unready while it waits for its volume or its image.
   return observed.nowMs - Math.max(pod.changedMs, pod.startedMs ?? 0) >= LINKING_MS
 }
 
