@@ -171,13 +171,22 @@ export interface EnsembleStatus {
   readonly slow?: readonly DelayFinding[]
 }
 
+/** What the column ROLE shows. The `reason` says why a member has no proper role, or no report. */
+export interface ShownRole {
+  readonly name: string
+  readonly reason?: string | undefined
+}
+
+export function roleText({ name, reason }: ShownRole): string {
+  return reason === undefined ? name : `${name}: ${reason}`
+}
+
+const UNKNOWN_PORT: ShownRole = { name: 'unknown', reason: 'its client port was not found' }
 /**
  * The text that is shown as both the failure and the role of a member whose client port wasn't
  * found. Such a member may or may not be serving.
  */
-export const UNKNOWN_PORT_TEXT = 'unknown: its client port was not found'
-/** The beginning of the role of a member whose client port has given no answer. */
-export const UNREACHABLE = 'not reachable: '
+export const UNKNOWN_PORT_TEXT: string = roleText(UNKNOWN_PORT)
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
 
@@ -185,16 +194,17 @@ const WORKING_ROLES = ['leader', 'follower', 'observer', 'standalone'] as const
 const WORKING: ReadonlySet<string> = new Set(WORKING_ROLES)
 const COUNTER_BITS = 32n
 
-export function roleFromReplies({
-  srvr,
-  failure,
-}: Pick<MemberReplies, 'srvr' | 'failure'>): string {
+export function shownRole({ srvr, failure }: Pick<MemberReplies, 'srvr' | 'failure'>): ShownRole {
   const mode = srvrMode(srvr)
-  if (mode !== undefined) return mode
-  if (saysNotAllowed(srvr)) return 'serving (srvr is not in its whitelist)'
-  if (saysNotServing(srvr)) return 'not serving'
-  if (failure === UNKNOWN_PORT_TEXT) return failure
-  return failure === undefined ? 'gives no answer' : `${UNREACHABLE}${failure}`
+  if (mode !== undefined) return { name: mode }
+  if (saysNotAllowed(srvr)) return { name: 'serving (srvr is not in its whitelist)' }
+  if (saysNotServing(srvr)) return { name: 'not serving' }
+  if (failure === UNKNOWN_PORT_TEXT) return UNKNOWN_PORT
+  return { name: failure === undefined ? 'gives no answer' : 'not reachable', reason: failure }
+}
+
+export function roleFromReplies(replies: Pick<MemberReplies, 'srvr' | 'failure'>): string {
+  return roleText(shownRole(replies))
 }
 
 const SILENCES: readonly LinkFailure[] = ['timedOut', 'unreachable', 'unresolved', 'silent']

@@ -97,6 +97,11 @@ test('each figure is in its column, and a reset counter gives no rate', () => {
   assert.match(loadsFromSamples([sample(9, 0, { isUnlisted: true })], [])[0]!.role, /^observer: /)
 })
 
+test('the column has only the name of a role, and its reason gets a line below the table', () => {
+  const loads = loadsFromSamples([sample(2, 0, { failure: 'no route' })], [])
+  assert.match(formatTopTable(loads), / not reachable +-.*\n\n2 is not reachable: no route$/)
+})
+
 test('clients and paths share the rows, and a narrow terminal keeps the sorted figure', () => {
   const row = {
     requests: 10.6,

@@ -9,7 +9,7 @@ import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
 import { liveMemberOf, requestCountsOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
 import { parseZxid, reportedRole } from './admin-answers.ts'
-import { roleFromReplies, transactionsBehind } from './status.ts'
+import { roleText, type ShownRole, shownRole, transactionsBehind } from './status.ts'
 import { formatTable } from './table.ts'
 
 /** The load of one member. Unknown values are null. */
@@ -18,6 +18,8 @@ export interface MemberLoad {
   readonly server: string
   /** The role, as `zk status` shows it. */
   readonly role: string
+  /** The role without the reason that may follow it. */
+  readonly roleName: string
   readonly zxid: string | null
   /** Transactions that the leader has and the member lacks. */
   readonly behind: number | null
@@ -72,7 +74,7 @@ export function loadsOfMembers(members: readonly Member[], server: string): read
   return withLag(
     members.map(member => {
       const role = member.id === 0 ? 'standalone' : ROLES[member.role]
-      return loadOf({ ...member, address: member.address ?? server }, role)
+      return loadOf({ ...member, address: member.address ?? server }, { name: role })
     }),
   )
 }
@@ -95,12 +97,13 @@ export function loadsFromSamples(
   return withLag(samples.map(now => loadOfSample(now, pastOf(now))))
 }
 
-function loadOf(member: Member, role: string): MemberLoad {
+function loadOf(member: Member, shown: ShownRole): MemberLoad {
   const { id, refusal, latencyMs } = member
   return {
     id: id === 0 ? null : id,
     server: member.address ?? '',
-    role: refusal === null ? role : `${role}: ${refusal}`,
+    role: roleText({ name: roleText(shown), reason: refusal ?? undefined }),
+    roleName: shown.name,
     zxid: member.zxid,
     behind: null,
     connections: member.connections,
@@ -122,15 +125,15 @@ function loadOfSample(now: MemberSample, past: MemberSample | undefined): Member
   const { id = 0, server, srvr, words, atMs } = now
   const known = { id, isVoter: true, address: server, admin: null }
   if (now.isUnlisted === true && words === undefined) {
-    return loadOf(silentMember(known, 'observing', NO_ADMIN_SERVER), ROLES.observing)
+    return loadOf(silentMember(known, 'observing', NO_ADMIN_SERVER), { name: ROLES.observing })
   }
   const before = past?.words && requestCountsOf(past.words.monitor, past.atMs)
   const load =
     words === undefined
-      ? loadOf(silentMember(known, 'unknown', null), roleFromReplies(now))
+      ? loadOf(silentMember(known, 'unknown', null), shownRole(now))
       : loadOf(
           liveMemberOf(known, words, before, requestCountsOf(words.monitor, atMs)),
-          srvr === '' ? reportedRole(words) : roleFromReplies(now),
+          srvr === '' ? { name: reportedRole(words) } : shownRole(now),
         )
   return {
     ...load,
@@ -163,7 +166,7 @@ function toTenth(value: number | null): number | null {
 }
 
 function withLag(loads: readonly MemberLoad[]): readonly MemberLoad[] {
-  const leader = loads.find(({ role }) => role === 'leader' || role === 'standalone')
+  const leader = loads.find(({ roleName }) => roleName === 'leader' || roleName === 'standalone')
   const leaderZxid = parseZxid(leader?.zxid)
   return loads.map(load => ({
     ...load,
@@ -184,7 +187,7 @@ interface Column {
 const COLUMNS: readonly Column[] = [
   { name: 'MEMBER', rank: 0, cell: ({ id }) => id },
   { name: 'SERVER', rank: 7, cell: ({ server }) => server },
-  { name: 'ROLE', rank: 1, cell: ({ role }) => role.split(': ')[0] ?? role },
+  { name: 'ROLE', rank: 1, cell: ({ roleName }) => roleName },
   { name: 'BEHIND', rank: 5, cell: ({ behind }) => behind },
   { name: 'CLIENTS', rank: 4, cell: ({ connections }) => connections },
   { name: 'READS/S', rank: 2, cell: load => load.readsPerSecond ?? messages(load) },
@@ -222,8 +225,8 @@ export function formatTopTable(
     isCounted ? `${Math.round(rate)} requests/s` : undefined,
   ].filter(part => part !== undefined)
   const hasNote = loads.some(load => load.messagesPerSecond !== null)
-  const reasons = loads.flatMap(({ id, server, role }) => {
-    return role.includes(': ') ? [escapeName(`${id ?? server} is ${role}`)] : []
+  const reasons = loads.flatMap(({ id, server, role, roleName }) => {
+    return role === roleName ? [] : [escapeName(`${id ?? server} is ${role}`)]
   })
   const lines = [
     ...(head.length === 0 ? [] : [head.join(', '), '']),

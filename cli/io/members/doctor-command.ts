@@ -40,7 +40,7 @@ import {
   type SizeSources,
   skipCheckIfDenied,
 } from '../../doctor/znodes.ts'
-import { type EnsembleStatus, type MemberStatus, UNKNOWN_PORT_TEXT } from '../../status.ts'
+import type { EnsembleStatus, MemberStatus } from '../../status.ts'
 import { diagnoseStatus } from '../../status-findings.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
@@ -64,7 +64,7 @@ export async function runDoctor(
   const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
   const status = await examinedStatus(listed, ports, 'patient')
   const found = { listed, status, ports, zooCfg }
-  const deeper = await examineEnsemble(world, found, flags.has('quick'))
+  const deeper = await examineEnsemble(world, found, flags.has('quick') ? 'of --quick' : undefined)
   const report = mergeDiagnoses([diagnoseStatus(status), deeper])
   const exitCode = report.findings.some(isProblem) ? 1 : 0
   return { text: formatDoctorReport(report), json: report, exitCode }
@@ -80,11 +80,14 @@ interface FoundEnsemble {
   readonly zooCfg: string | undefined
 }
 
-/** Runs the checks that go beyond the status. */
+/**
+ * Runs the checks that go beyond the status. With `whyQuick`, it doesn't read all znodes. That text
+ * completes "because …".
+ */
 export async function examineEnsemble(
   world: ToolContext,
   { listed, status, ports, zooCfg }: FoundEnsemble,
-  isQuick: boolean,
+  whyQuick: string | undefined,
 ): Promise<Diagnosis> {
   const { settings } = world
   const tls = tlsOptionsOf(settings.options)
@@ -120,7 +123,7 @@ export async function examineEnsemble(
     checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)
-      ? await checkZnodes(world, addresses, servers, reported, { isQuick, obstacle })
+      ? await checkZnodes(world, addresses, servers, reported, { whyQuick, obstacle })
       : [{ findings: [], unchecked: ['znodes, because no member serves.'] }]),
   ])
 }
@@ -137,7 +140,7 @@ async function checkZnodes(
   addresses: string | undefined,
   servers: ServerSettings,
   reported: readonly SizedValueOrList[],
-  { isQuick, obstacle }: { readonly isQuick: boolean; readonly obstacle: string | undefined },
+  { whyQuick, obstacle }: Readonly<Record<'whyQuick' | 'obstacle', string | undefined>>,
 ): Promise<readonly Diagnosis[]> {
   const reports: Diagnosis[] = []
   const sizes = 'ACLs, child lists, values and counters'
@@ -146,10 +149,10 @@ async function checkZnodes(
     reports.push(await skipCheckIfDenied('the ACL of /', checkRoot(job.zk)))
     reports.push(await skipCheckIfDenied('quotas', checkQuotas(job.zk, servers)))
     const sources = sizeSources(world, job.zk, addresses, reported)
-    if (isQuick) {
+    if (whyQuick !== undefined) {
       const { findings } = checkReportedSizes(servers, sources.reported)
       const what = findings.length === 0 ? sizes : `the other ${sizes}`
-      reports.push({ findings, unchecked: [`${what}, because of --quick.`] })
+      reports.push({ findings, unchecked: [`${what}, because ${whyQuick}.`] })
     } else
       reports.push(await skipCheckIfDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
@@ -205,7 +208,7 @@ async function examineListed(
   const admin = printHostPort({ host: place.host, port: adminPort })
   const [examined, certificate] = await Promise.all([
     examine(status, admin, access),
-    status.role === UNKNOWN_PORT_TEXT ? undefined : tls && shownCertificate(place, tls),
+    status.state === 'unknown' ? undefined : tls && shownCertificate(place, tls),
   ])
   return { ...examined, certificate }
 }

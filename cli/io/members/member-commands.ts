@@ -45,6 +45,9 @@ function healthResult(reason: string | undefined, members: number): CommandResul
   return { text, json: { isHealthy, reason }, exitCode: isHealthy ? 0 : 1 }
 }
 
+const OTHER_PORTS_HINT =
+  'If they use other ports, list them with --admin-port port,port in the order of the members.'
+
 export async function handOverCommand(
   { words: [admins], values }: CommandArgs,
   { settings }: ToolContext,
@@ -57,16 +60,14 @@ export async function handOverCommand(
     const ensemble = await findEnsemble(settings, undefined)
     return adminAddressesOf(ensemble, adminPorts ?? (await findAdminPorts(ensemble, settings)))
   }
+  const isGuessed = admins === undefined && adminPorts === undefined
   const exitCode = await handOver({
     admins: admins?.split(',') ?? (await findAdmins()),
     to,
     auth: adminAuth(settings),
     print: line => void lines.push(line),
+    hintIfUnreached: isGuessed ? OTHER_PORTS_HINT : undefined,
   })
-  const isGuessed = admins === undefined && adminPorts === undefined
-  if (isGuessed && lines[0]?.startsWith('no AdminServer answers') === true) {
-    lines.push('if they have other ports: --admin-port port,port in the order of the members')
-  }
   return {
     text: lines.join('\n'),
     json: { isDone: exitCode === 0, message: lines.join('\n') },

@@ -99,15 +99,8 @@ export async function collectServers(
     await fromAdmin
   })
   const doctor = collection.step('The findings of zk doctor', async () => {
-    const { findings, unchecked } = await examineEnsemble(
-      world,
-      { listed, status, ports, zooCfg },
-      true,
-    )
-    const explained = unchecked.map(text =>
-      text.replace('of --quick', 'reading all znodes adds load'),
-    )
-    collection.checks.push({ findings, unchecked: explained })
+    const found = { listed, status, ports, zooCfg }
+    collection.checks.push(await examineEnsemble(world, found, 'reading all znodes adds load'))
   })
   const journal = collection.step('The journal', async () => {
     const hosts = status.members.map(each => parseAddresses(each.server).servers[0]!.host)

@@ -209,31 +209,37 @@ let hasServed = false
 async function report(members: readonly LaptopMember[]): Promise<void> {
   if (isAsking) return
   isAsking = true
-  const line = (await Promise.all(members.map(stateOf))).join(', ')
+  const states = await Promise.all(members.map(stateOf))
   isAsking = false
+  const line = states.map(({ text }) => text).join(', ')
   if (line === lastReport) return
   lastReport = line
   print(line)
-  if (hasServed || /starts|is looking|does not answer/.test(line) || !/leads|serves/.test(line))
-    return
+  const isSettled = states.every(({ mode, isDown }) => mode !== undefined || isDown)
+  const hasLeader = states.some(({ mode }) => mode === 'leader' || mode === 'standalone')
+  if (hasServed || !isSettled || !hasLeader) return
   hasServed = true
   printAddresses(members)
 }
 
-async function stateOf(member: LaptopMember): Promise<string> {
-  const withoutAnswer = member.process === undefined ? 'is down' : 'starts'
-  const state = `${member.id} ${(await modeOf(portOf(member, 'client'))) ?? withoutAnswer}`
-  return member.process === undefined ? state : `${state} (pid ${member.process.pid})`
+interface MemberState {
+  /** The role of a member that serves, as `srvr` names it. */
+  readonly mode: string | undefined
+  readonly isDown: boolean
+  /** For example `2 leads (pid 4711)`. */
+  readonly text: string
 }
 
-/**
- * Returns the member's role as a verb such as `leads` or `follows`, or undefined if its port is
- * closed.
- */
-async function modeOf(port: number): Promise<string | undefined> {
-  const { text, end } = await askPlainFourLetterWord('127.0.0.1', port, 'srvr', ANSWER_MS)
-  if (end === 'failed') return undefined
-  return MODES[srvrMode(text) ?? ''] ?? (saysNotServing(text) ? 'is looking' : 'does not answer')
+async function stateOf(member: LaptopMember): Promise<MemberState> {
+  const port = portOf(member, 'client')
+  const { text: srvr, end } = await askPlainFourLetterWord('127.0.0.1', port, 'srvr', ANSWER_MS)
+  const mode = srvrMode(srvr)
+  const isDown = end === 'failed' && member.process === undefined
+  const withoutAnswer = isDown ? 'is down' : 'starts'
+  const withoutRole = saysNotServing(srvr) ? 'is looking' : 'does not answer'
+  const verb = end === 'failed' ? withoutAnswer : (MODES[mode ?? ''] ?? withoutRole)
+  const pid = member.process === undefined ? '' : ` (pid ${member.process.pid})`
+  return { mode, isDown, text: `${member.id} ${verb}${pid}` }
 }
 
 const MODES: Readonly<Record<string, string>> = {

@@ -28,7 +28,7 @@ async function ensemble(
         return
       }
       asked.push(`${id} ${request.method} ${request.url} ${request.headers.authorization}`)
-      if (id !== leads) answer(409, { error: 'this member does not lead' })
+      if (id !== leads) answer(409, { error: 'any wording' })
       else if (request.url?.endsWith('to=7')) answer(409, { error: '7 is not a synced voter' })
       else if (successor === 0) answer(403, { error: 'Not authorized' })
       else {
@@ -83,11 +83,13 @@ test('an unreachable AdminServer is not reported as a missing leader', async () 
   await using hangsUp = createServer(request => request.destroy()).listen(0, '127.0.0.1')
   await new Promise(resolve => hangsUp.once('listening', resolve))
   const mute = `127.0.0.1:${(hangsUp.address() as AddressInfo).port}`
-  equal(await handOver({ admins: [mute], to: undefined, auth: '', print }), 1)
+  const request = { to: undefined, auth: '', print, hintIfUnreached: 'a hint' }
+  equal(await handOver({ ...request, admins: [mute] }), 1)
   const { admins } = await ensemble(1, -1, 0)
-  equal(await handOver({ admins, to: undefined, auth: '', print }), 1)
+  equal(await handOver({ ...request, admins }), 1)
   deepEqual(printed, [
     `no AdminServer answers at ${mute}`,
+    'a hint',
     `no member leads, according to ${admins[0]}`,
   ])
 })

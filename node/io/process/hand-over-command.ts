@@ -4,7 +4,6 @@
  */
 import { LoginWithheld, withheldLines } from '../../../lib/base/io/login-route.ts'
 import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
-import { NOT_LEADING } from '../../admin/own-commands.ts'
 
 export { DEFAULT_AUTH } from '../../../lib/base/io/query-member.ts'
 
@@ -19,9 +18,13 @@ export interface HandOverRequest {
   /** The scheme and credentials for AdminServer commands that change something. */
   readonly auth: string
   readonly print: (line: string) => void
+  /** A further line to print if none of the AdminServers answers. */
+  readonly hintIfUnreached?: string | undefined
 }
 
 const ANSWER_MS = 2000
+/** The status with which a follower refuses, and also a leader that has no successor. */
+const CONFLICT = 409
 const CHANGE_MS = 15_000
 /**
  * The pause between two polls for the new leader. A shorter pause would take CPU time from the
@@ -30,7 +33,8 @@ const CHANGE_MS = 15_000
 const POLL_MS = 100
 
 /** Runs the hand-over and returns the exit code, which is 0 once another member leads. */
-export async function handOver({ admins, to, auth, print }: HandOverRequest): Promise<0 | 1> {
+export async function handOver(request: HandOverRequest): Promise<0 | 1> {
+  const { admins, to, auth, print, hintIfUnreached } = request
   const before = await leaderOf(admins)
   if (before === undefined) {
     const answers = await Promise.all(admins.map(admin => ask(admin, 'leader')))
@@ -39,6 +43,7 @@ export async function handOver({ admins, to, auth, print }: HandOverRequest): Pr
     print(
       isReached ? `no member leads, according to ${places}` : `no AdminServer answers at ${places}`,
     )
+    if (!isReached && hintIfUnreached !== undefined) print(hintIfUnreached)
     return 1
   }
   if (to !== undefined && Number(to) === before) {
@@ -52,8 +57,8 @@ export async function handOver({ admins, to, auth, print }: HandOverRequest): Pr
     const answer = await ask(admin, `hand_over${query}`, auth, error => withheld.push(error))
     if (answer?.status === 200) return awaitChange(admins, before, print)
     // Followers refuse the command, so keep going. The leader may come later in the list.
-    const refusal = answer === undefined ? NOT_LEADING : String(answer.body['error'])
-    if (refusal !== NOT_LEADING) problem = refusal
+    if (answer === undefined || (answer.status === CONFLICT && !(await leads(admin)))) continue
+    problem = String(answer.body['error'])
   }
   const isWithheld = problem === undefined && withheld.length > 0
   problem ??= isWithheld ? 'the request needs a login' : 'its AdminServer was not reached'
@@ -86,6 +91,10 @@ async function leaderOf(admins: readonly string[]): Promise<number | undefined> 
     if (typeof id === 'number' && id >= 0) return id
   }
   return undefined
+}
+
+async function leads(admin: string): Promise<boolean> {
+  return (await ask(admin, 'leader'))?.body['is_leader'] === true
 }
 
 interface Answer {
