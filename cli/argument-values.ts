@@ -13,7 +13,7 @@ export function parseIntegerArgument(
 ): number {
   const value = /^[+-]?\d{1,16}$/.test(text) ? Number(text) : Number.NaN
   if (value >= min && value <= max) return value
-  throw new CommandError(`${what} is ${text}`, `expected a whole number from ${min} to ${max}`)
+  throw new CommandError(valueText(what, text), `expected a whole number from ${min} to ${max}`)
 }
 
 /**
@@ -27,7 +27,12 @@ export function readChoiceOption<const T extends string>(
 ): T {
   const found = choices.find(each => text === undefined || each === text)
   if (found !== undefined) return found
-  throw new CommandError(`${what} is ${text}`, `expected one of ${choices.join(', ')}`)
+  throw new CommandError(valueText(what, text), `expected one of ${choices.join(', ')}`)
+}
+
+/** An unset shell variable, as in `--rate "$RATE"`, gives an empty value. */
+function valueText(what: string, text: string = ''): string {
+  return `${what} is ${text.trim() === '' ? 'empty' : text}`
 }
 
 /** The value of `-v`. The default -1 means any version. */

@@ -1,25 +1,16 @@
 /** `du` and `deleteall` on trees of extreme shapes, against the member's own count of its memory. */
 import assert from 'node:assert/strict'
-import { after, before, test } from 'node:test'
+import { test } from 'node:test'
 import { ChildNameReader } from '../../client/child-list.ts'
-import { connect, OPEN, op, type WriteOp, type ZkClient } from '../../client/io/index.ts'
+import { OPEN, op, type WriteOp } from '../../client/io/index.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
 import { splitIntoBatches } from '../../client/subtree/requests.ts'
 import { askPlainFourLetterWord } from '../../lib/base/io/query-member.ts'
-import { type Server, startServer } from '../../test/interop/harness/server.ts'
 import type { SubtreeUsage } from '../du.ts'
 import { typed } from './testing/run.ts'
+import { serverWithSession } from './testing/server.ts'
 
-let server: Server
-let zk: ZkClient
-before(async () => {
-  server = await startServer('ours')
-  zk = await connect(server.connectString)
-})
-after(async () => {
-  await zk.close()
-  await server.stop()
-})
+const { server, zk } = await serverWithSession()
 
 async function usedBytes(): Promise<number> {
   const { text } = await askPlainFourLetterWord('127.0.0.1', server.port, 'mntr', 10_000)

@@ -3,27 +3,17 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, before, test } from 'node:test'
-import { connect, op, type ZkClient } from '../../client/io/index.ts'
-import { type Server, startServer } from '../../test/interop/harness/server.ts'
+import { after, test } from 'node:test'
+import { op } from '../../client/io/index.ts'
 import { PACE_CLOCK } from './pace-clock.ts'
 import { typed } from './testing/run.ts'
+import { serverWithSession } from './testing/server.ts'
 
 const CHILDREN = 49
 const RATE = 50
 const folder = mkdtempSync(join(tmpdir(), 'zk-rate-'))
-let server: Server
-let zk: ZkClient
-
-before(async () => {
-  server = await startServer('ours')
-  zk = await connect(server.connectString)
-})
-after(async () => {
-  await zk.close()
-  await server.stop()
-  rmSync(folder, { recursive: true })
-})
+const { server, zk } = await serverWithSession()
+after(() => rmSync(folder, { recursive: true }))
 
 /** A subtree of 50 znodes, whose top has the sequence counter 59. */
 async function plant(top: string) {
@@ -66,6 +56,8 @@ test('without the option nothing waits, and an invalid rate changes nothing', as
     const { err } = await typed(server.connectString, [`${command} --rate 0`])
     assert.match(err, /--rate is 0.*a whole number from 1/s)
   }
+  const empty = await typed(server.connectString, [`import ${folder}/a /lost --rate ''`])
+  assert.match(empty.err, /--rate is empty.*a whole number from 1/s)
   assert.equal((await zk.exists('/kept'))?.numChildren, CHILDREN)
   await typed(server.connectString, ['cp /kept /kept-2', 'deleteall /kept'])
   assert.deepEqual([await zk.exists('/kept'), sleep.mock.callCount()], [undefined, 0])
