@@ -67,7 +67,8 @@ export function addressFindings(
     ...members
       .filter(({ state, isVoter }) => state === 'serving' && isVoter)
       .map(
-        ({ name }) => `${capitalize(name)} still serves, but nobody could follow it as the leader.`,
+        ({ name }) =>
+          `${capitalize(name)} still serves, but if it were elected, the other members could not follow it.`,
       ),
     ...(out.length === 0 ? [] : [`${names} cannot join the ensemble.`]),
   ]

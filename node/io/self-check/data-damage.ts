@@ -26,14 +26,14 @@ export interface DamageOptions {
   readonly findDamage: (upTo: Zxid) => Promise<string | undefined>
 }
 
-/** A request gets the previous result for this long, unless someone else has changed a file. */
+/** A request gets the previous result for this long, unless another process has changed a file. */
 const KEPT_MS = 60_000
 /** Reading all data is too costly for each periodic self-check. */
 const PERIOD_MS = 3_600_000
 /**
- * A change of the open log is known to be someone else's only if the member has written nothing
- * since it last looked. So it looks often while it keeps a result. In between, it lets the system
- * report one change, because `zk` opens a session, which is a write, just before it asks.
+ * A change of the open log is known to come from another process only if the member has written
+ * nothing since it last looked. So it looks often while it keeps a result. In between, it lets the
+ * system report one change, because `zk` opens a session, which is a write, just before it asks.
  */
 const GLANCE_MS = 100
 

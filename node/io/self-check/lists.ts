@@ -6,6 +6,11 @@ import type { Server } from '../../server.ts'
 import { configWithChosenRoles } from '../../zab/disks/recovery.ts'
 import type { MemberSettings } from '../process/member-config.ts'
 
+/** With reconfig, a member starts with the ensemble's server list, and not with that of zoo.cfg. */
+export function takesListFromEnsemble({ features }: Config, isPod: boolean): boolean {
+  return isPod || features.reconfigEnabled
+}
+
 export function listsOf(
   { config, pod }: MemberSettings,
   { ensemble }: Server,
@@ -14,9 +19,7 @@ export function listsOf(
   if (ensemble === undefined) return {}
   const { id, committedConfig } = ensemble.describe()
   const list = voterListOf(committedConfig, !config.features.reconfigEnabled)
-  // With reconfig, a member takes the server list from the ensemble, and not from zoo.cfg.
-  if (pod !== undefined || next?.quorum === undefined || next.features.reconfigEnabled)
-    return { list }
+  if (next?.quorum === undefined || takesListFromEnsemble(next, pod !== undefined)) return { list }
   const recovery = ensemble.disks().get(id)?.recovery
   const nextMembership = configWithChosenRoles(next.quorum.membership, recovery)
   return hasSameMembers(nextMembership, committedConfig) ? { list } : { list, nextMembership }

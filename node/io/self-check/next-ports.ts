@@ -85,7 +85,7 @@ async function onlyLoopback(quorum: QuorumConfig | undefined): Promise<string | 
 
 /** Whether a member on another machine needs to open a connection to this one. */
 async function isCalledFromAfar({ membership, serverId }: QuorumConfig): Promise<boolean> {
-  // Of two members, the one with the larger id calls, and nobody follows an observer.
+  // Of two members, the one with the larger id calls, and no member follows an observer.
   const isObserver = findMember(membership, serverId)?.role === 'observer'
   const callers = membership.members.filter(({ id, role }) =>
     isObserver ? id > serverId && role !== 'observer' : id !== serverId,

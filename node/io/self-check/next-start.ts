@@ -25,6 +25,7 @@ import { environmentAsMap, type MemberSettings } from '../process/member-config.
 import { findUnmounted } from '../process/mounts.ts'
 import { userName } from '../process/system-info.ts'
 import { DataDamage, type DataFile } from './data-damage.ts'
+import { takesListFromEnsemble } from './lists.ts'
 import { NextConfig } from './next-config.ts'
 import { NextKeys, SILENT_LOG } from './next-keys.ts'
 import { NextPorts } from './next-ports.ts'
@@ -159,9 +160,10 @@ export class NextStart {
   }
 
   /** Without reconfig, a member counts the voters of its own zoo.cfg. */
-  #needsNewVoters({ quorum, features }: Config): boolean {
+  #needsNewVoters(config: Config): boolean {
+    const { quorum } = config
     const inForce = this.#server.ensemble?.describe().committedConfig
-    if (this.#isPod || features.reconfigEnabled || quorum === undefined) return false
+    if (takesListFromEnsemble(config, this.#isPod) || quorum === undefined) return false
     const present =
       inForce === undefined ? [quorum.serverId] : votersOf(inForce).map(({ id }) => id)
     return !isQuorum(quorumRule(quorum.membership), id => present.includes(id))

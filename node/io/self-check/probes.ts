@@ -13,7 +13,7 @@ import { systemTimers } from '../clock.ts'
 import { fileOracle } from '../disk/oracle-file.ts'
 import { type CurrentPasswords, linkAuthOf } from '../links/link-auth.ts'
 import type { MemberSettings } from '../process/member-config.ts'
-import { listsOf } from './lists.ts'
+import { listsOf, takesListFromEnsemble } from './lists.ts'
 import { revealed, SILENT_LOG } from './next-keys.ts'
 import { certificateInvalidity, NextStart, type NextStartFindings } from './next-start.ts'
 import { lookupProblem, type PortFailure, testPort } from './port-test.ts'
@@ -98,9 +98,9 @@ export async function testPorts(
     const { next } = await start
     const quorum = next?.config.quorum
     if (next === undefined || quorum === undefined) return UNTESTED
-    // With reconfig, a member takes the server list from the ensemble, and not from zoo.cfg.
-    const followsEnsemble = isPod || next.config.features.reconfigEnabled
-    const target = followsEnsemble ? to : findMember(quorum.membership, to.id)
+    const target = takesListFromEnsemble(next.config, isPod)
+      ? to
+      : findMember(quorum.membership, to.id)
     if (target === undefined) return reachOf(NOT_LISTED, NOT_LISTED)
     const isSame =
       callsAlike(running, next) &&
