@@ -129,6 +129,41 @@ test("the manual's steps have no fault, and give at most a warning", () => {
   assert.deepEqual(listFindings(done.difference, done), [])
 })
 
+test('the restart that ends a difference is refused only if the others would lack a quorum', () => {
+  const ids = [1, 2, 3, 4, 5]
+  const subsets = ids.reduce<number[][]>(
+    (sets, id) => [...sets, ...sets.map(set => [...set, id])],
+    [[]],
+  )
+  const isMajority = (voters: number[], running: number[]): boolean =>
+    2 * voters.filter(id => running.includes(id)).length > voters.length
+  const lists = subsets.filter(({ length }) => length >= 3)
+  const changes = lists.flatMap(old => lists.flatMap(next => (old === next ? [] : [{ old, next }])))
+  const seen = new Set<string>()
+  for (const { old, next } of changes) {
+    const staying = old.filter(id => next.includes(id))
+    // A voter that is being removed keeps the old list, and may still run.
+    for (const running of subsets.filter(set => isMajority(old, set) && isMajority(next, set))) {
+      if (running.some(id => !old.includes(id) && !next.includes(id))) continue
+      const serving = staying.filter(id => running.includes(id))
+      for (const [last, leader] of serving.flatMap(a => serving.map(b => [a, b] as const))) {
+        const words = ids.map(id => {
+          if (!running.includes(id)) return '-'
+          if (id === last) return `${old.join('')}>${next.join('')}`
+          return (next.includes(id) ? next : old).join('')
+        })
+        const others = running.filter(id => id !== last)
+        const { members } = judgeStops(ensemble(words.join(' '), leader))
+        const { answer } = members.find(({ id }) => id === last)!
+        const expected = isMajority(next, others) ? 'yes' : 'no'
+        assert.equal(answer, expected, `member ${last} of ${words.join(' ')}, led by ${leader}`)
+        seen.add(`${last === leader} ${answer}`)
+      }
+    }
+  }
+  assert.equal(seen.size, 4, 'both answers occur, for leaders and for followers')
+})
+
 test('every "no" has a reason, whatever the lists are', () => {
   const listOf = (id: number) =>
     fc
@@ -151,7 +186,7 @@ const failing = (code: 'refused' | 'tls'): PortsReach => {
   return { election: 'it fails', quorum: 'it fails', electionCode: code, quorumCode: code }
 }
 
-test('an old address of a voter that has moved keeps nobody from stopping, and is no firewall', () => {
+test('an old address of a voter that has moved keeps no member from stopping, and is no firewall', () => {
   const withOld = (code: 'refused' | 'tls'): EnsembleEvidence =>
     ensemble('123 123 123', 3, check => ({
       ...check,
