@@ -82,6 +82,17 @@ function pinot(idealStateBytes: string): Series {
   return { ...HEALTHY, ...ofMember(0), ...ofMember(1), ...ofMember(2) }
 }
 
+/** The series of members without reconfig. One of them sees the difference, or may not stop. */
+function voterLists({ overlapping = '0x150', disjoint = '0x150', obstacle = '0x150' }): Series {
+  const ofPod = (label: string): string => POD(0).replace('{', `{${label},`)
+  return {
+    ...HEALTHY,
+    [`zkcluster_voter_lists_differ${ofPod('quorums="overlapping"')}`]: overlapping,
+    [`zkcluster_voter_lists_differ${ofPod('quorums="disjoint"')}`]: disjoint,
+    [`zkcluster_stop_obstacle${ofPod('kind="lists"')}`]: obstacle,
+  }
+}
+
 export const SITUATIONS: readonly Situation[] = [
   { name: 'a healthy ensemble is quiet', series: HEALTHY, alerts: [] },
   {
@@ -93,6 +104,26 @@ export const SITUATIONS: readonly Situation[] = [
     name: 'an ideal state grows towards the limit',
     series: pinot('2000000+15000x150'),
     alerts: ['ZkValueNearLimit'],
+  },
+  {
+    name: 'a change of the voters that has ended is quiet',
+    series: voterLists({ overlapping: '1x100 0x50', disjoint: '1x100 0x50' }),
+    alerts: [],
+  },
+  {
+    name: 'a change of the voters is left unfinished',
+    series: voterLists({ overlapping: '1x150', obstacle: '1x150' }),
+    alerts: ['ZkVoterListsDiffer'],
+  },
+  {
+    name: 'a voter is removed from zoo.cfg, and no member is restarted',
+    series: voterLists({ obstacle: '1x150' }),
+    alerts: ['ZkVoterListsDiffer'],
+  },
+  {
+    name: 'some members list three voters, and some five',
+    series: voterLists({ disjoint: '1x150' }),
+    alerts: ['ZkQuorumsMayNotOverlap'],
   },
   { name: 'a healthy Shadow stage is quiet', series: shadow('1x150'), alerts: [] },
   {

@@ -10,6 +10,7 @@ import { APACHE, OUR_OBSERVER, OURS, withEnsemble } from '../ensemble/ensemble.t
 import { http } from '../harness/http.ts'
 import { poll } from '../harness/wait.ts'
 import { capture, run } from '../peers/command.ts'
+import { VotersSite } from '../restarts/voters-site.ts'
 
 const FOLDER = 'manifests/monitoring'
 
@@ -77,14 +78,14 @@ test('the health row shows an ensemble without a leader beside healthy ones', as
   await passes({ input_series, promql_expr_test })
 })
 
-/** A member's present samples, repeated for 20 minutes, with the labels of a static scrape job. */
-async function seriesOf(port: number) {
+/** A member's present samples, repeated each minute, with the labels of a static scrape job. */
+async function seriesOf(port: number, minutes = 20) {
   const { text } = await http(port, '/metrics')
   return [...`up 1\n${text}`.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
     ([, name = '', labels = '', value]) => ({
       series: `${name}{zk_cluster="zk",instance="zk:${port}",${labels}}`,
       // Latencies depend on how busy this machine is.
-      values: `${name.endsWith('latency') || !Number.isFinite(Number(value)) ? 0 : Number(value)}x20`,
+      values: `${name.endsWith('latency') || !Number.isFinite(Number(value)) ? 0 : Number(value)}x${minutes}`,
     }),
   )
 }
@@ -111,6 +112,48 @@ test("an observer of Apache's leader raises no alert until that leader stops", a
       input_series: await seriesOf(port),
       promql_expr_test: [expectAlerts('ZkNoLeader')],
     })
+  })
+})
+
+test('voters that differ raise their own alert, but not while one voter is being added', async () => {
+  const ports = await freePorts(5)
+  await VotersSite.play(async site => {
+    const list = (on: number[], voters: number[]): void => {
+      for (const id of on) {
+        site.site.settings = withMetrics(ports[id - 1]!).cfg
+        site.list([id], voters)
+      }
+    }
+    /** Waits for a sample, and expects these alerts to fire after so many minutes of that state. */
+    const expectFiring = async (sample: RegExp, after: Record<number, string[]>) => {
+      const input_series = await poll(`the members are in sync and export ${sample}`, async () => {
+        const { running } = site.site.stage.ensemble
+        const all = (await Promise.all(running.map(({ id }) => seriesOf(ports[id - 1]!, 70)))).flat()
+        const zxids = all.filter(({ series }) => series.startsWith('zkcluster_last_zxid{'))
+        const isShown = all.some(({ series, values }) => sample.test(`${series} ${values}`))
+        return isShown && new Set(zxids.map(({ values }) => values)).size === 1 ? all : undefined
+      })
+      const promql_expr_test = Object.entries(after).map(([minutes, names]) => ({
+        ...expectAlerts(...names),
+        expr: 'group by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: `${minutes}m`,
+      }))
+      await passes({ input_series, promql_expr_test })
+    }
+    list([1, 2, 3], [1, 2, 3])
+    await site.site.serve(site.members(1, 2, 3))
+    await site.writes()
+    await expectFiring(/^synced_followers\S+ 2x/, { 70: [] })
+
+    list([1, 2, 3, 4], [1, 2, 3, 4])
+    await site.site.serve(site.members(4))
+    await expectFiring(/"overlapping"\S+ 1x/, { 55: [], 70: ['ZkVoterListsDiffer'] })
+
+    await site.site.stop(site.members(4))
+    list([1, 2, 3], [1, 2, 3])
+    list([4, 5], [1, 2, 3, 4, 5])
+    await site.site.serve(site.members(4, 5))
+    await expectFiring(/"disjoint"\S+ 1x/, { 4: [], 15: ['ZkQuorumsMayNotOverlap'] })
   })
 })
 
@@ -147,7 +190,7 @@ test('outside Kubernetes, no alert fires, and the panels have data with a legend
       const input_series = await poll(
         'all members are in sync, and one has a snapshot',
         async () => {
-          const found = (await Promise.all(ports.map(seriesOf))).flat()
+          const found = (await Promise.all(ports.map(port => seriesOf(port)))).flat()
           const valuesOf = (name: string) =>
             new Set(
               found.filter(({ series }) => series.startsWith(`${name}{`)).map(each => each.values),
