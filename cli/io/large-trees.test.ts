@@ -6,9 +6,9 @@ import { OPEN, op, type WriteOp } from '../../client/io/index.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
 import { splitIntoBatches } from '../../client/subtree/requests.ts'
 import { askPlainFourLetterWord } from '../../lib/base/io/query-member.ts'
+import { serverWithSession } from '../../test/interop/harness/server-with-session.ts'
 import type { SubtreeUsage } from '../du.ts'
 import { typed } from './testing/run.ts'
-import { serverWithSession } from './testing/server.ts'
 
 const { server, zk } = await serverWithSession()
 

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { op } from '../../client/io/index.ts'
+import { serverWithSession } from '../../test/interop/harness/server-with-session.ts'
 import { PACE_CLOCK } from './pace-clock.ts'
 import { typed } from './testing/run.ts'
-import { serverWithSession } from './testing/server.ts'
 
 const CHILDREN = 49
 const RATE = 50

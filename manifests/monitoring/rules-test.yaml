@@ -991,6 +991,384 @@ tests:
           - labels: '{alertname="ZkValueNearLimit"}'
             value: 1
   - interval: 1m
+    name: a change of the voters that has ended is quiet
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 60000+60000x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 2x150
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: "0x150"
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_max_buffer_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1048575x150
+      - series: zkcluster_largest_value_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50000x150
+      - series: zkcluster_largest_child_list_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 20000x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_voter_lists_differ{quorums="overlapping",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x100 0x50
+      - series: zkcluster_voter_lists_differ{quorums="disjoint",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x100 0x50
+      - series: zkcluster_stop_obstacle{kind="lists",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples: []
+  - interval: 1m
+    name: a change of the voters is left unfinished
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 60000+60000x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 2x150
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: "0x150"
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_max_buffer_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1048575x150
+      - series: zkcluster_largest_value_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50000x150
+      - series: zkcluster_largest_child_list_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 20000x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_voter_lists_differ{quorums="overlapping",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: zkcluster_voter_lists_differ{quorums="disjoint",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_stop_obstacle{kind="lists",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkVoterListsDiffer"}'
+            value: 1
+  - interval: 1m
+    name: a voter is removed from zoo.cfg, and no member is restarted
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 60000+60000x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 2x150
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: "0x150"
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_max_buffer_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1048575x150
+      - series: zkcluster_largest_value_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50000x150
+      - series: zkcluster_largest_child_list_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 20000x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_voter_lists_differ{quorums="overlapping",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_voter_lists_differ{quorums="disjoint",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_stop_obstacle{kind="lists",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkVoterListsDiffer"}'
+            value: 1
+  - interval: 1m
+    name: some members list three voters, and some five
+    input_series:
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 1x150
+      - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 1x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 30+60x150
+      - series: zkcluster_last_zxid{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 60+60x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 100x150
+      - series: zkcluster_config_version{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-2"}
+        values: 100x150
+      - series: leader_uptime{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 60000+60000x150
+      - series: quorum_size{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 3x150
+      - series: synced_followers{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: 2x150
+      - series: pending_syncs{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-1"}
+        values: "0x150"
+      - series: outstanding_requests{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: znode_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1000x150
+      - series: election_time_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: fsynctime_sum{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: fsynctime_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0+60x150
+      - series: zkcluster_set_aside_folders{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_lost_files{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_log_write_stalled_seconds{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 0.2x150
+      - series: zkcluster_tree_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50x150
+      - series: zkcluster_tree_max_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 100x150
+      - series: zkcluster_max_buffer_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1048575x150
+      - series: zkcluster_largest_value_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 50000x150
+      - series: zkcluster_largest_child_list_bytes{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 20000x150
+      - series: connection_rejected{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: digest_mismatches_count{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: readlatency{zk_cluster="zk",namespace="apps",pod="zk-0",quantile="0.99"}
+        values: 2x150
+      - series: zkcluster_operator_leading{pod="operator-0"}
+        values: 1x150
+      - series: zkcluster_operator_last_reconcile_timestamp_seconds{namespace="apps",cluster="zk"}
+        values: 0+60x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Ready"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="QuorumAvailable"}
+        values: 1x150
+      - series: zkcluster_condition{namespace="apps",cluster="zk",type="Degraded"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="QuorumAvailable"}
+        values: "0x150"
+      - series: zkcluster_condition{namespace="apps",cluster="weekend",type="Stopped"}
+        values: 1x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 9x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-zk-0"}
+        values: 10x150
+      - series: kubelet_volume_stats_available_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 1x150
+      - series: kubelet_volume_stats_capacity_bytes{namespace="apps",persistentvolumeclaim="data-postgres-0"}
+        values: 10x150
+      - series: zkcluster_voter_lists_differ{quorums="overlapping",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+      - series: zkcluster_voter_lists_differ{quorums="disjoint",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: 1x150
+      - series: zkcluster_stop_obstacle{kind="lists",zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}
+        values: "0x150"
+    promql_expr_test:
+      - expr: group by (alertname) (ALERTS)
+        eval_time: 2h
+        exp_samples:
+          - labels: '{alertname="ZkQuorumsMayNotOverlap"}'
+            value: 1
+  - interval: 1m
     name: a healthy Shadow stage is quiet
     input_series:
       - series: up{zk_cluster="zk",zk_role="voter",namespace="apps",pod="zk-0"}

@@ -138,13 +138,18 @@ test('the restart that ends a difference is refused only if the others would lac
   const isMajority = (voters: number[], running: number[]): boolean =>
     2 * voters.filter(id => running.includes(id)).length > voters.length
   const lists = subsets.filter(({ length }) => length >= 3)
-  const changes = lists.flatMap(old => lists.flatMap(next => (old === next ? [] : [{ old, next }])))
+  // Other old lists differ from these only in their ids.
+  const olds = lists.filter(list => list.at(-1) === list.length)
+  const changes = olds.flatMap(old => lists.flatMap(next => (old === next ? [] : [{ old, next }])))
   const seen = new Set<string>()
   for (const { old, next } of changes) {
     const staying = old.filter(id => next.includes(id))
     // A voter that is being removed keeps the old list, and may still run.
     for (const running of subsets.filter(set => isMajority(old, set) && isMajority(next, set))) {
       if (running.some(id => !old.includes(id) && !next.includes(id))) continue
+      // If those voters are a quorum of the old list, they would elect a second leader.
+      const leaving = running.filter(id => !next.includes(id))
+      if (isMajority(old, leaving)) continue
       const serving = staying.filter(id => running.includes(id))
       for (const [last, leader] of serving.flatMap(a => serving.map(b => [a, b] as const))) {
         const words = ids.map(id => {

@@ -128,7 +128,9 @@ test('voters that differ raise their own alert, but not while one voter is being
     const expectFiring = async (sample: RegExp, after: Record<number, string[]>) => {
       const input_series = await poll(`the members are in sync and export ${sample}`, async () => {
         const { running } = site.site.stage.ensemble
-        const all = (await Promise.all(running.map(({ id }) => seriesOf(ports[id - 1]!, 70)))).flat()
+        const all = (
+          await Promise.all(running.map(({ id }) => seriesOf(ports[id - 1]!, 70)))
+        ).flat()
         const zxids = all.filter(({ series }) => series.startsWith('zkcluster_last_zxid{'))
         const isShown = all.some(({ series, values }) => sample.test(`${series} ${values}`))
         return isShown && new Set(zxids.map(({ values }) => values)).size === 1 ? all : undefined
