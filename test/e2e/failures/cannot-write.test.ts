@@ -6,7 +6,13 @@
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { kubectl } from '../harness/kube.ts'
-import { awaitCondition, readyVoters, removeEnsemble, zkIn } from '../harness/members.ts'
+import {
+  assertCured,
+  awaitCondition,
+  readyVoters,
+  removeEnsemble,
+  zkIn,
+} from '../harness/members.ts'
 import {
   createEnsemble,
   installOperator,
@@ -47,4 +53,6 @@ void test('three full volumes are not Ready but Degraded, until they are enlarge
   await ready(3)
   await awaitCondition('Degraded', 'False', /all members are synchronised/)
   await zkIn('default', leading, 'create', '/accepted')
+  await assertCured()
+  assert.match(await zkIn('default', leading, 'ls', '/'), /accepted.*first/s)
 })

@@ -8,6 +8,7 @@ import { after, test } from 'node:test'
 import { pause, poll } from '../../interop/harness/wait.ts'
 import { kubectl } from '../harness/kube.ts'
 import {
+  assertCured,
   awaitCondition,
   kept,
   outputOf,
@@ -97,6 +98,7 @@ void test('a full volume holds a rollout and a drain until it is enlarged', asyn
   })
   assertUnnoticed(report)
   await awaitCondition('Degraded', 'False', /all members are synchronised/)
+  await assertCured()
 })
 
 void test('a rollout waits while all volumes are completely full', async () => {
@@ -127,4 +129,6 @@ void test('a rollout waits while all volumes are completely full', async () => {
   await patch({ storage: { data: { size: '1Gi' } } })
   await replaced(old)
   await ready(3)
+  await assertCured()
+  assert.match(await zkIn('default', leading, 'ls', '/'), /first/)
 })

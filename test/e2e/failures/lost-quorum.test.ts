@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test'
 import { pause } from '../../interop/harness/wait.ts'
 import { awaitSettled, kubectl } from '../harness/kube.ts'
 import {
+  assertCured,
   awaitCondition,
   decideFor,
   readyVoters,
@@ -74,6 +75,7 @@ void describe('a lost quorum', () => {
     await decideFor(`${NAME}-2`)
     await killOperator()
     await ready(3)
+    await assertCured()
     const found = await valuesOf('before', NAME)
     assert.ok(found >= written, `${found} writes of ${written} exist`)
   })

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { until } from '../../interop/harness/wait.ts'
 import { apply, awaitSettled, kubectl, whileCordoned } from '../harness/kube.ts'
-import { awaitCondition, decideFor, removeEnsemble, zkIn } from '../harness/members.ts'
+import { assertCured, awaitCondition, decideFor, removeEnsemble, zkIn } from '../harness/members.ts'
 import {
   createEnsemble,
   installOperator,
@@ -68,6 +68,7 @@ function becomesWhole(): Promise<boolean> {
 /** All members serve the write of `chosen`, and the other side has set its data aside. */
 async function assertKept(chosen: string): Promise<void> {
   await ready(3)
+  await assertCured()
   for (const pod of [ALONE, ...OTHERS]) {
     const roots = await zkIn('default', pod, 'ls', '/')
     assert.deepEqual(roots.match(/of-demo-\d/g), [`of-${chosen}`])

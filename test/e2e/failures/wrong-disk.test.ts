@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { awaitSettled, IMAGES, kubectl } from '../harness/kube.ts'
-import { awaitCondition, decideFor, removeEnsemble, zkIn } from '../harness/members.ts'
+import { assertCured, awaitCondition, decideFor, removeEnsemble, zkIn } from '../harness/members.ts'
 import {
   assertUnnoticed,
   createEnsemble,
@@ -76,6 +76,7 @@ void describe('a disk with another history', () => {
       await ready(3)
     })
     assertUnnoticed(report)
+    await assertCured()
     await assertRoots([])
     const { message } = await awaitCondition('DataSetAside', 'True', new RegExp(`^${pod} keeps`))
     const [, folder] = / in (\/data\/[^;\s]+);/.exec(message) ?? []
@@ -86,6 +87,7 @@ void describe('a disk with another history', () => {
   void test('after a decision for it, the serving members follow it', async () => {
     await decideFor(await diverge('/only-kept'))
     await ready(3)
+    await assertCured()
     await assertRoots(['only-kept'])
   })
 })

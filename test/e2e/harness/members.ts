@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { poll } from '../../interop/harness/wait.ts'
 import { type Cluster, IMAGES, isReady, kubectl, type Pod, pods, read } from './kube.ts'
-import { members, NAME, VOTERS } from './scenario-setup.ts'
+import { members, NAME, ready, VOTERS } from './scenario-setup.ts'
 
 export const STEP_MS = 60_000
 /** The annotation that requests a restart of all members. */
@@ -135,6 +135,19 @@ export async function decideFor(pod: string): Promise<void> {
 export function zkIn(namespace: string, pod: string, ...words: readonly string[]): Promise<string> {
   const where = ['-n', namespace, 'exec', pod, '-c', 'zookeeper']
   return kubectl(...where, '--', 'node', '/app/bin/zk', ...words)
+}
+
+/** A remedy has worked only if three voters can write, start again and read that write. */
+export async function assertCured(): Promise<void> {
+  const path = `/cured-${Date.now()}`
+  await zkIn('default', `${NAME}-0`, 'create', path, 'after the remedy')
+  const old = await uids()
+  await restartAll()
+  await replaced(old)
+  await ready(3)
+  for (const pod of await readyVoters()) {
+    assert.match(await zkIn('default', pod, 'get', path), /after the remedy/, pod)
+  }
 }
 
 /** Returns standard output and standard error of a program. Rejects when it fails. */

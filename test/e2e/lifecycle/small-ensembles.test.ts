@@ -4,7 +4,14 @@ import { afterEach, before, describe, test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { clustersIn, has } from '../harness/backups.ts'
 import { awaitSettled, command, IMAGES, kubectl } from '../harness/kube.ts'
-import { awaitCondition, removeEnsemble, replaced, uidOf, zkIn } from '../harness/members.ts'
+import {
+  assertCured,
+  awaitCondition,
+  removeEnsemble,
+  replaced,
+  uidOf,
+  zkIn,
+} from '../harness/members.ts'
 import {
   createEnsemble,
   installOperator,
@@ -80,6 +87,7 @@ void describe('small ensembles', () => {
     await replaced(new Set([uid]))
     await ready(3)
     await awaitCondition('DataAtRisk', 'False', /no voter has lost/)
+    await assertCured()
     await assertHasData(NAME)
   })
 
