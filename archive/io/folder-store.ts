@@ -4,10 +4,11 @@ import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { fileErrorKind, isOutOfSpace } from '../../lib/base/file-errors.ts'
+import { fileErrorKind } from '../../lib/base/file-errors.ts'
 import { nameSystemError } from '../../lib/base/io/system-errors.ts'
 import { syncDir } from '../../node/io/disk/sync-dir.ts'
 import { remedyFor } from '../../node/storage/error-reactions.ts'
+import { isDiskFullError } from '../../node/storage/storage-error.ts'
 import { ArchiveError, damagedObjectError } from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 
@@ -166,13 +167,18 @@ export class FolderStore implements ObjectStore {
   }
 }
 
-/** Every kind of error is worth a retry, because each attempt writes a whole new file. */
+/**
+ * Adds a remedy to the error's message. Unlike a member, the archiver retries after every kind of
+ * error, because each attempt writes a whole new file.
+ */
 function explain(error: unknown): string {
   const kind = fileErrorKind(error)
   // This may also be an error of the chunks that were to be written.
   if (kind === 'unknown') return errorMessageOf(error)
-  const more = kind === 'quota' ? 'Raise the disk quota' : 'Enlarge the volume'
-  const remedy = isOutOfSpace(kind) ? `${more}, or keep backups for less time` : remedyFor(error)
+  const makeRoom = kind === 'quota' ? 'Raise the disk quota' : 'Enlarge the volume'
+  const remedy = isDiskFullError(error)
+    ? `${makeRoom}, or keep backups for less time`
+    : remedyFor(error)
   return `${errorMessageOf(error)}. ${remedy}`
 }
 

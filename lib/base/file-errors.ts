@@ -36,7 +36,7 @@ const CODES_BY_KIND = {
   busy: ['EBUSY', 'ETXTBSY', 'EAGAIN', 'EWOULDBLOCK'],
   /** The file system doesn't offer the operation. */
   unsupported: ['EINVAL', 'ENOTSUP', 'EOPNOTSUPP', 'ENOSYS', 'EXDEV', 'EMLINK'],
-  /** Every code that isn't listed is of this kind too. These here mean a bug, or a socket. */
+  /** These codes point to a bug. Every code that isn't listed is of this kind too. */
   unknown: ['EBADF', 'EFAULT', 'EINTR', 'EPIPE', 'EDESTADDRREQ'],
 } as const
 
@@ -56,16 +56,6 @@ const KIND_BY_CODE: ReadonlyMap<unknown, FileErrorKind> = new Map(
 export function fileErrorKind(error: unknown): FileErrorKind {
   if (!(error instanceof Error)) return 'unknown'
   return KIND_BY_CODE.get((error as { code?: unknown }).code) ?? fileErrorKind(error.cause)
-}
-
-/** Whether freeing space would cure errors of this kind. */
-export function isOutOfSpace(kind: FileErrorKind | undefined): boolean {
-  return kind === 'full' || kind === 'quota'
-}
-
-/** Whether errors of this kind say that a file or its folder is no longer there. */
-export function isGone(kind: FileErrorKind | undefined): boolean {
-  return kind === 'missing' || kind === 'stale'
 }
 
 /** The most common code of a kind. */

@@ -139,7 +139,7 @@ interface MetricsPort {
 }
 
 export interface KeyStoreConfig {
-  /** The beginning of the store's keys, such as `ssl.keyStore`, for messages. */
+  /** The prefix of the store's configuration keys, such as `ssl.keyStore`, for messages. */
   readonly keys?: string
   readonly path: string
   readonly password: Secret | undefined

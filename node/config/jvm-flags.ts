@@ -81,8 +81,8 @@ function takeFlags(
     const match = /^-D([^=]+)(?:=(.*))?$/s.exec(word)
     // A blank after `password=`, or inside a password, turns the password into a word of its own.
     const before = words[i - 1] ?? ''
-    const isPiece = before.endsWith('=') || (soundsSecret(before) && !JAVA_OPTION.test(word))
-    const mayBeSecret = isPiece || !/^[-@]/.test(word)
+    const continuesValue = before.endsWith('=') || (soundsSecret(before) && !JAVA_OPTION.test(word))
+    const mayBeSecret = continuesValue || !/^[-@]/.test(word)
     if (match !== null) properties.set(match[1]!, match[2] ?? '')
     else if (mayBeSecret)
       findings.warn(`${variable}: word ${i + 1} is ignored; is there a blank in a value?`)

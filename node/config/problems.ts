@@ -1,8 +1,11 @@
 import { quotableValue } from './secret-typos.ts'
 
 /**
- * What a problem depends on. `line` is a line of zoo.cfg that is wrong whatever the variables say,
- * and `noJaasFile` a setting that needs a JAAS file, which only a variable can name.
+ * Tells the self-check whether other environment variables could solve a problem. A running member
+ * can't see the variables of its next start.
+ *
+ * - line: a line of zoo.cfg is wrong in itself, so no variable can help.
+ * - noJaasFile: a setting needs a JAAS file, and only a variable can name that file.
  */
 export type ProblemCause = 'line' | 'noJaasFile'
 
@@ -12,6 +15,7 @@ export type ProblemCause = 'line' | 'noJaasFile'
  */
 export class ConfigError extends Error {
   readonly problems: readonly string[]
+  /** The same problems, each with its cause if that is known. */
   readonly details: readonly { readonly text: string; readonly cause: ProblemCause | undefined }[]
 
   /**

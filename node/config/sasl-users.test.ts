@@ -168,7 +168,7 @@ const REFUSED: readonly (readonly [string, string | undefined, RegExp])[] = [
   [
     '',
     `Server { ${MODULE} required user_a="\${zk.pw}"; };`,
-    /Server: user_a contains \$\{name\}, which is no system property; expected -Dname=<value>$/,
+    /Server: user_a contains \$\{name\}, which is not a system property; expected -Dname=<value>$/,
   ],
   [
     QUORUM,

@@ -209,8 +209,8 @@ export class SaslSections {
       return this.#propertyOf(name)
     }
     // The name in `${…}` may be the password itself, or a piece of it.
-    const instead = `${option} contains \${name}, which is no system property; expected -Dname=<value>`
-    return new Secret(this.#expand(section, value, propertyOf, instead))
+    const problem = `${option} contains \${name}, which is not a system property; expected -Dname=<value>`
+    return new Secret(this.#expand(section, value, propertyOf, problem))
   }
 
   #expand(

@@ -179,6 +179,6 @@ test('a password that looks like a property is not quoted', () => {
   const jaas = jaasLines(`\${${MARK}}`).join('\n')
   const variables = { SERVER_JVMFLAGS: JAAS_FLAG }
   const shown = shownBy({ zooCfg: BASE.join('\n'), jaas, variables })
-  assert.match(shown, /user_ann contains \$\{name\}, which is no system property/)
+  assert.match(shown, /user_ann contains \$\{name\}, which is not a system property/)
   assert.equal(leakIn(shown), undefined)
 })

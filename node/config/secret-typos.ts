@@ -15,13 +15,14 @@ const SECOND_SETTING = new RegExp(
   'i',
 )
 const SECRET_WORD = /pass|pwd|\bpw\b|secret|digest|credential|token/i
-/** Looser than `SECOND_SETTING`, because it only changes what is shown. */
+/** Matches more than `SECOND_SETTING`, because a false match here only hides a harmless value. */
 const ASSIGNED_SECRET = /((?:password|secret|digest|token)\w{0,20} ?[=:]).*/is
 const LOGIN_IN_URL = /(:\/\/)[^\s/]{1,200}@/g
 const TRAILING_COMMENT = /(\s(?:#|\/\/|;))(.*)/s
 
 /** These keys name a file, but people also take them for the place of the password itself. */
 const PASSWORD_FILE = /passwordPath$|PASSWORDS?_FILE$/
+/** These keys name a path, and usually stand next to a password, which may slip into their line. */
 const BESIDE_PASSWORD = /Store\.location$|^(zookeeper\.)?dashboard\.credentials$/
 /** A valid value of these keys is a short word. */
 const FORMAT_OF_SECRET = /Store\.type$|\.digestAlg$/
@@ -55,7 +56,10 @@ export function quotableValue(key: string, value: string): string {
   return isSuspect && value !== '' ? REDACTED_TEXT : shown
 }
 
-/** Cuts an unknown name behind the word "password", where its value begins if `=` is missing. */
+/**
+ * Hides the rest of an unknown name after "password", because that is the value if `=` is
+ * missing.
+ */
 export function quotableName(name: string): string {
   return name.replace(/(password|superDigest)(?!s?(_FILE|Path)?$).+/is, `$1${REDACTED_TEXT}`)
 }

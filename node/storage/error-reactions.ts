@@ -58,7 +58,7 @@ export const REACTIONS: Readonly<Record<FileErrorKind, Row>> = {
   },
   noMemory: {
     reaction: 'stop',
-    remedy: 'The kernel is out of memory, so give the machine or the container more',
+    remedy: 'Give the machine or the container more memory, because the kernel has run out of it',
   },
   tooLarge: {
     reaction: 'stop',

@@ -205,7 +205,8 @@ class FileSink implements ByteSink {
     )
     const reserveBytes = snapshotReserve(sizeBytes)
     if (freeBytes < reserveBytes) {
-      throw fileError('ENOSPC', `${Math.round(reserveBytes)} bytes are left for the log`)
+      const reserve = `the last ${Math.round(reserveBytes)} bytes of the volume`
+      throw fileError('ENOSPC', `${reserve} are reserved for the transaction log`)
     }
   }
 

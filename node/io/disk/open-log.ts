@@ -318,7 +318,7 @@ export class OpenLog implements LogFile {
 
 /**
  * Whether the bytes of a failed write must be removed. After a full disk they are written again,
- * and a file that is gone from its path may now be someone else's.
+ * and a log that has been moved may now be part of a backup.
  */
 function mustCutOff(error: unknown): boolean {
   return reactionTo(nameSystemError(error)) === 'stop'

@@ -59,7 +59,7 @@ const HANDSHAKE = 0x16
 const ZOOKEEPER_FIRST_BYTES: ReadonlySet<number | undefined> = new Set([0x00, 0xff])
 const HANDSHAKE_LIMIT_MS = 10_000
 
-const SHY =
+const JAVA_HINT =
   'Java also shows none if its certificate is signed with SHA-1, or by an authority that is not trusted here'
 const NO_CERTIFICATE = 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE'
 /**
@@ -164,7 +164,7 @@ class Acceptor {
 
   get #missing(): string {
     const { neededBy = `${this.#credentials.prefix}clientAuth=need` } = this.#rules
-    return `it shows no certificate, although ${neededBy}. ${SHY}`
+    return `it shows no certificate, although ${neededBy}. ${JAVA_HINT}`
   }
 
   /** Handles a new connection: passes it to one of the callbacks, or closes it. */

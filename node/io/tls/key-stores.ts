@@ -125,7 +125,7 @@ function unreadable(key: string, cause: unknown, advice: string = ''): KeyStoreE
   const { code = 'invalid name' } = nameSystemError(cause as NodeJS.ErrnoException)
   const isMissing = fileErrorKind(cause) === 'missing'
   const text = isMissing ? `does not exist (${code})${advice}` : `cannot be read (${code})`
-  return new KeyStoreError(`the file that ${key} names ${text}`, { cause })
+  return new KeyStoreError(`the file named by ${key} ${text}`, { cause })
 }
 
 async function readBytes(bytes: Buffer, secret: string, kind: KeyStoreKind): Promise<Contents> {

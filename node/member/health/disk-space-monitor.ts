@@ -62,7 +62,7 @@ export class DiskSpaceMonitor {
   #hasWarned = false
   #hasBallast = false
   #isStopped = false
-  /** True after a write has found no space, until the reason is known to be visible or gone. */
+  /** True after a write has found no space, until the volume is seen full or a test file fits. */
   #wasRefused = false
   /** True while waiting writes are being tried again, although they will probably fail again. */
   #isRetrying = false

@@ -18,7 +18,7 @@ import { RoleLosses } from './role-losses.ts'
 const LASTING_MS = 5000
 /** A failure is forgotten after this long. If its cause remains, it will have happened again. */
 const RECENT_MS = 60_000
-/** A role or two may come to nothing in an ordinary election. */
+/** Even in an ordinary election, a member may lose a role once or twice before it serves. */
 const ENDED_ATTEMPTS = 3
 /** A link that has delivered data this recently is working. */
 const FLOWING_MS = 500
@@ -137,7 +137,7 @@ export class JoinMonitor {
 
   became(role: Role, reason: string = '', isHandOver: boolean = false): void {
     const atMs = this.#options.clock.monotonicMs()
-    const isInVain = this.#hasRole && this.#outSinceMs !== undefined
+    const hasEndedEarly = this.#hasRole && this.#outSinceMs !== undefined
     this.#hasRole = role !== 'looking'
     this.roles.became(role, reason, isHandOver)
     const attempt = this.#outSinceMs === undefined ? undefined : this.#attempt
@@ -145,7 +145,7 @@ export class JoinMonitor {
     if (role !== 'looking') return
     this.#attempt = undefined
     const noteEnd = (): void => {
-      if (isInVain) this.#ended = { count: this.#ended.count + 1, reason, atMs }
+      if (hasEndedEarly) this.#ended = { count: this.#ended.count + 1, reason, atMs }
     }
     if (attempt === undefined) return noteEnd()
     // The member also leaves for reasons that have nothing to do with the connection, such as its

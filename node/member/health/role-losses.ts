@@ -1,4 +1,4 @@
-/** Counts how often a member that served has lost its role without anybody planning that. */
+/** Counts how often a member that served has lost its role unexpectedly. */
 import type { Clock } from '../../../lib/base/ports.ts'
 import { type RoleLoss, SETBACKS_KEPT_MS, SETBACKS_MAX } from '../../../lib/wire/setbacks.ts'
 import type { Role } from '../../zab/effects.ts'
@@ -25,7 +25,7 @@ export class RoleLosses {
 
   became(role: Role, reason: string, isHandOver: boolean): void {
     const wasLeader = this.#role === 'leading'
-    // An observer master doesn't announce its restart, so its observers can't know the plan.
+    // An observer master doesn't announce its restart, so its observers can't tell it from a crash.
     const mayBePlanned = isHandOver || (this.#role === 'observing' && this.#hasObserverMasters)
     if (this.#isServing && !mayBePlanned) {
       const loss = { wasLeader, reason, atMs: this.#clock.monotonicMs() }

@@ -184,7 +184,7 @@ for (const more of [[], ['admin.loginForDetails=true']]) {
       ],
       [
         right.replace('ssl.keyStore.password=', 'ssl.keyStore.passwordPath='),
-        /ssl.keyStore.passwordPath names does not exist/,
+        /named by ssl.keyStore.passwordPath does not exist/,
       ],
       [`${right}\ntickTime=soon`, more.length === 0 ? /tickTime=soon/ : /the value of tickTime,/],
     ] as const) {
