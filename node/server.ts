@@ -445,6 +445,7 @@ export class Server {
         describe: () => this.ensemble?.describe(),
         lostFiles: () => this.view.lostFiles,
         logProblem: () => this.#housekeeping.logProblem,
+        isWaitingForSpace: () => this.#housekeeping.space.isWaiting,
       },
     })
   }

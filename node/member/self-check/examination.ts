@@ -24,6 +24,8 @@ export interface ExaminedMember {
   readonly describe: () => PeerDescription | undefined
   readonly lostFiles: () => string | undefined
   readonly logProblem: () => string | undefined
+  /** Whether a write that the disk has refused is still waiting for space. */
+  readonly isWaitingForSpace: () => boolean
 }
 
 export type FileFindings = Omit<
@@ -77,12 +79,24 @@ export async function examine(
     id: member.id,
     role: member.role(),
     zxid: member.appliedZxid(),
+    ...refusedWriteOf(member),
     ...files,
     ...omitUndefined({ lostFiles: member.lostFiles() }),
     ...(logProblem !== undefined && { logProblem, logCode: probes.logCode?.() ?? 'other' }),
     ...lagOf(member, committed),
     peers,
   }
+}
+
+/**
+ * A single voter waits only as long as its disk refuses the write, and a start would fail in the
+ * same way. The probe can miss that, because a used-up quota may still have room for its one byte.
+ * A member with other voters also waits for its reserve, so its waiting proves nothing.
+ */
+function refusedWriteOf(member: ExaminedMember): FileFindings {
+  const createProblem = member.logProblem()
+  const isRefused = member.isWaitingForSpace() && otherVoters(member).length === 0
+  return isRefused && createProblem !== undefined ? { createProblem, createCode: 'full' } : {}
 }
 
 export function otherVoters(member: ExaminedMember): readonly Member[] {

@@ -68,6 +68,7 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
         describe: () => describe() as unknown as PeerDescription,
         lostFiles: () => undefined,
         logProblem: () => undefined,
+        isWaitingForSpace: () => false,
       },
     })
   })

@@ -1,6 +1,8 @@
 /** One error of each kind is injected into the system calls of real members. */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
 import { describe, test } from 'node:test'
+import { typed } from '../../../cli/io/testing/run.ts'
 import {
   FILE_ERROR_KINDS,
   type FileErrorKind,
@@ -9,7 +11,7 @@ import {
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { EXIT_STORAGE } from '../../../node/io/process/exit-codes.ts'
 import { REACTIONS } from '../../../node/storage/error-reactions.ts'
-import { loopback, OURS, type Route, withEnsemble } from '../ensemble/ensemble.ts'
+import { Ensemble, loopback, OURS, type Route, withEnsemble } from '../ensemble/ensemble.ts'
 import { Client } from '../harness/client.ts'
 import type { Server } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
@@ -21,9 +23,20 @@ const KEEPING: readonly FileErrorKind[] = ['missing', 'stale']
 const STOPPING = FILE_ERROR_KINDS.filter(kind => ![...WAITING, ...KEEPING].includes(kind))
 /** Several of the member's checks of its disk, and one test file. */
 const SOME_CHECKS_MS = 2500
+const FORCE_SNAPSHOTS = { 'zookeeper.forceSnapshotSync': true }
 
 function reports(server: Server, name: string, text: RegExp): Promise<void> {
   return until(`${name} says ${text}`, async () => text.test(await adminText(server, name)), 15_000)
+}
+
+function routeWith(calls: FailingCalls): Route {
+  return {
+    prepare: async () => undefined,
+    addressesOf: (_, { ports }) => loopback(ports),
+    isSameForAll: true,
+    prefixOf: () => calls.prefix,
+    stop: () => undefined,
+  }
 }
 
 void describe('a standalone server', { skip: NEEDS_LINUX }, () => {
@@ -134,13 +147,7 @@ void test('a follower outlasts a used-up quota and a stale folder', {
   skip: NEEDS_LINUX,
 }, async t => {
   const calls = await FailingCalls.during(t)
-  const route: Route = {
-    prepare: async () => undefined,
-    addressesOf: (_, { ports }) => loopback(ports),
-    isSameForAll: true,
-    prefixOf: () => calls.prefix,
-    stop: () => undefined,
-  }
+  const route = routeWith(calls)
   await withEnsemble([OURS, OURS, OURS], { cfg: WITH_ADMIN, route }, async ensemble => {
     const written = new Acknowledged()
     const leader = (await ensemble.leader()).server
@@ -165,6 +172,65 @@ void test('a follower outlasts a used-up quota and a stale folder', {
     assert.equal((await command(server, 'save')).status, 200)
     await ensemble.awaitServing(ensemble.members)
     assert.deepEqual([server.isRunning, server.pid], [true, pid])
+    await written.assertCured(server)
+  })
+})
+
+for (const standaloneEnabled of [true, false]) {
+  const who = standaloneEnabled ? 'a standalone server' : 'a single voter'
+  void test(`${who} may not stop while it waits for its quota`, { skip: NEEDS_LINUX }, async t => {
+    const calls = await FailingCalls.during(t)
+    const cfg = { ...WITH_ADMIN, standaloneEnabled }
+    const ensemble = await Ensemble.prepare([OURS], { cfg, route: routeWith(calls) })
+    await ensemble.during(async () => {
+      const { server, ports } = ensemble.member(1)
+      const written = new Acknowledged()
+      await server.start()
+      await written.write(server)
+      const okToStop = () => typed(server.connectString, [`ok-to-stop --admin-port ${ports.admin}`])
+      for (const refused of [Calls.longWrites, Calls.growth]) {
+        const client = await Client.connect(server.port)
+        calls.fail('EDQUOT', refused, server.dataDir)
+        const waiting = written.attempt(client)
+        await reports(server, 'zabstate', /is full.*EDQUOT/)
+        const { out } = await okToStop()
+        assert.match(out, /may not stop.*could not write after a restart.*EDQUOT/s, refused)
+        calls.heal()
+        await waiting
+        client.destroy()
+        await reports(server, 'zabstate', /^(?!.*disk_trouble)/s)
+        await until('it serves', async () => (await ensemble.member(1).srvr()) !== undefined)
+        await written.write(server)
+        assert.doesNotMatch((await okToStop()).out, /could not write/, refused)
+      }
+      await written.assertCured(server)
+    })
+  })
+}
+
+void test('a follower without room for a snapshot stops, and joins once it has room', {
+  skip: NEEDS_LINUX,
+}, async t => {
+  const calls = await FailingCalls.during(t)
+  const options = { cfg: WITH_ADMIN, route: routeWith(calls), jvm: FORCE_SNAPSHOTS }
+  await withEnsemble([OURS, OURS, OURS], options, async ensemble => {
+    const written = new Acknowledged()
+    const leader = (await ensemble.leader()).server
+    const follower = (await ensemble.inMode('follower'))[0]!
+    const { server } = follower
+    for (const kind of WAITING) {
+      const code = typicalCodeOf(kind)
+      await server.kill()
+      await written.write(leader)
+      calls.fail(code, Calls.growth, join(server.dataDir, 'version-2', 'received.'))
+      await server.launch()
+      await until(`the follower stops after ${code}`, () => !server.isRunning, 30_000)
+      assert.equal(server.exitCode, EXIT_STORAGE, kind)
+      const line = follower.logged(/storage failed/) ?? ''
+      assert.ok(line.includes(`${code}: `) && line.includes(REACTIONS[kind].remedy), line)
+      calls.heal()
+      await server.start()
+    }
     await written.assertCured(server)
   })
 })

@@ -8,6 +8,7 @@
  *   r  open, read, stat, statfs, access, and listing a folder
  *   c  create, rename, link, mkdir
  *   w  write
+ *   m  write of more than one byte
  *   d  write, but only after the bytes have reached the page cache, as when O_DSYNC fails
  *   s  fsync, fdatasync
  *   t  truncate
@@ -63,17 +64,18 @@ static int fails(char group, int fd, const char *path) {
   type name parameters { return fails(group, -1, path) ? -1 : REAL(name)(__VA_ARGS__); }
 #define ON_FD(group, type, name, parameters, ...) \
   type name parameters { return fails(group, fd, NULL) ? -1 : REAL(name)(__VA_ARGS__); }
-#define WRITE(name, parameters, ...)               \
+#define WRITE(name, is_long, parameters, ...)      \
   ssize_t name parameters {                        \
     if (fails('w', fd, NULL)) return -1;           \
+    if (is_long && fails('m', fd, NULL)) return -1; \
     ssize_t written = REAL(name)(__VA_ARGS__);     \
     return fails('d', fd, NULL) ? -1 : written;    \
   }
 
-WRITE(write, (int fd, const void *bytes, size_t n), fd, bytes, n)
-WRITE(writev, (int fd, const struct iovec *parts, int n), fd, parts, n)
-WRITE(pwrite64, (int fd, const void *bytes, size_t n, off64_t at), fd, bytes, n, at)
-WRITE(pwritev64, (int fd, const struct iovec *parts, int n, off64_t at), fd, parts, n, at)
+WRITE(write, n > 1, (int fd, const void *bytes, size_t n), fd, bytes, n)
+WRITE(writev, 1, (int fd, const struct iovec *parts, int n), fd, parts, n)
+WRITE(pwrite64, n > 1, (int fd, const void *bytes, size_t n, off64_t at), fd, bytes, n, at)
+WRITE(pwritev64, 1, (int fd, const struct iovec *parts, int n, off64_t at), fd, parts, n, at)
 
 ON_FD('r', ssize_t, read, (int fd, void *bytes, size_t n), fd, bytes, n)
 ON_FD('r', ssize_t, pread64, (int fd, void *bytes, size_t n, off64_t at), fd, bytes, n, at)

@@ -14,6 +14,8 @@ export const Calls = {
   changes: 'cwstu',
   /** What fails without space. */
   growth: 'cw',
+  /** What fails when only a few bytes are left. */
+  longWrites: 'm',
   /** Writes seem to succeed, but can't be made durable. */
   syncs: 'ds',
 } as const
