@@ -2,6 +2,7 @@
 import { ArchiveError } from '../errors.ts'
 import type { ObjectStore } from '../store.ts'
 import { FolderStore } from './folder-store.ts'
+import { refuseMisplacedSecrets } from './misplaced-secrets.ts'
 import type { Environment } from './store-network.ts'
 
 export function isUrl(location: string): boolean {
@@ -13,6 +14,7 @@ export function isUrl(location: string): boolean {
  * invalid.
  */
 export async function openStore(location: string, env: Environment): Promise<ObjectStore> {
+  refuseMisplacedSecrets(location, env)
   if (!isUrl(location) && location !== '') return new FolderStore(location)
   const [, scheme = '', first = '', rest = ''] = /^(\w+):\/\/([^/]+)(.*)$/.exec(location) ?? []
   const path = rest.split('/').filter(Boolean)

@@ -106,7 +106,9 @@ export function parseCommand(
   if (given.words.length < min) throw new CommandError(usage)
   if (given.words.length > max) {
     const [extra = ''] = given.words.slice(max)
-    const advice = `"${extra}" is an unexpected argument: put quotes around text that contains spaces; nothing was done`
+    // If a line break is missing after ARCHIVER_OPTIONS, systemd passes the next variable too.
+    const shown = extra.replace(/^([A-Z_]+=).+/s, '$1...')
+    const advice = `"${shown}" is an unexpected argument: put quotes around text that contains spaces; nothing was done`
     throw new CommandError(usage, advice)
   }
   return { ...given, isJson: given.flags.has('json') }

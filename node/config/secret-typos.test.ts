@@ -8,10 +8,12 @@ import {
   jaasLines,
   leakIn,
   MARK,
+  mixed,
   pickTypos,
   SECRETS,
   type Typo,
   typosIn,
+  variablesOf,
 } from '../../tools/test-helpers/secret-typos.ts'
 import { seeds } from '../../tools/test-helpers/seed.ts'
 import { configFromEnvironment } from './env.ts'
@@ -67,17 +69,8 @@ function shownBy({ zooCfg, jaas, variables = {} }: Setup): string {
   }
 }
 
-function mixed(secrets: readonly string[], others: readonly string[], shift: number): string[] {
-  return secrets.flatMap((secret, i) => [others[(i + shift) % others.length]!, secret])
-}
-
 function secretLines(secret: string): readonly string[] {
   return SECRET_KEYS.map(key => `${key}=${key.endsWith('Digest') ? 'super:' : ''}${secret}`)
-}
-
-function variablesOf(text: string): Record<string, string> {
-  const lines = text.split('\n').map(line => /^\s*([^#=\s]+)=(.*)$/.exec(line))
-  return Object.fromEntries(lines.flatMap(match => (match ? [[match[1], match[2]]] : [])))
 }
 
 type Source = (secret: string, shift: number) => readonly [readonly Typo[], (text: string) => Setup]

@@ -30,6 +30,8 @@ const WRONG_PLACES: readonly (readonly [RegExp, string])[] = [
   [/SASLAuthenticationProvider\.superPassword=/, 'dashboard.credentials='],
   [/(?<=PASSWORDS?)=/, '_FILE='],
   [/STORE_PASSWORD=/, 'STORE_FILE='],
+  [/^AWS_SECRET_ACCESS_KEY=/, 'ZK_S3_KEYS='],
+  [/^AZURE_STORAGE_(KEY|SAS_TOKEN)=/, 'ZK_AZURE_KEYS='],
 ]
 
 /**
@@ -77,6 +79,21 @@ export function pickTypos<T extends Typo>(
     const ofKind = kinds[(i + seed) % kinds.length]!
     return ofKind[index % ofKind.length]!
   })
+}
+
+/** Puts one of `others` before each secret. `shift` chooses which. */
+export function mixed(
+  secrets: readonly string[],
+  others: readonly string[],
+  shift: number,
+): string[] {
+  return secrets.flatMap((secret, i) => [others[(i + shift) % others.length]!, secret])
+}
+
+/** Reads a file of variables, as systemd does. */
+export function variablesOf(text: string): Record<string, string> {
+  const lines = text.split('\n').map(line => /^\s*([^#=\s]+)=(.*)$/.exec(line))
+  return Object.fromEntries(lines.flatMap(match => (match ? [[match[1], match[2]]] : [])))
 }
 
 /** Returns the surroundings of the first secret in `text`, if there is one. */

@@ -32,6 +32,8 @@ export async function runArchive(
 ): Promise<CommandResult> {
   if (world.isShell) throw new CommandError('archive runs until it is stopped', 'run `zk archive`')
   const [location = '', where = ''] = words
+  // This comes first, because it finds a secret in ARCHIVER_OPTIONS before an error can quote it.
+  const store = await openStore(location, process.env)
   const settings = archiverSettingsOf(values)
   const write = lineWriter(standardOutput(), () => {})
   const isTerminal = process.stdout.isTTY && !world.wantsJson
@@ -43,7 +45,6 @@ export async function runArchive(
     wallMs: Date.now,
     facts: {},
   })
-  const store = await openStore(location, process.env)
   const ensemble = await membersIn(where, log)
   const archiver = new Archiver({ ...settings, store, ensemble, onMembers: ensemble.learn, log })
   const listen = values.get('listen')

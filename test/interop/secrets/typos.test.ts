@@ -30,6 +30,7 @@ import { AUTHORITY } from '../harness/tls-files.ts'
 import { until } from '../harness/wait.ts'
 
 const MAIN = process.env['ZKCLUSTER_ENTRY'] ?? join(import.meta.dirname, '../../../node/main.ts')
+const ZK = join(import.meta.dirname, '../../../cli/io/zk.ts')
 const WORDS = ['conf', 'envi', 'mntr', 'stat', 'cons', 'dump', 'dirs']
 const CERTIFICATE = AUTHORITY.issue({ name: 'member', ...LOCALHOST })
 
@@ -260,5 +261,28 @@ void test('the shell does not repeat a password that has lost its quotation mark
     })
     assert.match(said, /runs an unknown command in line 2/)
     assert.equal(leakIn(said), undefined)
+  }
+})
+
+void test("the archiver does not repeat a secret that has joined one of its unit's variables", async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'zkcluster-typos-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const right = {
+    ZK_ARCHIVE: folder,
+    ZOOCFG: join(folder, 'zoo.cfg'),
+    ARCHIVER_OPTIONS: '--retention 7d',
+    ZK_ARCHIVE_OWNER: 'production',
+  }
+  for (const [name, value] of Object.entries(right)) {
+    for (const gap of ['', ' ']) {
+      const env = { ...right, [name]: `${value}${gap}AWS_SECRET_ACCESS_KEY=${MARK}` }
+      // These are the arguments of zk-archiver.service.
+      const line = [ZK, 'archive', env.ZK_ARCHIVE, env.ZOOCFG, ...env.ARCHIVER_OPTIONS.split(' ')]
+      const said = await new Promise<string>(resolve => {
+        execFile(process.execPath, line, { env }, (_, out, problems) => resolve(out + problems))
+      })
+      assert.equal(leakIn(said), undefined, name)
+      assert.match(said, /AWS_SECRET_ACCESS_KEY=/, name)
+    }
   }
 })
