@@ -59,6 +59,7 @@ const MISTAKES: readonly Mutant[] = [
     file: 'node/zab/disks/admission.ts',
     find: '? leader.last : decision.zxid',
     replace: '? decision.zxid : decision.zxid',
+    scene: 'a restarted follower hears only its leader',
   },
 ]
 

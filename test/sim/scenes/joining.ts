@@ -178,6 +178,26 @@ async function leftWhileDelivering(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/**
+ * A restarted follower hears only the leader, whose vote still names the zxid of its election. The
+ * follower is ahead of that zxid, but its history isn't obsolete, so a DIFF is enough.
+ */
+async function hearsOnlyItsLeader(ensemble: Ensemble): Promise<void> {
+  const [follower, other] = others(ensemble, leaderOf(ensemble)) as [Machine, Machine]
+  await write(ensemble, 4)
+  follower.keepOff(false)
+  await write(ensemble, 4)
+  // The leader's disk report names only commits that it has recorded.
+  await ensemble.run(2000)
+  ensemble.net.cut(other.id, follower.id)
+  const syncs = listen(follower, 'sync')
+  follower.start()
+  await serve(ensemble, follower)
+  const kinds = syncs.map(({ kind }) => kind).join(' ')
+  invariant(kinds === 'diff', 'the follower catches up without a snapshot', () => ({ kinds }))
+  await ensemble.rest()
+}
+
 // A slow disk that begins a new log every ten transactions never catches up.
 const DIFF = {
   settings: ['forceSnapshotSync=false', 'snapshotSizeFactor=-1', 'snapCount=1000'],
@@ -216,6 +236,7 @@ export const JOINING: readonly Scene[] = [
     ...DIFF,
     size: members(5, 0),
   }),
+  scene('a restarted follower hears only its leader', hearsOnlyItsLeader, DIFF),
   scene('5088: open proposals under an observer master', openUnderObserverMaster, {
     ...OBSERVER,
     // A write on the event loop takes no simulated time.
