@@ -3,7 +3,7 @@
  * each epoch began, the reconfigs, and what is committed. The steps of safety.md are checked
  * against it. A history is named by its last zxid, because an epoch has only one leader.
  */
-import type { Membership } from '../../../lib/wire/config-string.ts'
+import { findMember, type Membership } from '../../../lib/wire/config-string.ts'
 import { counterOf, epochOf, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 
 export interface Epoch {
@@ -71,6 +71,14 @@ export class Ledger {
   /** Whether a later epoch was established without it, so that no history with it can lead. */
   isAbandoned(transaction: bigint): boolean {
     return this.#establishedEpoch > epochAt(transaction) && this.isCommitted(transaction) === false
+  }
+
+  /** How many reconfigs, committed or not, remove this member. */
+  removalsOf(id: PeerId): number {
+    return [...this.reconfigs.values()].filter(
+      ({ before, config }) =>
+        findMember(before, id) !== undefined && findMember(config, id) === undefined,
+    ).length
   }
 
   newestReconfigIn(last: bigint): Reconfig | undefined {

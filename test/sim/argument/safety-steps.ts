@@ -139,6 +139,7 @@ export class SafetySteps implements Property {
     return (
       (claim && unvouchedHistory(ledger, claim, peer.acceptedEpoch)) ??
       this.#wrongQuorums(machine, peer) ??
+      this.#lostLine(machine, copy) ??
       hiddenGap(
         ledger,
         logs.flatMap(file => [...zxidsIn(file)]),
@@ -150,6 +151,14 @@ export class SafetySteps implements Property {
     const newest = this.#ledger.newestReconfigIn(peer.lastLogged)?.config.version
     const isHidden = newest !== undefined && newest <= this.#accountOf(machine).hiddenUpTo
     return isHidden ? undefined : wrongQuorums(this.#ledger, peer)
+  }
+
+  /** A member can't start without its server line, which only its removal may take from it. */
+  #lostLine(machine: Machine, copy: Machine): string | undefined {
+    if (!this.#isFirstHistory || copy.config.restoredLines === 0) return undefined
+    return machine.config.restoredLines < this.#ledger.removalsOf(machine.id)
+      ? undefined
+      : 'has lost its server line, although no reconfig has removed it'
   }
 
   /** The voters of a recovery needn't overlap the former ones, so its decision must come first. */

@@ -28,6 +28,8 @@ export class SimulatedConfig {
   /** The next process reads these. */
   readonly systemProperties: Map<string, string> = new Map()
   readonly volume: Volume = new Volume()
+  /** How often an administrator has had to give the member its own server line back. */
+  restoredLines = 0
   readonly #id: PeerId
   readonly #data: Volume
   readonly #setup: ConfigSetup
@@ -48,6 +50,7 @@ export class SimulatedConfig {
 
   /** An administrator writes a new zoo.cfg, and removes the files of reconfigs. */
   replace(lines: readonly string[]): void {
+    this.restoredLines = 0
     this.volume.become(new Volume())
     this.#save([...lines, 'dataDir=/data'].join('\n'))
     if (!KEPT.some(path => this.#data.files.has(path))) return
@@ -76,6 +79,7 @@ export class SimulatedConfig {
     } catch (error) {
       const isRemoved = error instanceof ConfigError && /id of a server line/.test(error.message)
       if (!isRemoved) throw error
+      this.restoredLines++
       this.#listAsObserver()
       config = this.#parse()
     }
