@@ -7,6 +7,7 @@ import { sessionId } from '../../lib/wire/ids.ts'
 import { CrashPoints } from './argument/crash-points.ts'
 import { LeaseSteps } from './argument/lease-steps.ts'
 import { SafetySteps } from './argument/safety-steps.ts'
+import { SessionSteps } from './argument/session-steps.ts'
 import { Client, TIMEOUT_MS } from './clients/client.ts'
 import { type Answer, isWrite, type Witness } from './clients/history.ts'
 import { Workload } from './clients/workload.ts'
@@ -85,7 +86,12 @@ export class Ensemble implements Witness {
     const setup = { zooCfg, place, historyCount, lastCounter }
     const steps = new SafetySteps()
     const leaseSteps = new LeaseSteps(() => this.world.nowMs)
-    this.properties = [...allProperties(() => this.clients), steps, leaseSteps]
+    const sessionSteps = new SessionSteps(
+      () => this.world.nowMs,
+      leaseSteps,
+      () => this.clients,
+    )
+    this.properties = [...allProperties(() => this.clients), steps, leaseSteps, sessionSteps]
     this.crashPoints = new CrashPoints(seed, steps, soon)
     this.machines = ids.map(id => new Machine(this.world, this.net, id, setup))
     this.machines[0]!.isApache = options.hasApache === true
@@ -100,6 +106,7 @@ export class Ensemble implements Witness {
       machine.onSend = packet => {
         for (const property of this.properties) property.onSend?.(machine, packet)
       }
+      machine.onFrame = connection => sessionSteps.onFrame(machine, connection)
       machine.onFileChange = change => {
         steps.onFileChange(machine)
         this.crashPoints.onFileChange(machine, change)

@@ -1,7 +1,7 @@
 /**
  * Steps 1, 2 and 7 of docs/internals/leases.md, which are about the leases themselves. They hold
- * whether or not a client with a lock happens to be at the wrong member. `ToldFirst` checks the
- * remaining steps, which are about single sessions, through their conclusion.
+ * whether or not a client with a lock happens to be at the wrong member. `SessionSteps` checks the
+ * steps about single sessions.
  */
 
 import { counterOf, epochOf } from '../../../lib/wire/ids.ts'
@@ -13,7 +13,7 @@ import type { Property } from '../properties/property.ts'
 import { Violation } from '../violation.ts'
 
 /** Covers the rounding of floating-point times. */
-const EXACT_MS = 0.01
+export const EXACT_MS = 0.01
 
 export class LeaseSteps implements Property {
   readonly name = 'each step of the lease argument'
@@ -21,6 +21,9 @@ export class LeaseSteps implements Property {
   readonly #nowMs: () => number
   /** The epoch from which each member has its lease, and whether it leads that epoch. */
   readonly #roles = new Map<Machine, { readonly epoch: number; readonly leads: boolean }>()
+  /** The epoch of each member's newest lease, even if the member has given that lease up. */
+  readonly #epochs = new Map<Machine, number>()
+  readonly #leaders = new Map<number, Machine>()
   /** The latest end of the leader's own lease in each epoch. */
   readonly #leaderEndsMs = new Map<number, number>()
   readonly #observers = new Set<Machine>()
@@ -32,10 +35,24 @@ export class LeaseSteps implements Property {
     this.#nowMs = nowMs
   }
 
+  get isVoid(): boolean {
+    return this.#isVoid
+  }
+
+  epochOf(machine: Machine): number | undefined {
+    return this.#epochs.get(machine)
+  }
+
+  leaderOf(epoch: number): Machine | undefined {
+    return this.#leaders.get(epoch)
+  }
+
   onLog(machine: Machine, event: string, { epoch, phase }: LogFacts): void {
     if (event === 'recovers') this.#isVoid = true
     if (event !== 'phase') return
     this.#roles.set(machine, { epoch: Number(epoch), leads: true })
+    this.#epochs.set(machine, Number(epoch))
+    if (phase === 'established') this.#leaders.set(Number(epoch), machine)
     if (phase !== 'established' || Number(epoch) < this.#newest.epoch) return
     this.#newest = { epoch: Number(epoch), establishedAtMs: this.#nowMs() }
   }
@@ -52,6 +69,7 @@ export class LeaseSteps implements Property {
     if (type === PacketType.followerInfo) this.#observers.delete(machine)
     if (type !== PacketType.ack || counterOf(zxid) !== 0) return
     this.#roles.set(machine, { epoch: epochOf(zxid), leads: false })
+    this.#epochs.set(machine, epochOf(zxid))
   }
 
   afterEvent(machines: readonly Machine[]): void {

@@ -58,6 +58,8 @@ export class Client implements ClientEnd {
   seen = 0n
   /** Whether requests can be sent. */
   isConnected = false
+  /** The sessions that it has asked to close. */
+  readonly givenUp: Set<bigint> = new Set()
   readonly #world: World
   readonly #machines: readonly Machine[]
   readonly #place: ClientPlace | undefined
@@ -78,8 +80,6 @@ export class Client implements ClientEnd {
   #sentAtMs = 0
   #lostAtMs = Number.NEGATIVE_INFINITY
   #alarm: Alarm | undefined = undefined
-  /** The session that it has asked to close. */
-  #givenUp = 0n
   /** The last session in which it has created an ephemeral znode. */
   #lockedIn = -1n
   #isClosing = false
@@ -122,7 +122,7 @@ export class Client implements ClientEnd {
 
   /** Whether its application has no reason to doubt that it holds its locks. */
   get reliesOnSession(): boolean {
-    if (!this.hasLock || this.session === this.#givenUp) return false
+    if (!this.hasLock || this.givenUp.has(this.session)) return false
     return this.isConnected || this.#world.nowMs < this.#lostAtMs + REPORT_MS
   }
 
@@ -173,7 +173,7 @@ export class Client implements ClientEnd {
   closeSession(): void {
     if (!this.isConnected || this.#isClosing) return
     this.#isClosing = true
-    this.#givenUp = this.session
+    this.givenUp.add(this.session)
     this.#world.trace(`client ${this.id} closes session ${this.session}`)
     this.#send(++this.#xid, OpCode.closeSession)
   }

@@ -30,6 +30,7 @@ export class Socket implements Transport {
   /** Output that the client is too slow for. The buffers still belong to the member. */
   readonly #queued: Uint8Array[] = []
   readonly #world: World
+  readonly #machine: Machine
   readonly #client: ClientEnd
   readonly #path: Path | undefined
   readonly #toServer: Uint8Array[] = []
@@ -50,6 +51,7 @@ export class Socket implements Transport {
   constructor(world: World, machine: Machine, client: ClientEnd, path?: Path) {
     this.#path = path
     this.#world = world
+    this.#machine = machine
     this.#client = client
     this.#after('server', () => this.#connect(machine))
   }
@@ -98,6 +100,7 @@ export class Socket implements Transport {
 
   send(bytes: Uint8Array, length: number): boolean {
     this.#loop?.sent(length)
+    if (!this.#isClosed && this.#connection !== undefined) this.#machine.onFrame(this.#connection)
     if (this.bytesPerMs === Number.POSITIVE_INFINITY) {
       this.#deliver(bytes.slice(0, length))
       return true

@@ -11,6 +11,7 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import type { Config } from '../../../node/config/config.ts'
 import { openConfigFiles } from '../../../node/member/consensus/config-files.ts'
+import type { Connection } from '../../../node/pipeline/connections/connection.ts'
 import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Server, type ServerPorts } from '../../../node/server.ts'
 import { RECORD_FILES } from '../../../node/storage/metadata/side-files.ts'
@@ -80,6 +81,8 @@ export class Machine {
   onLog: (event: string, facts: LogFacts, isWarning: boolean) => void = nothing
   /** Gets the packets that the member sends to others. */
   onSend: (packet: QuorumPacket) => void = nothing
+  /** Called when output leaves for a client that is still listening. */
+  onFrame: (connection: Connection) => void = nothing
   onFileChange: (change: FileChange) => void = nothing
   /** How many messages have arrived on the election connections of all its processes. */
   electionMessages = 0

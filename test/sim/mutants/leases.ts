@@ -51,6 +51,13 @@ export const LEASES: readonly Mutant[] = [
     scene: 'a leader returns before its lease ends',
   },
   {
+    name: 'a leader expires a session without a margin',
+    file: 'node/pipeline/sessions/expiry.ts',
+    find: 'hasLockGuarantee ? marginMs : 0',
+    replace: 'hasLockGuarantee ? 0 : 0',
+    scene: STALL,
+  },
+  {
     name: 'a leader does not wait for the lease of a lost learner',
     file: 'node/sessions/leader-leases.ts',
     find: 'lostLeases.some(',
