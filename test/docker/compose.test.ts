@@ -63,6 +63,7 @@ async function checkBackup(project: Project) {
   await project.shell(backUp)
   await project.zk('zoo1', 'set /state mistake')
   await project.shell(restore)
+  await project.assertCured('zoo3')
   assert.equal(await project.zk('zoo3', 'get /state'), 'good')
 }
 
@@ -72,6 +73,7 @@ async function checkLostDisk(project: Project) {
   await project.exec('zoo2', 'touch', '/data/old-volume', '/datalog/old-volume')
   await project.shell(replace.replaceAll('zkcluster_', 'zkcluster-test_'))
   assert.doesNotMatch(await project.exec('zoo2', 'ls', '/data', '/datalog'), /old-volume/)
+  await project.assertCured('zoo2')
   assert.equal(await project.zk('zoo2', 'get /kept'), 'value')
 }
 

@@ -47,12 +47,14 @@ void test('an ensemble repairs one lost log, and waits for a decision if all are
   await loseAllLogs()
   await project.down()
   await define(logs).up()
+  await project.assertCured('zoo2')
   assert.equal(await project.zk('zoo2', 'get /second'), 'two')
 
   await project.zk('zoo1', 'create /third')
   await loseAllLogs()
   await project.zk('zoo2', 'recover /conf/zoo.cfg --member 2 --yes')
   await eventually('zoo3 serves', async () => /zookeeper/.test(await project.zk('zoo3', 'ls /')))
+  await project.assertCured('zoo3')
   assert.doesNotMatch(await project.zk('zoo3', 'ls /'), /third/)
 })
 
@@ -75,6 +77,7 @@ void test('a standalone server stops until its log is back or the loss is accept
   assert.match(await project.logOf('zoo'), /transaction log is missing.*Reattach.*recover/)
   await project.down()
   await define(log).up()
+  await project.assertCured('zoo')
   assert.equal(await project.zk('zoo', 'get /first'), 'one')
 
   await project.down()
@@ -100,4 +103,5 @@ void test('a snapshot that is restored on purpose needs no log', async t => {
   await project.compose('run', '--rm', '-T', 'zoo', 'sh', '-ec', restore)
   await project.up()
   assert.deepEqual((await project.zk('zoo', 'ls /')).match(/\w+/g), ['kept', 'zookeeper'])
+  await project.assertCured('zoo')
 })

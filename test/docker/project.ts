@@ -1,4 +1,5 @@
 /** A Compose project that belongs to one test, and is removed with its volumes afterwards. */
+import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -87,6 +88,15 @@ export class Project {
 
   zk(service: string, line: string): Promise<string> {
     return this.exec(service, 'zk', ...line.split(' '))
+  }
+
+  /** A remedy has worked only if the servers can write, start again and read that write. */
+  async assertCured(service: string): Promise<void> {
+    const path = `/cured-${Date.now()}`
+    await this.zk(service, `create ${path} written`)
+    await this.compose('kill')
+    await this.up()
+    assert.equal(await this.zk(service, `get ${path}`), 'written')
   }
 
   async inspect(...services: readonly string[]): Promise<readonly Container[]> {

@@ -35,6 +35,35 @@ export async function assertSameState(
   await assertSameDigests(members, since)
 }
 
+/**
+ * A remedy has worked only if the running members can write, start again and read everything. The
+ * write changes the root's value, so that tests can still compare the names of znodes.
+ */
+export async function assertCured(ensemble: Ensemble): Promise<void> {
+  const members = ensemble.running
+  const leader = await ensemble.awaitServing()
+  const client = await leader.connect()
+  ok(await client.setData('/', `cured at ${Date.now()}`))
+  await client.close()
+  const written = await persistentValues(leader)
+  assert.match(written[0] ?? '', /^\/ [0-9a-f]+$/, 'the root has its new value')
+  await ensemble.killAll()
+  for (const { server } of members) await server.launch()
+  await ensemble.awaitServing(members)
+  for (const member of members) {
+    assert.deepEqual(await persistentValues(member), written, `the tree of member ${member.id}`)
+  }
+}
+
+/** Leaves out ephemerals and Stats, which change when a session expires during a restart. */
+async function persistentValues(member: Member): Promise<readonly string[]> {
+  await syncWith(member)
+  const lines = await picture(member, false)
+  return lines
+    .filter(line => line.includes('"ephemeralOwner":"0"'))
+    .map(line => line.replace(/ \{.*/, ''))
+}
+
 /** Returns the zxid before the writes. */
 async function writeUntilDigest(member: Member): Promise<bigint> {
   const client = await Client.connect(member.port)

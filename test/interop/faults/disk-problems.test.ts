@@ -9,7 +9,7 @@ import {
   type Settings,
   withEnsemble,
 } from '../ensemble/ensemble.ts'
-import { assertSameState } from '../ensemble/state.ts'
+import { assertCured, assertSameState } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { pause, until, within } from '../harness/wait.ts'
@@ -173,6 +173,7 @@ void describe('disk problems', reason === undefined ? {} : { skip: reason }, () 
       await ensemble.awaitServing(ensemble.members)
       for (const member of ensemble.members) await awaitDiskProblem(member, /^$/)
       await assertSameState(ensemble)
+      await assertCured(ensemble)
     })
   })
 })

@@ -87,6 +87,11 @@ function fullVolume(kind: ServerKind): Promise<void> {
       disk.freeSpace()
       await until('writes work', async () => (await client.create('/after')).err === 0, STEP_MS)
       await client.close()
+      await server.kill()
+      await server.start()
+      const reader = await Client.connect(server.port)
+      for (const path of ['/kept', '/after']) ok(await reader.exists(path))
+      await reader.close()
     } finally {
       await server.stop()
       await disk.unmount()

@@ -111,6 +111,10 @@ void describe('a stand-in', { concurrency: 2 }, () => {
       await first.runOurs(pods)
       await assertAllHave(pods, ['/of-1'])
       equal(await first.ask('ruok'), 'imok')
+      await withClient(pods, client => client.create('/cured', ''))
+      await Promise.all(pods.map(pod => pod.stop()))
+      await Promise.all(pods.map(pod => pod.runOurs(pods)))
+      await assertAllHave(pods, ['/of-1', '/cured'])
     }))
 
   for (const size of [1, 3]) {

@@ -10,6 +10,7 @@ import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { S3Server } from '../backups/s3-server.ts'
 import { type Ensemble, type Member, type MemberPlan, withEnsemble } from '../ensemble/ensemble.ts'
+import { assertCured } from '../ensemble/state.ts'
 import { ok } from '../harness/client.ts'
 import { listensOn } from '../harness/sockets.ts'
 import { poll, until } from '../harness/wait.ts'
@@ -65,7 +66,7 @@ async function create(member: Member, path: string): Promise<void> {
   await client.close()
 }
 
-/** Waits until all running members serve these top-level znodes. */
+/** All running members serve these top-level znodes, also after a write and a restart. */
 async function allServe(ensemble: Ensemble, names: readonly string[]): Promise<void> {
   await ensemble.awaitServing()
   for (const member of ensemble.running) {
@@ -74,6 +75,7 @@ async function allServe(ensemble: Ensemble, names: readonly string[]): Promise<v
     assert.deepEqual(ok(await client.getChildren('/')), [...names, 'zookeeper'])
     await client.close()
   }
+  await assertCured(ensemble)
 }
 
 void test('the commands of the manual repair an ensemble', async t => {
@@ -131,6 +133,7 @@ void test('the commands of the manual repair an ensemble', async t => {
     await t.test('the chosen member leads', async () => {
       await type(one, commandBlocks(DISKS, 'Decide on machines')[0])
       assert.equal((await ensemble.awaitServing()).id, 1)
+      await assertCured(ensemble)
     })
     await t.test('zk recover gives no all-clear for members that it did not see', async () => {
       const said = await shell.capture(`zk recover localhost:${one.ports.admin}`)

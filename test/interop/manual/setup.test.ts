@@ -64,6 +64,10 @@ void test('the commands of the manual set an ensemble up', async t => {
     return until(`member ${id} answers "${text}"`, hasText, START_MS)
   }
   const serves = (id: number, mode: string = ''): Promise<void> => answers(id, `Mode: ${mode}`)
+  const kill = (...ids: readonly number[]): Promise<string> => {
+    const pids = ids.map(id => `\${pids[${id}]}`).join(' ')
+    return shell.run(`kill -KILL ${pids}; wait ${pids} || true`)
+  }
   /** A follower may answer a write before its own log has it. */
   const logs = (id: number, change: string): Promise<void> => {
     const hasChange = async (): Promise<boolean> =>
@@ -198,8 +202,8 @@ void test('the commands of the manual set an ensemble up', async t => {
     assert.deepEqual(voters, ['server.1', 'server.2', 'server.4'])
   })
   await t.test('after a lost quorum, a member returns at a new address', async () => {
-    const lost = [2, 3, 4].map(id => `\${pids[${id}]}`).join(' ')
-    await shell.run(`kill -KILL ${lost}; wait ${lost} || true; rm -r zk2 zk4`)
+    await kill(2, 3, 4)
+    await shell.run('rm -r zk2 zk4')
     await answers(1, 'not currently serving')
     const [shrink] = commandBlocks(DISKS, 'Too few machines are left')
     await shell.run(shrink, { 'zoo.cfg': `127.0.0.1:${portOf(1, 8080)}` })
@@ -212,5 +216,10 @@ void test('the commands of the manual set an ensemble up', async t => {
     const voters = (await shell.run(add, moved)).match(/^server\.\d(?==.*participant)/gm)
     assert.deepEqual(voters, ['server.1', 'server.4'])
     await serves(3, 'follower')
+    await shell.run('zk create /cured written')
+    await kill(1, 4)
+    for (const id of [1, 4]) await on(id, startCommand(id))
+    for (const machine of [1, 3]) await serves(machine)
+    assert.equal(await shell.run('zk get /cured'), 'written')
   })
 })

@@ -131,6 +131,7 @@ export const DISASTERS: readonly Procedure[] = [
       await site.check('all vote again')
       await site.stop([right])
       await site.check('the others serve without the survivor')
+      await site.checkRestart()
     },
   },
 ]

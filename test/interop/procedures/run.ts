@@ -23,6 +23,7 @@ export async function runCase(which: Case, kind: ServerKind, seed: number): Prom
   const { views, faults, notes } = site.stage
   try {
     await which.procedure.run(site)
+    await site.checkRemedies()
   } catch (error) {
     const [first, ...more] = String(error).split('\n')
     faults.push(`the procedure ended early: ${first}`)

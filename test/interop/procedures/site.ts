@@ -52,6 +52,8 @@ export class Site {
   settings: Settings = {}
   readonly #plan: Plan
   readonly #logStarts = new Map<Member, number>()
+  /** How many of the `remedies` a restart has followed. */
+  #remediesRestarted = 0
 
   private constructor(stage: Stage, plan: Plan, kind: ServerKind) {
     this.stage = stage
@@ -73,11 +75,13 @@ export class Site {
     const { faults, notes, views, ensemble } = other.stage
     try {
       await work(other)
+      await other.checkRemedies()
     } finally {
       this.stage.faults.push(...faults.map(text => `${name}, ${text}`))
       this.stage.notes.push(...notes.map(text => `${name}, ${text}`))
       this.stage.views.push(...views.map(view => ({ ...view, when: `${name}, ${view.when}` })))
       this.remedies.push(...other.remedies)
+      this.#remediesRestarted += other.remedies.length
       ensemble.keep ||= this.kind === 'ours' && faults.length > 0
       await other.stage.close()
     }
@@ -249,6 +253,12 @@ export class Site {
     await this.stop()
     await this.start(members)
     await this.check('all start again')
+    this.#remediesRestarted = this.remedies.length
+  }
+
+  /** Ends a procedure with `checkRestart` if none has followed its last remedy. */
+  async checkRemedies(): Promise<void> {
+    if (this.#remediesRestarted < this.remedies.length) await this.checkRestart()
   }
 }
 

@@ -71,6 +71,7 @@ void test('a standalone server is refused for its size, and later for a damaged 
   assert.deepEqual(await obstacles(), ['start', 'size'])
   await http(adminPort, '/commands/snapshot', { headers: { Authorization: 'digest any:one' } })
   assert.equal((await zk('status --wait 0')).exitCode, 0, 'the remedy works')
+  assert.equal((await zk('create /znode-after-the-remedy')).exitCode, 0)
 
   const settings = readFileSync(server.configFile, 'utf8')
   const withDataDir = (path: string): void =>
@@ -93,7 +94,7 @@ void test('a standalone server is refused for its size, and later for a damaged 
   assert.equal((await zk('status')).exitCode, 0, 'it still commits')
   await server.terminate()
   await server.start()
-  assert.deepEqual((await zk('ls /')).out.match(/znode-/g)?.length, 20)
+  assert.deepEqual((await zk('ls /')).out.match(/znode-/g)?.length, 21)
 })
 
 void test('with Apache the answer is unknown, which blocks nothing and disturbs no member', async () => {

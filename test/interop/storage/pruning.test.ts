@@ -4,7 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { type Member, OURS, withEnsemble } from '../ensemble/ensemble.ts'
-import { assertSameState } from '../ensemble/state.ts'
+import { assertCured, assertSameState } from '../ensemble/state.ts'
 import { Client, ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import { type Server, serverKinds, startServer } from '../harness/server.ts'
@@ -132,6 +132,7 @@ void test('a voter whose only snapshot has a flipped bit heals, and reports the 
     assert.ok(folder !== undefined && victim.logged(/may not have/)?.includes(folder))
     rmSync(folder, { recursive: true })
     await until('the removal is noticed', async () => !('set_aside' in (await zabState(victim))))
+    await assertCured(ensemble)
   })
 })
 
@@ -168,6 +169,7 @@ void test('a hole on two voters is filled by the third; on all three they wait f
       await ensemble.awaitServing(members)
       assert.equal(await childCount(first.port, '/filled'), 400)
       await assertSameState(ensemble)
+      await assertCured(ensemble)
     },
   )
 })

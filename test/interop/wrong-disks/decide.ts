@@ -78,13 +78,14 @@ function listedIn(file: string): readonly number[] {
 /**
  * Ends a scene in which members of zkcluster wait. Checks their message, decides for the leader or
  * else for a disk with all data, and then demands that all serve the data of that member.
+ * Returns whether a decision was needed.
  */
-export async function decide(stage: Stage): Promise<void> {
+export async function decide(stage: Stage): Promise<boolean> {
   const { ensemble } = stage
-  if (ensemble.members.some(({ kind }) => kind === 'apache')) return
-  if ((await servingOf(ensemble)).length === ensemble.running.length) return
+  if (ensemble.members.some(({ kind }) => kind === 'apache')) return false
+  if ((await servingOf(ensemble)).length === ensemble.running.length) return false
   // Members that cannot load their data have ended, and their logs say why.
-  if (ensemble.running.length < stage.quorumSize) return
+  if (ensemble.running.length < stage.quorumSize) return false
   const question = await awaitQuestion(ensemble)
   if (question !== undefined) {
     const { member, text } = question
@@ -99,6 +100,7 @@ export async function decide(stage: Stage): Promise<void> {
     await recover(ensemble, right)
   }
   await stage.judge('after the decision', 'all')
+  return question !== undefined
 }
 
 /** Of the members with every write that the ensemble must keep, the one with the most others. */

@@ -15,6 +15,7 @@ import {
   type MemberPlan,
   withEnsemble,
 } from '../ensemble/ensemble.ts'
+import { assertCured } from '../ensemble/state.ts'
 import { Paths } from '../faults/relay-network.ts'
 import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
@@ -174,6 +175,7 @@ void test('a member is recovered while the others serve', async t => {
       writeFileSync(join(one.dataDir, 'recover'), '1,2,3')
       await one.server.launch()
       await allServe(ensemble, ['before', 'of-one'])
+      await assertCured(ensemble)
     })
     for (const client of [holder, moved]) client.destroy()
   })

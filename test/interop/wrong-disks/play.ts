@@ -28,8 +28,9 @@ export async function playScene(scene: Scene, options: PlayOptions): Promise<Out
   try {
     await scene.play(stage)
     if (hasAftermath) await loseLeader(stage)
-    await decide(stage)
-    if (hasAftermath) await restartAll(stage)
+    const hasDecided = await decide(stage)
+    // A decision has worked only if its result survives a restart.
+    if (hasAftermath || hasDecided) await restartAll(stage)
   } catch (error) {
     stage.faults.push(`the scene ended early: ${String(error).split('\n', 1)[0]}`)
   } finally {
