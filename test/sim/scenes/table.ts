@@ -16,6 +16,7 @@ import { EXPIRIES } from './expiries.ts'
 import { FILE_PROCEDURES } from './file-procedures.ts'
 import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
+import { INTERRUPTED_REPAIRS } from './interrupted-repairs.ts'
 import { JOINING } from './joining.ts'
 import { LASTING_TROUBLES } from './lasting-troubles.ts'
 import { LEADERS } from './leaders.ts'
@@ -62,6 +63,7 @@ export const SCENES: readonly Scene[] = [
   ...RECONFIGS,
   ...WRONG_DISKS,
   ...LEFTOVERS,
+  ...INTERRUPTED_REPAIRS,
   ...TWO_ENSEMBLES,
   ...CORE_QUORUM,
   ...ORACLE,
