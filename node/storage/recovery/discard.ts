@@ -26,12 +26,12 @@ export async function discardAll(options: DataFiles): Promise<void> {
   await removeSnapshots(options, undefined)
 }
 
-async function removeLogs({ disk, dirs }: DataFiles): Promise<void> {
+export async function removeLogs({ disk, dirs }: DataFiles): Promise<void> {
   for (const file of await listLogs(disk, dirs.logs)) await disk.remove(file.path)
   await disk.syncDir(dirs.logs)
 }
 
-async function removeSnapshots(
+export async function removeSnapshots(
   { disk, dirs }: DataFiles,
   kept: SnapshotFile | undefined,
 ): Promise<void> {

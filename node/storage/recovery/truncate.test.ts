@@ -148,11 +148,11 @@ test('a power loss during the installation of a SNAP leaves either the old or th
   assert.deepEqual([...seen], ['old', 'new'])
 })
 
-test('a received snapshot is dropped if another server has continued the history since', async () => {
+test('a received snapshot is dropped if the directory has another snapshot', async () => {
   const disk = await member(20, [5, 9, 14], [0, 6])
   const { dirs } = recoveryOptions(disk)
   const older = await disk.read(`${dirs.snapshots}/snapshot.100000006`, 0, 1 << 20)
-  await disk.writeFile(`${dirs.snapshots}/received.100000009.snapshot.100000006`, older, {
+  await disk.writeFile(`${dirs.snapshots}/received.snapshot.100000006`, older, {
     sync: true,
   })
   assert.equal((await recoverDatabase(recoveryOptions(disk))).lastZxid, at(20))

@@ -170,4 +170,18 @@ export const CRASHES: readonly Mutant[] = [
     replace: 'false',
     scene: 'a joining member replaces the only voter',
   },
+  {
+    name: 'a leftover received snapshot replaces a backup',
+    file: 'node/storage/recovery/received-snapshot.ts',
+    find: ' || (await newestSnapshot(files)) !== undefined',
+    replace: '',
+    scene: 'a backup is copied in beside a received snapshot',
+  },
+  {
+    name: 'the old logs are removed before a received snapshot has taken effect',
+    file: 'node/storage/recovery/received-snapshot.ts',
+    find: 'await removeSnapshots(files, undefined)',
+    replace: 'await removeLogs(files); await removeSnapshots(files, undefined)',
+    theme: 'synchronisations',
+  },
 ]
