@@ -55,6 +55,7 @@ async function tasksOver(
     timers?: Timers
     writeNextConfig?: () => Promise<void>
     bufferBytes?: number
+    hasOthers?: boolean
     reclaimSpace?: () => Promise<boolean>
   } = {},
 ): Promise<DiskTasks> {
@@ -696,4 +697,21 @@ test('a shorter snapshot lowers the recorded commit, so that the next start sees
     await tasks.stop()
     assert.equal(tasks.committed, lastZxid)
   }
+})
+
+test('consensus learns of a hole that is found when the files are loaded again', async () => {
+  const disk = new MemoryDisk()
+  const states: DurableState[] = []
+  const tasks = await tasksOver(
+    disk,
+    { settled: (_, state) => void states.push(state) },
+    { hasOthers: true },
+  )
+  tasks.append({ do: 'append', entries: entries(1, 3), ackTo: undefined, isRun: false })
+  tasks.remember(makeZxid(1, 3))
+  await tasks.stop()
+  disk.poke('/data/version-2/log.100000001', Uint8Array.of(0xff), 40)
+  tasks.settle(1, true)
+  await tasks.stop()
+  assert.partialDeepStrictEqual(states, [{ isIncomplete: true, holeUpTo: makeZxid(1, 3) }])
 })

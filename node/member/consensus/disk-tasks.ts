@@ -345,6 +345,7 @@ export class DiskTasks implements HistoryWriter {
         ensembleId: this.#records.ensembleId,
         committed: this.#records.committed,
         isIncomplete: this.#records.isIncomplete,
+        holeUpTo: this.#records.holeAfter(this.#lastDurable),
         lineage,
         lastSeen: this.#options.configs.lastSeen,
         recent,

@@ -12,12 +12,14 @@
  *   quorum. A term is written in the background, after the first commit of its epoch.
  * - incomplete: exists if the log has lost transactions. The file is removed when a leader has sent
  *   those transactions again.
+ * - hole: how far that loss is known to reach (`hole.ts`).
  */
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Lineage } from '../../../lib/wire/disk-report.ts'
 import { epochOf, hex, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Disk, readText, writeAtomically } from '../disk.ts'
 import { StorageError } from '../storage-error.ts'
+import { forgetHole, readHole, recordHole } from './hole.ts'
 import { parseLineage, printLineage } from './lineage-file.ts'
 import { RECORD_FILES } from './side-files.ts'
 
@@ -33,6 +35,8 @@ export class DiskRecords {
   #committed: Zxid | undefined
   #lineage: Lineage = { terms: [], recovery: undefined }
   #isIncomplete = false
+  /** The zxid in the file `hole`. It is set only while the disk is incomplete. */
+  #hole: Zxid | undefined
   /** The zxid that was last written to the file `lastCommitted`. */
   #noted: Zxid | undefined
   #isNoteDurable = true
@@ -69,6 +73,7 @@ export class DiskRecords {
     if (lineage !== undefined) records.#lineage = lineage
     else log.warn('the lineage is damaged and counts as missing', { file: lineageFile })
     records.#isIncomplete = (await disk.size(`${dir}/${RECORD_FILES.incomplete}`)) !== undefined
+    if (records.#isIncomplete) records.#hole = await readHole(disk, dir)
     return records
   }
 
@@ -86,6 +91,14 @@ export class DiskRecords {
 
   get isIncomplete(): boolean {
     return this.#isIncomplete
+  }
+
+  /**
+   * Returns a zxid that comes after transactions which the log has lost, unless the log reaches it
+   * with `last`. Nothing is missing then, because an administrator has put a log file back.
+   */
+  holeAfter(last: Zxid): Zxid | undefined {
+    return this.#hole !== undefined && this.#hole > last ? this.#hole : undefined
   }
 
   /**
@@ -171,27 +184,33 @@ export class DiskRecords {
   }
 
   /**
-   * Records that the log has lost transactions. The record survives restarts until `complete` is
-   * called.
+   * Records that the log has lost transactions, and `holeUpTo` if the loss is known to reach that
+   * zxid. The record survives restarts until `complete` is called.
    */
-  async lose(what: string): Promise<void> {
-    if (this.#isIncomplete) return
-    this.#log.warn('the disk has lost transactions: a leader must send them again', {
-      reason: what,
-    })
-    await this.#markIncomplete(what)
+  async lose(what: string, holeUpTo?: Zxid): Promise<void> {
+    if (!this.#isIncomplete) {
+      this.#log.warn('the disk has lost transactions: a leader must send them again', {
+        reason: what,
+      })
+    }
+    await this.#markIncomplete(what, holeUpTo)
   }
 
   /**
    * Like `lose`, for a disk that a leader is about to fill. That is no cause for a warning.
    */
-  async beginRefill(): Promise<void> {
-    if (!this.#isIncomplete) await this.#markIncomplete('a leader was filling it')
+  beginRefill(): Promise<void> {
+    return this.#markIncomplete('a leader was filling it', undefined)
   }
 
-  async #markIncomplete(what: string): Promise<void> {
-    await writeAtomically(this.#disk, this.#dir, RECORD_FILES.incomplete, bytesOf(what))
+  async #markIncomplete(what: string, holeUpTo: Zxid | undefined): Promise<void> {
+    const [disk, dir] = [this.#disk, this.#dir]
+    // The hole of an earlier loss would count again beside the new file `incomplete`.
+    if (!this.#isIncomplete) await forgetHole(disk, dir)
+    if (holeUpTo !== undefined) await recordHole(disk, dir, holeUpTo)
+    if (!this.#isIncomplete) await writeAtomically(disk, dir, RECORD_FILES.incomplete, bytesOf(what))
     this.#isIncomplete = true
+    if (holeUpTo !== undefined && holeUpTo > (this.#hole ?? -1n)) this.#hole = holeUpTo
   }
 
   /** Records that an administrator has accepted the loss of all transactions after `last`. */
@@ -207,6 +226,7 @@ export class DiskRecords {
   async complete(): Promise<void> {
     if (!this.#isIncomplete) return
     this.#isIncomplete = false
+    this.#hole = undefined
     await this.#disk.remove(`${this.#dir}/${RECORD_FILES.incomplete}`)
     await this.#disk.syncDir(this.#dir)
   }
@@ -220,6 +240,8 @@ export class DiskRecords {
       const [id, committed, lineage] = [this.#ensembleId, this.#committed, this.#lineage]
       const hasLineage = lineage.terms.length > 0 || lineage.recovery !== undefined
       const isIncomplete = isUnfinished || this.#isIncomplete
+      if (this.#hole === undefined) await forgetHole(this.#disk, this.#dir)
+      else await recordHole(this.#disk, this.#dir, this.#hole)
       const files = [
         [RECORD_FILES.incomplete, isIncomplete && bytesOf('its files were lost')],
         [RECORD_FILES.ensemble, id !== undefined && bytesOf(hex(id))],

@@ -8,7 +8,7 @@
 import { hex, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { listLogs, listSnapshots } from '../file-names.ts'
 import type { DiskRecords } from '../metadata/disk-records.ts'
-import { forgetHole, readHole, recordHole } from '../metadata/hole.ts'
+import { forgetHole } from '../metadata/hole.ts'
 import { recordLogLocation } from '../metadata/log-location.ts'
 import { checkSnapshot } from '../snapshots/snapshot.ts'
 import { StorageError } from '../storage-error.ts'
@@ -41,12 +41,7 @@ export async function recoverMember(
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLogLocation(options)
-      // After transactions were lost, the file `hole` holds a zxid that comes after the lost ones.
-      // Ignore the file if the recovered log reaches that zxid, because nothing is missing any
-      // more. That happens when an administrator has put a missing log file back.
-      const hole = await readHole(disk, dirs.snapshots)
-      const isOpen = hole !== undefined && hole > recovered.lastZxid
-      return { ...recovered, holeUpTo: isOpen ? hole : undefined }
+      return { ...recovered, holeUpTo: records.holeAfter(recovered.lastZxid) }
     } catch (error) {
       if (!(error instanceof StorageError && (await repair(options, records, error)))) throw error
     }
@@ -58,13 +53,9 @@ export async function recoverMember(
  * then votes only for a leader that has the lost writes.
  */
 async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Promise<void> {
-  const { disk, dirs } = options
   const { committed = NO_ZXID } = records
   const loss = await findLostLog(options, committed)
-  if (loss === undefined) return
-  if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
-  await recordHole(disk, dirs.snapshots, committed)
-  await records.lose(`${loss}: ${dirs.logs}`)
+  if (loss !== undefined) await records.lose(`${loss}: ${options.dirs.logs}`, committed)
 }
 
 /** Tries to repair the files after a failed recovery. Returns false if it has changed nothing. */
@@ -116,7 +107,7 @@ async function giveUp(
 ): Promise<void> {
   const { disk, dirs } = options
   await setAside(options, reason)
-  if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
+  let upTo = NO_ZXID
   if (lostFrom !== undefined) {
     // Find out how far the history reached before the loss. Use the last committed zxid if it is
     // recorded on disk. A data directory written by Apache has no such record, so use the zxids in
@@ -127,10 +118,9 @@ async function giveUp(
     ]
     const known =
       records.committed === undefined ? files.map(file => file.zxid) : [records.committed]
-    const upTo = known.reduce((a, b) => (a > b ? a : b), lostFrom)
-    if (upTo > NO_ZXID) await recordHole(disk, dirs.snapshots, upTo)
+    upTo = known.reduce((a, b) => (a > b ? a : b), lostFrom)
   }
-  await records.lose(reason)
+  await records.lose(reason, upTo > NO_ZXID ? upTo : undefined)
 }
 
 /**

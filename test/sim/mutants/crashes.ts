@@ -184,4 +184,11 @@ export const CRASHES: readonly Mutant[] = [
     replace: 'await removeLogs(files); await removeSnapshots(files, undefined)',
     theme: 'synchronisations',
   },
+  {
+    name: 'saved data forgets the hole in its log',
+    file: 'node/storage/metadata/disk-records.ts',
+    find: 'else await recordHole(this.#disk, this.#dir, this.#hole)',
+    replace: '',
+    scene: 'members with a hole in their logs save their data',
+  },
 ]
