@@ -64,12 +64,19 @@ export function startWithKeptMembers(
   const own = me === undefined ? undefined : findMember(filed, me)
   if (own === undefined || findMember(kept, own.id) !== undefined) return kept
   // zoo.cfg lists this member, but the newer membership in the data directory doesn't. So the
-  // member either has been removed or hasn't joined yet. Start it as an observer, so that it can't
-  // vote. Also lower the version of its configuration by one. The other members' configuration then
-  // looks newer, and this member adopts it as soon as it reaches them.
+  // member either has been removed or hasn't joined yet.
+  return withUnlistedMember(kept, own)
+}
+
+/**
+ * Returns a configuration with which `own` can start, although `membership` doesn't list it. It is
+ * added as an observer, so that it can't vote. The version is lowered by one. The other members'
+ * configuration then looks newer, and the member adopts it as soon as it reaches them.
+ */
+export function withUnlistedMember(membership: Membership, own: Member): Membership {
   const observer: Member = { ...own, role: 'observer' }
-  const members = [...kept.members, observer].sort((a, b) => a.id - b.id)
-  return { ...kept, members, version: kept.version - 1n }
+  const members = [...membership.members, observer].sort((a, b) => a.id - b.id)
+  return { ...membership, members, version: membership.version - 1n }
 }
 
 /**

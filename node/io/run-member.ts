@@ -170,9 +170,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
       )),
     configFiles: {
       writeNext: membership => files.writeNext(membership),
-      activate: async membership => {
+      activate: async (membership, next) => {
         if (clients !== undefined && me !== undefined) followOwnServerLine(clients, membership, me)
-        await files.activate(membership)
+        await files.activate(membership, next)
         await startFiles.remember()
       },
     },

@@ -137,5 +137,6 @@ export interface Network extends DelayNetwork {
 export interface ConfigFiles {
   /** Stores a proposed configuration, which is durable when the promise resolves. */
   writeNext(membership: Membership): Promise<void>
-  activate(membership: Membership): Promise<void>
+  /** Stores a committed configuration. `next` is the newest one that the member has seen. */
+  activate(membership: Membership, next?: Membership): Promise<void>
 }

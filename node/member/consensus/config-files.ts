@@ -5,13 +5,14 @@
 import { fileError, fileErrorKind } from '../../../lib/base/file-errors.ts'
 import type { Log } from '../../../lib/base/ports.ts'
 import {
+  findMember,
   hasSameMembers,
-  type Member,
   type Membership,
   printMembership,
   printMembershipLines,
   votersOf,
 } from '../../../lib/wire/config-string.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import {
   backupConfigPath,
@@ -19,7 +20,7 @@ import {
   nextConfigPath,
   rewriteZooCfg,
 } from '../../config/dynamic-files.ts'
-import { type KeptMembersPaths, keptMembersPaths } from '../../config/kept-members.ts'
+import { type KeptMembersPaths, keptMembersPaths, withUnlistedMember } from '../../config/kept-members.ts'
 import type { Disk } from '../../storage/disk.ts'
 import { isOfReconfig } from '../../zab/membership/membership-tracker.ts'
 import type { ConfigFiles } from '../ports.ts'
@@ -153,12 +154,12 @@ export class DynamicConfigFiles implements ConfigFiles {
    * Stores a committed configuration. It writes the members to a dynamic configuration file, points
    * zoo.cfg to that file, and then removes the file with the proposed configuration.
    */
-  async activate(membership: Membership): Promise<void> {
+  async activate(membership: Membership, next: Membership = membership): Promise<void> {
     if (this.#kept !== undefined) {
       await keep(this.#disk, this.#kept, membership, this.#quorum)
     }
     await this.#beside('the configuration in force cannot be written', membership, () =>
-      this.#activate(membership),
+      this.#activate(membership, next),
     )
     this.#committed = membership
   }
@@ -189,9 +190,9 @@ export class DynamicConfigFiles implements ConfigFiles {
     }
   }
 
-  async #activate(membership: Membership): Promise<void> {
+  async #activate(membership: Membership, next: Membership): Promise<void> {
     const { serverId, role, observer } = this.#quorum
-    const own = membership.members.find(member => member.id === serverId)
+    const own = findMember(membership, serverId)
     if (own !== undefined) this.#isJoining = false
     // A pinned observer (`observer.isPinned`) belongs to the ensemble even if no configuration
     // lists it, and so does an observer that waits for the reconfig which adds it. Don't replace
@@ -199,11 +200,12 @@ export class DynamicConfigFiles implements ConfigFiles {
     // Without that line, they couldn't start again, and the commands that read zoo.cfg would fail.
     const keepsFiles =
       own === undefined && role === 'observer' && (observer.isPinned || this.#isJoining)
-    if (!keepsFiles) await this.#replaceMembers(membership, own)
+    if (!keepsFiles) await this.#replaceMembers(withReturning(membership, next, serverId))
     await dropNext(this.#disk, nextConfigPath(this.#configPath), membership)
   }
 
-  async #replaceMembers(membership: Membership, own: Member | undefined): Promise<void> {
+  async #replaceMembers(membership: Membership): Promise<void> {
+    const own = findMember(membership, this.#quorum.serverId)
     const path = dynamicConfigPath(this.#configPath, membership.version)
     const lines = printMembershipLines(membership).sort()
     await writeDurably(this.#disk, path, lines.join('\n'))
@@ -222,6 +224,16 @@ export class DynamicConfigFiles implements ConfigFiles {
     // zoo.cfg may contain passwords, so keep its permissions.
     await writeDurably(this.#disk, this.#configPath, rewritten, this.#configPath)
   }
+}
+
+/**
+ * A member that catches up may store a configuration without itself, although the `next` one adds
+ * it again. It can't start without a `server.N` line, so it takes its line from `next`.
+ */
+function withReturning(membership: Membership, next: Membership, me: PeerId): Membership {
+  const line = findMember(next, me)
+  if (line === undefined || findMember(membership, me) !== undefined) return membership
+  return withUnlistedMember(membership, line)
 }
 
 /**

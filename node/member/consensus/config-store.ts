@@ -33,7 +33,7 @@ export class ConfigStore {
    * one may hold its only copy. After a failure, the call can be repeated.
    */
   async store({ committed, lastSeen }: StoredConfigs): Promise<void> {
-    if (committed.version !== this.#committed.version) await this.#writeCommitted(committed)
+    if (committed.version !== this.#committed.version) await this.#activate(committed, lastSeen)
     if (lastSeen.version !== this.#lastSeen.version) await this.#writeLastSeen(lastSeen)
   }
 
@@ -46,12 +46,12 @@ export class ConfigStore {
     const isInTree = expected.version <= treeZxid && expected.version > committed.version
     const lastSeen = isInTree ? expected : this.#lastSeen
     // Without a version, the members are those of zoo.cfg.
-    if (committed.version !== 0n) await this.#writeCommitted(committed)
+    if (committed.version !== 0n) await this.#activate(committed, expected)
     if (lastSeen.version > committed.version) await this.#writeLastSeen(lastSeen)
   }
 
-  async #writeCommitted(committed: Membership): Promise<void> {
-    await this.#files.activate(committed)
+  async #activate(committed: Membership, next: Membership): Promise<void> {
+    await this.#files.activate(committed, next)
     this.#committed = committed
     if (this.#lastSeen.version <= committed.version) this.#lastSeen = committed
   }

@@ -191,4 +191,11 @@ export const CRASHES: readonly Mutant[] = [
     replace: '',
     scene: 'members with a hole in their logs save their data',
   },
+  {
+    name: 'a member that catches up on its removal and its return loses its server line',
+    file: 'node/member/consensus/config-files.ts',
+    find: 'withReturning(membership, next, serverId)',
+    replace: 'membership',
+    scene: 'a DIFF removes its learner and adds it again (with the data)',
+  },
 ]
