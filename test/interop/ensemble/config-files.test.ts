@@ -1,8 +1,10 @@
 /** Members serve with any files beside zoo.cfg, and even if they cannot write there. */
 import assert from 'node:assert/strict'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs'
 import { describe, test } from 'node:test'
 import { ok } from '../harness/client.ts'
+import { until } from '../harness/wait.ts'
+import { Acknowledged } from '../storage/remedies.ts'
 import { APACHE, Ensemble, type MemberPlan, OURS, withEnsemble } from './ensemble.ts'
 
 const CASES: readonly (readonly [string, MemberPlan])[] = [
@@ -44,6 +46,35 @@ void describe('configuration files', () => {
     })
   }
 })
+
+for (const remedy of ['delete', 'let the member write']) {
+  void test(`a void proposal that cannot be erased is cured by the advice "${remedy}"`, async () => {
+    const cfg = { reconfigEnabled: true, standaloneEnabled: false }
+    await withEnsemble([OURS, OURS, OURS], { cfg, keepConfig: true }, async ensemble => {
+      const member = ensemble.member(1)
+      const { server } = member
+      const written = new Acknowledged()
+      await written.write(server)
+      await server.kill()
+      const next = `${server.configFile}.dynamic.next`
+      writeFileSync(next, `${member.line}\nversion=7f00000001`)
+      mkdirSync(`${next}.tmp`)
+      await server.launch()
+      await until('the member stops', () => !server.isRunning, 30_000)
+      const advice = member.logged(/cannot be erased/) ?? server.logTail(5)
+      assert.ok(advice.includes(`delete ${next}, or let the member write to its folder`), advice)
+      if (remedy === 'delete') rmSync(next)
+      else rmdirSync(`${next}.tmp`)
+      for (let start = 0; start < 2; start++) {
+        await server.kill()
+        await server.launch()
+        await ensemble.awaitServing(ensemble.members)
+        await written.write(server)
+        await written.assertReadAt(server)
+      }
+    })
+  })
+}
 
 async function launchAll(ensemble: Ensemble): Promise<void> {
   for (const { server } of ensemble.members) await server.launch()

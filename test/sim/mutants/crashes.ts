@@ -198,4 +198,11 @@ export const CRASHES: readonly Mutant[] = [
     replace: 'membership',
     scene: 'a DIFF removes its learner and adds it again (with the data)',
   },
+  {
+    name: 'voters wait for a promoted observer that has left the election',
+    file: 'node/zab/election/election.ts',
+    find: 'this.#heard.get(id) === SenderState.observing ||',
+    replace: '',
+    scene: 'all start together while an observer is being promoted',
+  },
 ]
