@@ -6,7 +6,7 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
 import type { ElectionResult, Vote } from '../election/vote.ts'
-import { isForeignEnsemble } from './ensemble-id.ts'
+import { isForeignEnsemble, proposedEnsembleId } from './ensemble-id.ts'
 import { type DiskVerdict, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 
 export class DiskRules {
@@ -130,12 +130,17 @@ export class DiskRules {
   /**
    * Checks whether this member may vote again because an administrator has chosen the sender's data
    * with `zk recover`. With that choice, the administrator accepts the loss of whatever this member
-   * had stored before the recovery. The choice no longer counts once the sender has entered a later
-   * epoch. This member may have acknowledged new transactions in that epoch, and then lost them.
+   * had stored before the recovery. Once the sender has entered a later epoch, this member may have
+   * acknowledged new transactions and then lost them. So the choice then counts only if this disk
+   * still has an ensemble id that the recovery replaces, because a learner stores the new id before
+   * it acknowledges anything.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
-    if (chosen?.recovery?.epoch !== Number(peerEpoch) || Number(leader) !== from) return false
+    if (chosen?.recovery === undefined || Number(leader) !== from) return false
+    const { epoch, replaced } = chosen.recovery
+    const hasFormerId = replaced.includes(proposedEnsembleId(disk.ensembleId))
+    if (peerEpoch < epoch || (peerEpoch > epoch && !hasFormerId)) return false
     if (!replacesByRecovery(chosen, this.#core.report())) return false
     const wasBlank = disk.isBlank
     disk.acceptLoss()

@@ -232,6 +232,19 @@ test('a recovery gives a damaged member its vote back, but only for the chosen d
   }
 })
 
+test('after a recovery has begun an epoch, only a disk with a replaced id gets its vote back', () => {
+  for (const [ensembleId, isBlank] of [
+    [5n, false],
+    [7n, true],
+    [0n, true],
+  ] as const) {
+    const { core, hear } = looking(coreOf(REPORTING, undefined, { isIncomplete: true, ensembleId }))
+    const disk = { ...core.report(), ensembleId: 7n, recovery: { ...RECOVERY, replaced: [4n] } }
+    hear(2, voteFor(2, 'looking', { peerEpoch: 21n, disk }))
+    equal(core.disk.isBlank, isBlank, `ensemble id ${ensembleId}`)
+  }
+})
+
 test('a member stays out of an ensemble without connecting only if each has writes of its own', () => {
   const disk = diskOf('1?:1 2b:5', { ensembleId: 0n })
   for (const [name, report, hasOracle, staysOut] of [

@@ -205,4 +205,11 @@ export const CRASHES: readonly Mutant[] = [
     replace: '',
     scene: 'all start together while an observer is being promoted',
   },
+  {
+    name: 'a learner that crashed during a recovery waits for every voter',
+    file: 'node/zab/disks/disk-rules.ts',
+    find: ' && !hasFormerId',
+    replace: '',
+    scene: 'a learner that a recovery needs crashes while it catches up',
+  },
 ]
