@@ -20,7 +20,11 @@ import {
   nextConfigPath,
   rewriteZooCfg,
 } from '../../config/dynamic-files.ts'
-import { type KeptMembersPaths, keptMembersPaths, withUnlistedMember } from '../../config/kept-members.ts'
+import {
+  type KeptMembersPaths,
+  keptMembersPaths,
+  withUnlistedMember,
+} from '../../config/kept-members.ts'
 import type { Disk } from '../../storage/disk.ts'
 import { isOfReconfig } from '../../zab/membership/membership-tracker.ts'
 import type { ConfigFiles } from '../ports.ts'

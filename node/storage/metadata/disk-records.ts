@@ -208,7 +208,8 @@ export class DiskRecords {
     // The hole of an earlier loss would count again beside the new file `incomplete`.
     if (!this.#isIncomplete) await forgetHole(disk, dir)
     if (holeUpTo !== undefined) await recordHole(disk, dir, holeUpTo)
-    if (!this.#isIncomplete) await writeAtomically(disk, dir, RECORD_FILES.incomplete, bytesOf(what))
+    if (!this.#isIncomplete)
+      await writeAtomically(disk, dir, RECORD_FILES.incomplete, bytesOf(what))
     this.#isIncomplete = true
     if (holeUpTo !== undefined && holeUpTo > (this.#hole ?? -1n)) this.#hole = holeUpTo
   }

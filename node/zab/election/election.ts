@@ -95,6 +95,12 @@ export class Election {
   #proposal: Vote
   #intervalMs: number
   #isWaiting = false
+  /**
+   * The length of the running wait for late members (`DiskRules.graceMs`), or 0. That wait goes on
+   * if the quorum falls apart. Otherwise a member that keeps beginning new rounds would prolong it
+   * forever, as an observer does that doesn't know of the reconfig which promotes it.
+   */
+  #runningGraceMs = 0
   /** How long this election has been running. It is updated each time the `notify` timer fires. */
   #elapsedMs = 0
   readonly #candidates: CandidateFilter
@@ -131,7 +137,10 @@ export class Election {
   }
 
   onAlarm(name: AlarmName): void {
-    if (name === AlarmName.finalize && this.#isWaiting) this.#elect()
+    if (name === AlarmName.finalize) {
+      if (this.#isWaiting) this.#elect()
+      this.#runningGraceMs = 0
+    }
     if (name !== AlarmName.notify) return
     this.#elapsedMs += this.#intervalMs
     this.#answerCounts.clear()
@@ -332,11 +341,7 @@ export class Election {
   onNotification(from: PeerId, notification: Notification): void {
     const { members } = this.#core
     if (notification.stance?.asks === true) this.#sendVote([from])
-    if (!members.isVoter(from)) return
-    if (notification.state === SenderState.observing) {
-      if (this.#isWaiting) this.#evaluate()
-      return
-    }
+    if (!members.isVoter(from) || notification.state === SenderState.observing) return
     if (notification.leader === NO_VOTE) this.#abstaining.add(from)
     else this.#abstaining.delete(from)
     if (!members.isVoter(Number(notification.leader))) {
@@ -606,7 +611,8 @@ export class Election {
    */
   #evaluate(): void {
     if (!this.#hasQuorum) {
-      this.#stopWaiting()
+      if (this.#runningGraceMs === 0) this.#stopWaiting()
+      this.#isWaiting = false
       return
     }
     const { members, options } = this.#core
@@ -616,12 +622,8 @@ export class Election {
     const isAbsent = (id: PeerId): boolean =>
       this.#unreachable.has(id) ||
       (this.#candidates.isPassedOver(id) && this.#heard.get(id) !== SenderState.looking)
-    // An observer that doesn't know of the reconfig which promotes it ends its election first. It
-    // would give its leader up and begin a new round before the wait is over.
     const isSettled = (id: PeerId): boolean =>
-      (isAbsent(id) && graceMs === 0) ||
-      this.#heard.get(id) === SenderState.observing ||
-      this.#hasAgreed(this.#received.get(id))
+      (isAbsent(id) && graceMs === 0) || this.#hasAgreed(this.#received.get(id))
     const isComplete =
       members.rules.every(rule => rule.voters.every(isSettled)) &&
       (graceMs === 0 || this.#disks.awaitedObservers().every(id => this.#heard.has(id)))
@@ -629,6 +631,8 @@ export class Election {
       this.#elect()
     } else if (!this.#isWaiting) {
       this.#isWaiting = true
+      if (graceMs > 0 && graceMs === this.#runningGraceMs) return
+      this.#runningGraceMs = graceMs
       const afterMs = Math.max(graceMs, options.finalizeWaitMs)
       this.#core.emit({ do: 'setAlarm', name: AlarmName.finalize, afterMs })
     }
@@ -647,7 +651,7 @@ export class Election {
   }
 
   #stopWaiting(): void {
-    if (this.#isWaiting) this.#core.clearAlarms(AlarmName.finalize)
+    if (this.#isWaiting || this.#runningGraceMs > 0) this.#core.clearAlarms(AlarmName.finalize)
     this.#isWaiting = false
   }
 }

@@ -199,9 +199,9 @@ export const CRASHES: readonly Mutant[] = [
     scene: 'a DIFF removes its learner and adds it again (with the data)',
   },
   {
-    name: 'voters wait for a promoted observer that has left the election',
+    name: 'each new round of a promoted observer restarts the wait for late members',
     file: 'node/zab/election/election.ts',
-    find: 'this.#heard.get(id) === SenderState.observing ||',
+    find: 'if (graceMs > 0 && graceMs === this.#runningGraceMs) return',
     replace: '',
     scene: 'all start together while an observer is being promoted',
   },

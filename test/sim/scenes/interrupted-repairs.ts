@@ -175,8 +175,9 @@ async function removedAndAddedAgain(ensemble: Ensemble): Promise<void> {
 }
 
 /**
- * All members start together, and only the voters know of the reconfig that promotes the observer.
- * They wait a while for late voters, but the observer gives up its leader sooner than that.
+ * Only the voters know of the reconfig that promotes an observer. They start together with it, and
+ * wait a while for a second observer that stays down. The promoted one gives up its leader sooner
+ * than that, and begins a new round.
  */
 async function coldStartWithPromotion(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
