@@ -5,6 +5,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
+import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { pause, poll } from '../../interop/harness/wait.ts'
 import { kubectl } from '../harness/kube.ts'
 import {
@@ -25,14 +26,17 @@ import {
   installOperator,
   leader,
   members,
+  NAME,
+  OPERATOR_NAMESPACE,
   patch,
   ready,
   underLoad,
 } from '../harness/scenario-setup.ts'
-import { follow } from '../harness/terminal.ts'
+import { follow, Terminal } from '../harness/terminal.ts'
 import { EXPANDABLE_CLASS as CLASS, fillVolume } from '../harness/volumes.ts'
 
 const PAGE = 'kubernetes/maintenance.md'
+const INSTALL = 'kubernetes/install.md'
 
 /** Leaves no byte, so that a voter can't even store the epoch of a new leader. */
 const FILL_UP = `let count = 0
@@ -44,6 +48,15 @@ function drain(node: string, pod: string, seconds: number, ...more: string[]): P
   const only = `--pod-selector=statefulset.kubernetes.io/pod-name=${pod}`
   const how = ['--ignore-daemonsets', '--delete-emptydir-data', `--timeout=${seconds}s`]
   return outputOf('kubectl', 'drain', node, only, ...how, ...more)
+}
+
+/** The image of these tests can only start `zk` through `node`. */
+async function assertReports(): Promise<void> {
+  assert.match(await zkIn('default', `${NAME}-0`, 'report'), /Wrote \/dev\/shm\/zk-report-/)
+  using terminal = new Terminal()
+  const [, inPod] = commandBlocks('troubleshooting/stuck-member.md', '1. Save the evidence')
+  await terminal.type(inPod?.replace('zk-0 -- zk', `${NAME}-0 -- node /app/bin/zk`))
+  assert.match(await terminal.type('tar -tzf report.tar.gz'), /members\/3\/settings\.json/)
 }
 
 after(removeEnsemble)
@@ -76,6 +89,15 @@ void test('a full volume holds a rollout and a drain until it is enlarged', asyn
   await tryDrain()
   await patch({ paused: false })
   await poll('the operator holds the drain again', isHeld, STEP_MS, 1000)
+
+  using terminal = new Terminal()
+  const [uninstall] = commandBlocks(INSTALL, 'Uninstall')
+  await terminal.type(uninstall?.replace('zk-system', OPERATOR_NAMESPACE))
+  assert.ok(await isHeld(), 'the drain stays held without the operator')
+  await follow(INSTALL, 'Uninstall', 1)
+  await tryDrain()
+  await installOperator()
+  await poll('the new operator holds the drain again', isHeld, STEP_MS, 1000)
 
   const report = await underLoad('full-volume', async () => {
     await restartAll()
@@ -122,6 +144,7 @@ void test('a rollout waits while all volumes are completely full', async () => {
   )
   await fillUp(leading)
   await awaitCondition('Degraded', 'True', /cannot write.* may not stop/, 4 * STEP_MS)
+  await assertReports()
   await restartAll()
   await pause(STEP_MS)
   assert.deepEqual([await kept(old), await leader()], [3, leading])
