@@ -35,6 +35,19 @@ test('volumes that fill up one after another stay Degraded, until they are enlar
   await platform.untilWell()
 })
 
+test('full volumes that cost the quorum stay the reported cause, and reads are said to fail', async () => {
+  const platform = await Platform.start({ update: { progressDeadlineSeconds: 60 } })
+  const { ensemble } = platform.world
+  ensemble.faults.leavesNoByte = true
+  platform.fill('zk-0', 'zk-1')
+  ensemble.isCut = true
+  for (const seconds of [40, 120]) {
+    await platform.run(seconds)
+    deepEqual(states(platform), ['False CannotWrite', 'True CannotWrite'])
+    match(platform.summary, /^there is no quorum, and reads and writes fail, because zk-0 and zk-1/)
+  }
+})
+
 test('a paused ensemble that cannot write is not Ready either', async () => {
   const platform = await Platform.start()
   platform.world.edit({ paused: true })

@@ -504,7 +504,12 @@ export function conditionFindings(
 ): ReadonlyMap<string, ConditionFinding> {
   const found = new Map(findingsOfPlan(observed, plan, failure))
   const outage = health.find(({ isOutage }) => isOutage === true)?.degraded
-  if (outage !== undefined && found.get('Ready')?.status === 'True') {
+  const ready = found.get('Ready')
+  // Voters that are out because of the volumes aren't just starting.
+  const isSymptom =
+    ['MemberStarting', 'MemberNotReady'].includes(ready?.reason ?? '') &&
+    health.some(each => each.isOutage === true && each.explainsAbsence === true)
+  if (outage !== undefined && (ready?.status === 'True' || isSymptom)) {
     found.set('Ready', { ...outage, status: 'False' })
   }
   return found.set('Degraded', withHealth(found.get('Degraded') ?? ALL_WELL, health))

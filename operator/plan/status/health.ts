@@ -62,13 +62,16 @@ export function writeOutage(observed: ObservedState): HealthFinding | undefined 
   const couldCommit = !hasQuorum && isQuorum(facts.rule, id => !full.includes(id))
   if (canCommit || couldCommit) return undefined
   const volumes = full.length === 1 ? 'its volume' : 'their volumes'
+  // A voter whose volume is completely full can't even record a session or a new leader.
+  const effect = hasQuorum ? 'writes fail' : 'there is no quorum, and reads and writes fail'
   return {
     degraded: conditionTrue(
       'CannotWrite',
-      `writes fail. ${diskSentences(observed, full).join('. ')}`,
+      `${effect}. ${diskSentences(observed, full).join('. ')}`,
     ),
-    brief: `writes fail, because ${podNamesOf(observed, full)} cannot write to ${volumes}`,
+    brief: `${effect}, because ${podNamesOf(observed, full)} cannot write to ${volumes}`,
     isOutage: true,
+    explainsAbsence: !hasQuorum && observed.pods.every(({ answer }) => answer !== undefined),
   }
 }
 
