@@ -109,9 +109,11 @@ function defaultOutputs(name: string): readonly string[] {
 
 /** The archive is of little use inside one of the operator's pods, and ends with that pod. */
 function copyAdvice(output: string): string {
-  const { POD_NAME: pod, ZK_POD_ROLE: role } = process.env
-  if (pod === undefined || role === undefined) return ''
-  const command = `kubectl cp ${pod}:${resolve(output)} ${basename(output)}`
+  const { POD_NAME: pod, ZK_POD_DOMAIN: domain } = process.env
+  // The domain has the form service.namespace.svc.cluster.local.
+  const namespace = domain?.split('.')[1]
+  if (pod === undefined || namespace === undefined) return ''
+  const command = `kubectl cp ${namespace}/${pod}:${resolve(output)} ${basename(output)}`
   return ` Copy it before the pod restarts: ${escapeName(command)}`
 }
 

@@ -47,7 +47,7 @@ void test('three full volumes are not Ready but Degraded, until they are enlarge
   assert.equal((await readyVoters()).length, 3)
 
   const report = await zkIn('default', `${NAME}-0`, 'report')
-  assert.match(report, /nearly full.*Wrote \/dev\/shm\/zk-report-.*kubectl cp demo-0:/s)
+  assert.match(report, /nearly full.*Wrote \/dev\/shm\/zk-report-.*kubectl cp default\/demo-0:/s)
 
   await patch({ storage: { data: { size: '1Gi' } } })
   await ready(3)
