@@ -59,8 +59,8 @@ test('a held budget protects each follower when the other fails while the operat
 })
 
 for (const [what, plant, cause] of [
-  ['a wrong key', spoilKey, 'zk-0, zk-1 and zk-2 would not start again'],
-  ['a failure of DNS', failDns, 'new connections between the voters fail'],
+  ['a wrong key', spoilKey, 'zk-0, zk-1 and zk-2 would not start again (TLS)'],
+  ['a failure of DNS', failDns, 'new connections between the voters fail (DNS)'],
 ] as const) {
   test(`${what} holds all drains, and both the ZkCluster and the budget say why`, async () => {
     const platform = await withFault(plant)

@@ -190,14 +190,14 @@ export class Platform {
   #checkStatus(): void {
     const { world, areDrainsHeld } = this
     const degraded = this.message('Degraded')
-    const says = [/drains are held/.test(this.summary), /Drains are held/.test(degraded)]
+    const says = [/drains are held/.test(this.summary), /drains are held/i.test(degraded)]
     if (says.some(isSaid => isSaid !== areDrainsHeld)) {
       this.fail(`the status disagrees with the budget, which holds drains: ${areDrainsHeld}`)
     }
     if (areDrainsHeld !== Annotation.drainsHeld in (this.budget?.metadata.annotations ?? {})) {
       this.fail('the annotation of the budget disagrees with the budget')
     }
-    const isAdmitted = /go ahead anyway|Drains are not held/.test(degraded) || !this.budget
+    const isAdmitted = /go ahead anyway|drains are not held/i.test(degraded) || !this.budget
     if (/may not stop/.test(degraded) && !areDrainsHeld && !isAdmitted) {
       this.fail('a voter may not stop, but a drain would evict it')
     }

@@ -284,7 +284,7 @@ function neverStarted(observed: ObservedState): ReadonlySet<PeerId> {
 export const markStatefulSetInitialized: PlanRule = ({ observed }) => {
   const set = voterSetOf(observed)
   if (set === undefined || set.isMarkedInitialized) return undefined
-  const message = `StatefulSet ${set.name} lacks the mark that the ensemble exists`
+  const message = `marking the new StatefulSet ${set.name} as initialized`
   return { step: 'markInitialized', claims: [], set, message }
 }
 

@@ -505,11 +505,9 @@ export function conditionFindings(
   const found = new Map(findingsOfPlan(observed, plan, failure))
   const outage = health.find(({ isOutage }) => isOutage === true)?.degraded
   const ready = found.get('Ready')
-  // Voters that are out because of the volumes aren't just starting.
-  const isSymptom =
-    ['MemberStarting', 'MemberNotReady'].includes(ready?.reason ?? '') &&
-    health.some(each => each.isOutage === true && each.explainsAbsence === true)
-  if (outage !== undefined && (ready?.status === 'True' || isSymptom)) {
+  // An unready voter matters less than the outage, and may only be its consequence.
+  const isOfVoter = ready?.reason === 'MemberStarting' || ready?.reason === 'MemberNotReady'
+  if (outage !== undefined && (ready?.status === 'True' || isOfVoter)) {
     found.set('Ready', { ...outage, status: 'False' })
   }
   return found.set('Degraded', withHealth(found.get('Degraded') ?? ALL_WELL, health))

@@ -82,9 +82,10 @@ function fullTree(observed: ObservedState): HealthFinding | undefined {
     pod => pod.answer?.isTreeFull === true && voters.some(({ id }) => id === pod.id),
   )
   const limitOf = ({ answer }: ObservedPod): number => answer?.memoryLimitBytes ?? 0
-  const [smallest] = full.toSorted((a, b) => limitOf(a) - limitOf(b))
-  if (smallest === undefined) return undefined
-  const brief = `the data has reached the memory limit of ${smallest.name}, so writes that add data fail`
+  if (full.length === 0) return undefined
+  const least = Math.min(...full.map(limitOf))
+  const smallest = full.flatMap(pod => (limitOf(pod) === least ? [pod.id] : []))
+  const brief = `the data has reached the memory limit of ${podNamesOf(observed, smallest)}, so writes that add data fail`
   const remedy =
     'Reads, deletes and locks still work. Raise spec.resources.limits.memory or delete znodes, as described in docs/troubleshooting/memory.md'
   return { degraded: conditionTrue('OutOfMemory', `${brief}. ${remedy}`), brief }
@@ -144,7 +145,7 @@ function holdsFinding(
   const finding =
     refused.length > 0 && !isOnlyPlannedWork(observed) ? conditionTrue : conditionFalse
   return {
-    degraded: finding('UnsafeToStop', message),
+    degraded: finding('UnsafeToStop', message.charAt(0).toLowerCase() + message.slice(1)),
     brief: `${areDrainsHeld ? 'drains are held' : 'it is unsafe to stop some voters'}${because}`,
     explainsAbsence:
       refused.length > 0 && observed.pods.every(pod => pod.isReady || stranded?.pods.includes(pod)),
@@ -201,6 +202,6 @@ function drainsReport(
   const sentence =
     hold.kind === 'fault'
       ? 'Drains are held until this is repaired.'
-      : `Drains are held after a fault, until the self-check of ${waited} is complete, which takes 15 seconds once a pod is ready.`
+      : `Drains are held until all voters have been ready for 15 seconds, because ${waited} may still have an earlier fault.`
   return { cause: hold.cause, sentence }
 }

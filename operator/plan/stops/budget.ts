@@ -40,7 +40,7 @@ export function drainHold(observed: ObservedState): DrainHold | undefined {
   const reasons = refusedVoters(observed).flatMap(verdict => verdict.reasons)
   if (reasons.length > 0) return { kind: 'fault', cause: briefFaultText(observed, reasons) }
   if (unprovenVoters(observed).length === 0) return undefined
-  return { kind: 'recheck', cause: 'a voter has yet to return and check itself after a fault' }
+  return { kind: 'recheck', cause: 'the operator is making sure that an earlier fault is over' }
 }
 
 export function drainPolicy(observed: ObservedState): DrainPolicy | undefined {

@@ -8,6 +8,7 @@ import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import type { StopReason } from '../../../lib/verdicts/ok-to-stop/reasons.ts'
 import type { LinkFailure } from '../../../lib/wire/failure-kinds.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { StartFailure } from '../../../lib/wire/self-check-codes.ts'
 import type { ObservedState } from '../../ports/observed.ts'
 import { joinWithAnd } from '../context.ts'
 import { podNameOf, withPodNames } from '../status/pod-names.ts'
@@ -50,10 +51,26 @@ export function briefFaultText(observed: ObservedState, reasons: readonly StopRe
     const suspects = suspectVoters(observed).map(({ id }) => id)
     const ends =
       suspects.length === 0 ? 'between the voters' : `with ${podNamesOf(observed, suspects)}`
-    return `new connections ${ends} fail`
+    return `new connections ${ends} fail${topicSuffix(failedLinks(observed).flatMap(link => (link.isUntested === true ? [] : [link.kind])))}`
   }
   const ids = membersWith(reasons, kind)
-  return `${podNamesOf(observed, ids)} ${ids.length === 1 ? one : several}`
+  const facts = new EnsembleFacts(stopEvidence(observed))
+  const topic = kind === 'start' ? topicSuffix(ids.map(id => facts.check(id)?.startCode)) : ''
+  return `${podNamesOf(observed, ids)} ${ids.length === 1 ? one : several}${topic}`
+}
+
+const TOPICS: Readonly<Partial<Record<LinkFailure | StartFailure, string>>> = {
+  tls: 'TLS',
+  tlsClients: 'TLS',
+  sasl: 'SASL',
+  kerberos: 'Kerberos',
+  unresolved: 'DNS',
+}
+
+/** Says where to look, if all failures have the same topic. */
+function topicSuffix(kinds: readonly (LinkFailure | StartFailure | undefined)[]): string {
+  const [topic, ...others] = new Set(kinds.map(kind => kind && TOPICS[kind]))
+  return topic === undefined || others.length > 0 ? '' : ` (${topic})`
 }
 
 /** Complete sentences, with the repairs. */

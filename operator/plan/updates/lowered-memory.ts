@@ -42,6 +42,6 @@ export function sparingMemory(
     return { due: due.filter(pod => limitOf(pod) === least) }
   }
   const [now, before] = [limitOf(lowered), least].map(inBinaryUnits)
-  const message = `the rollout has stopped, because the new memory limit of ${now} is too low for the data of ${lowered.name}, so writes that add data fail. Restore the limit of ${before}, choose another one that is high enough, or delete znodes`
+  const message = `the rollout has stopped, because the new memory limit of ${now} is too low for the data of ${lowered.name}, so writes that add data fail. Restore the limit of ${before}, choose a sufficient one, or delete znodes`
   return { due: [], held: refusedStep('MemoryLimitTooLow', message) }
 }
