@@ -50,12 +50,14 @@ function drain(node: string, pod: string, seconds: number, ...more: string[]): P
   return outputOf('kubectl', 'drain', node, only, ...how, ...more)
 }
 
-/** The image of these tests can only start `zk` through `node`. */
 async function assertReports(): Promise<void> {
-  assert.match(await zkIn('default', `${NAME}-0`, 'report'), /Wrote \/dev\/shm\/zk-report-/)
+  // The tiny image has no `env`, so it can only start `zk` through `node`.
+  const zk = (process.env['E2E_BASE'] ?? 'tiny') === 'tiny' ? 'node /app/bin/zk' : 'zk'
   using terminal = new Terminal()
+  const printed = await terminal.type(`kubectl exec ${NAME}-0 -- ${zk} report`)
+  assert.match(printed, /Wrote \/dev\/shm\/zk-report-/)
   const [, inPod] = commandBlocks('troubleshooting/stuck-member.md', '1. Save the evidence')
-  await terminal.type(inPod?.replace('zk-0 -- zk', `${NAME}-0 -- node /app/bin/zk`))
+  await terminal.type(inPod?.replace('zk-0 -- zk', `${NAME}-0 -- ${zk}`))
   assert.match(await terminal.type('tar -tzf report.tar.gz'), /members\/3\/settings\.json/)
 }
 
