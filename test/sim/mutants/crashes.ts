@@ -161,7 +161,7 @@ export const CRASHES: readonly Mutant[] = [
     file: 'node/member/consensus/config-files.ts',
     find: ' || this.#isJoining',
     replace: '',
-    scene: 'a joining member restarts while its reconfig is open',
+    theme: 'members change',
   },
   {
     name: 'a sole voter keeps its endless lease after it was replaced',
