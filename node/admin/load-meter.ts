@@ -96,7 +96,9 @@ export class LoadMeter {
     if (!this.#pipeline.connections.has(connection)) return undefined
     if (!isOverloaded && perSecond < FLOOD_PER_SECOND) return undefined
     const { address, port } = connection.remote
-    return `${address} sends ${formatCount(Math.round(perSecond))} requests a second, most of them from ${hostAndPort(address, port)}, and ${busy}`
+    const flood = `${address} sends ${formatCount(Math.round(perSecond))} requests a second, most of them from ${hostAndPort(address, port)}`
+    // The utilization lags behind a flood that has just begun, and is 0 until the second sample.
+    return isOverloaded ? `${flood}, and ${busy}` : flood
   }
 
   /** Takes a sample. Call it every LOAD_SAMPLE_MS. */

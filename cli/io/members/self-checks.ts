@@ -52,8 +52,10 @@ function unknownListsOf(
   { members }: EnsembleStatus,
   lists: VoterLists,
 ): Pick<EnsembleStatus, 'unknownLists'> {
-  const unknownLists = members.flatMap(({ id, isVoter, state }) => {
-    const hasAnswered = state === 'serving' || state === 'out'
+  const unknownLists = members.flatMap(({ id, isVoter, state, troubles }) => {
+    // A server with the wrong myid has answered as another member, and has a finding of its own.
+    const hasAnswered =
+      (state === 'serving' || state === 'out') && troubles?.claimedId === undefined
     return id !== undefined && isVoter && hasAnswered && !lists.has(id) ? [id] : []
   })
   return unknownLists.length > 0 && members.length > 1 ? { unknownLists } : {}

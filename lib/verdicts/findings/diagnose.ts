@@ -74,7 +74,7 @@ export function standaloneText(server: string): string {
 }
 
 const SPLIT_REMEDY =
-  'Check again in a minute. If both sides still serve, decide: one loses its writes.'
+  'If both sides keep serving, you must choose one of them, and the other side loses its writes.'
 
 function splitFinding(text: string, { separate }: EnsembleSigns): Finding {
   if (separate !== undefined) return separateFinding(separate)

@@ -53,6 +53,7 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
   const said = await expect('zk status', () => firstOf('status'), NOTICED_MS)
   const status = await site.zk('status')
   assert.equal(status.exitCode, incident.fails === true ? 1 : 0, status.out)
+  assert.doesNotMatch(status.out, /needs zkcluster 0\.8\.0/, 'all members run this release')
   await expect('zk doctor', () => firstOf('doctor', '--quick'), AGREED_MS)
   if (incident.isHarmless === true) {
     for (const args of [
