@@ -126,6 +126,11 @@ export function explainTlsError(error: unknown): TlsFailure | undefined {
 
 /** An error's text for people: the translation if it is about TLS, and otherwise its message. */
 export function plainErrorText(error: Error): string {
+  // Node.js invents this error, without a system call, if a connection ends during the handshake.
+  const { code, syscall } = error as { readonly code?: unknown; readonly syscall?: unknown }
+  if (code === 'ECONNRESET' && syscall === undefined && 'localAddress' in error) {
+    return 'the other side ended the connection during the TLS handshake'
+  }
   return explainTlsError(error)?.text ?? error.message
 }
 

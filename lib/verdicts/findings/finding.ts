@@ -79,7 +79,9 @@ export function capitalize(text: string): string {
 /** Joins names such as `member 1` and `member 2` to `members 1 and 2`. */
 export function joinNames(names: readonly string[]): string {
   if (names.length < 2) return names.join('')
-  const areMembers = names.every(name => name.startsWith('member '))
-  const parts = areMembers ? names.map(name => name.slice('member '.length)) : names
-  return `${areMembers ? 'members ' : ''}${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`
+  const noun = ['member', 'the server'].find(each =>
+    names.every(name => name.startsWith(`${each} `)),
+  )
+  const parts = noun === undefined ? names : names.map(name => name.slice(noun.length + 1))
+  return `${noun === undefined ? '' : `${noun}s `}${parts.slice(0, -1).join(', ')} and ${parts.at(-1)}`
 }

@@ -11,7 +11,7 @@ import {
   createServer,
   type TlsOptions,
 } from 'node:tls'
-import { explainTlsError } from '../../../lib/base/tls-failure.ts'
+import { explainTlsError, plainErrorText } from '../../../lib/base/tls-failure.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 
 const authority = new Authority('authority')
@@ -103,6 +103,14 @@ for (const [kind, load] of Object.entries({
     })
   })
 }
+
+void test('a connection that ends during the handshake is described in plain words', async () => {
+  await using server = createPlainServer(socket => socket.resume().end())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  const [error] = (await once(connect({ host: '127.0.0.1', port }), 'error')) as [Error]
+  assert.match(plainErrorText(error), /^the other side ended the connection during the TLS/)
+})
 
 void test('other errors are left alone', async () => {
   const server = createPlainServer()

@@ -49,7 +49,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'connection-leak-on-this-machine': {
     settings: { maxClientCnxns: 10 },
     plant: site => leakSessions(site, site.prefix, voters(site), 10),
-    first: 'The server .* end the connections from this machine.*maxClientCnxns',
+    first: 'The servers .* end the connections from this machine.*maxClientCnxns',
     onPage: 'Members 1, 2 and 3 refuse new connections.*reached by 10.0.1.99',
     fails: true,
   },
