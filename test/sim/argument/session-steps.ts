@@ -5,6 +5,7 @@
  * committed. The times are written out as in the argument, and not taken from the production code.
  */
 import { type SessionId, sessionId } from '../../../lib/wire/ids.ts'
+import { PacketType, type QuorumPacket, readRevalidated } from '../../../lib/wire/records/quorum.ts'
 import type { Connection } from '../../../node/pipeline/connections/connection.ts'
 import { ENDING_TIMEOUT_MS, type Session } from '../../../node/sessions/tracker.ts'
 import type { Client } from '../clients/client.ts'
@@ -21,10 +22,8 @@ interface Watched {
   /** The newest restart of the session's timeout on this member. */
   restartedAtMs: number
   leaseEndMs: number
-  /** The leader must restart the timeout at this time or later, before another frame leaves. */
+  /** The leader must confirm the session at this time or later, before another frame leaves. */
   doubtedAtMs: number
-  /** The newest restart on the member's leader. */
-  confirmedAtMs: number
 }
 
 interface Frame {
@@ -42,12 +41,22 @@ export class SessionSteps implements Property {
   readonly #clients: () => readonly Client[]
   readonly #watched = new Map<Connection, Watched>()
   readonly #lastFrames = new Map<SessionId, Frame>()
+  /** When a leader last confirmed a session. The keys are its epoch and the session's id. */
+  readonly #confirmedAtMs = new Map<string, number>()
   #problem: string | undefined = undefined
 
   constructor(nowMs: () => number, leases: LeaseSteps, clients: () => readonly Client[]) {
     this.#nowMs = nowMs
     this.#leases = leases
     this.#clients = clients
+  }
+
+  onSend(machine: Machine, { data, type }: QuorumPacket): void {
+    if (type !== PacketType.revalidate || data === null) return
+    const epoch = this.#leases.epochOf(machine) ?? 0
+    if (this.#leases.leaderOf(epoch) !== machine) return
+    const { isValid, session } = readRevalidated(data)
+    if (isValid) this.#confirmedAtMs.set(`${epoch} ${session}`, this.#nowMs())
   }
 
   /** Steps 3 and 4. */
@@ -61,7 +70,9 @@ export class SessionSteps implements Property {
     this.checks++
     const watched = this.#watched.get(connection) ?? this.#watch(machine, connection, session)
     this.#refresh(watched)
-    const { confirmedAtMs, doubtedAtMs, leaseEndMs, restartedAtMs } = watched
+    const confirmedAtMs =
+      this.#confirmedAtMs.get(`${epoch} ${session.id}`) ?? Number.NEGATIVE_INFINITY
+    const { doubtedAtMs, leaseEndMs, restartedAtMs } = watched
     const sentAtMs = this.#nowMs()
     this.#lastFrames.set(session.id, { machine, epoch, sentAtMs, restartedAtMs })
     const sends = `member ${machine.id} sends to session ${session.id}`
@@ -131,7 +142,6 @@ export class SessionSteps implements Property {
       restartedAtMs: session.heardAtMs - machine.clockAheadMs,
       leaseEndMs: Number.POSITIVE_INFINITY,
       doubtedAtMs: Number.NEGATIVE_INFINITY,
-      confirmedAtMs: Number.NEGATIVE_INFINITY,
     }
     this.#watched.set(connection, watched)
     return watched
@@ -152,10 +162,5 @@ export class SessionSteps implements Property {
     const endMs = machine.server?.ensemble?.leases.endMs ?? Number.POSITIVE_INFINITY
     watched.leaseEndMs = endMs - machine.clockAheadMs
     if (watched.leaseEndMs < nowMs - EXACT_MS) doubt(nowMs)
-    const leader = this.#leases.leaderOf(this.#leases.epochOf(machine) ?? 0)
-    const known = leader?.server?.pipeline.sessions.global.get(session.id)
-    if (leader === undefined || known === undefined || leader.server?.pipeline.role !== 'leader')
-      return
-    watched.confirmedAtMs = Math.max(watched.confirmedAtMs, known.heardAtMs - leader.clockAheadMs)
   }
 }
