@@ -75,7 +75,7 @@ test('an invalid path has a reason', () => {
   })
   const name = 'alice'
   const cases: readonly [Holder, RegExp, Authority?, Authority?][] = [
-    [old.issue({ name, days: -0.5 }), /^CN=alice is valid from .*Z until .*Z$/],
+    [old.issue({ name, days: -0.5 }), /^CN=alice expired at \S+Z$/],
     [
       old.issue({ name, extensions: [{ name: 'extKeyUsage', serverAuth: true }] }),
       /not for client/,

@@ -134,7 +134,9 @@ function validatePath(
 function validityError(certificate: X509Certificate): string | undefined {
   if (isWithinValidity(certificate)) return undefined
   const { validFromDate, validToDate } = certificate
-  return `is valid from ${validFromDate.toISOString()} until ${validToDate.toISOString()}`
+  return validToDate.getTime() < Date.now()
+    ? `expired at ${validToDate.toISOString()}`
+    : `is not valid before ${validFromDate.toISOString()}`
 }
 
 const PURPOSES: Readonly<Record<TlsSide, string>> = {
