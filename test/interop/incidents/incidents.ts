@@ -171,6 +171,8 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     plant: site =>
       site.editConfig(site.sick, text => text.replace('tickTime=2000', 'tickTime=2ooo')),
     first: 'Member $sick would not come back.*tickTime=2ooo',
+    // `admin.loginForDetails` protects the values of settings.
+    firstIfSecured: 'Member $sick would not come back(?!.*2ooo).*the value of tickTime',
   },
   'memory-full': {
     settings: { memoryLimitInMb: 200 },
@@ -199,8 +201,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   'expired-certificate': {
     needsSecurity: true,
     plant: site => site.writeCertificate(site.sick.id, { days: -1 }),
-    first:
-      '[Mm]ember $sick.*certificate(: CN=zk$sick is valid from .* until| has expired| expired)',
+    first: '[Mm]ember $sick.*certificate(: CN=zk$sick expired at| has expired| expired)',
   },
   'wrong-password': {
     needsSecurity: true,

@@ -11,6 +11,8 @@ export interface Incident {
   readonly plant: (site: Site) => unknown
   /** Matches the first finding. `$sick` and the like stand for the id of that member. */
   readonly first: string | undefined
+  /** Replaces `first` in a secured ensemble. */
+  readonly firstIfSecured?: string
   /** The dashboard's first finding, if its member can't know as much as `zk`. */
   readonly onPage?: string
   /** True if only a secured ensemble can have this fault. */

@@ -24,6 +24,7 @@ const ADVICE = /^root-/
 /** Rejects unless all tools name the cause first. Returns what `zk status` has said. */
 export async function play(name: string, isSecured: boolean): Promise<string> {
   const incident = INCIDENTS[name]!
+  const cause = (isSecured ? incident.firstIfSecured : undefined) ?? incident.first
   await using site = new Site(isSecured)
   await site.start(incident.settings, incident.observerJvm)
   const page = openPage(site, site[incident.pageOf ?? 'leader'])
@@ -32,7 +33,7 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
     tool: string,
     ask: () => Promise<string>,
     limitMs: number,
-    first = incident.first,
+    first = cause,
   ) => {
     const ids = (_: string, role: 'sick' | 'other' | 'leader'): string => String(site[role].id)
     const pattern = new RegExp(first?.replace(/\$(sick|other|leader)/g, ids) ?? '^$', 's')
@@ -73,7 +74,7 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
     return first.startsWith('Nothing was found') ? '' : first
   }
   await expect('zk report', report, AGREED_MS)
-  await expect('the dashboard', page, AGREED_MS, incident.onPage ?? incident.first)
+  await expect('the dashboard', page, AGREED_MS, incident.onPage ?? cause)
   return status.out.split('\n\n').slice(1).join('\n').trim() || said
 }
 
