@@ -8,6 +8,7 @@ import { parseQuantity } from '../api/quantity.ts'
 import { listAt, numberAt, objectAt, textAt } from '../api/read.ts'
 import { podName } from '../desired/names.ts'
 import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
+import { quotaRefusalOf } from '../ports/kubernetes-sentences.ts'
 import { readFootprint } from './footprint.ts'
 
 /**
@@ -32,7 +33,7 @@ export async function quotaRefusals(
   const pods = await kube.list(KINDS.pod, namespace, selector.join())
   return Array.from({ length: numberAt(set, 'spec', 'replicas') ?? 1 }, (_, i) => podName(name, i))
     .filter(pod => !pods.some(each => each.metadata.name === pod))
-    .map(pod => [pod, `pods "${pod}" is forbidden: exceeded quota: ${excess}`])
+    .map(pod => [pod, quotaRefusalOf(pod, excess)])
 }
 
 /**

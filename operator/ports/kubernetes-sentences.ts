@@ -15,6 +15,11 @@ export function capacityShortageIn(problem: string | undefined = ''): CapacitySh
   return /pods "[^"]+" is forbidden: exceeded quota/.test(problem) ? 'quota' : undefined
 }
 
+/** The API server's refusal of a pod, for the times when no event reports it. */
+export function quotaRefusalOf(pod: string, excess: string): string {
+  return `pods "${pod}" is forbidden: exceeded quota: ${excess}`
+}
+
 /** Whether the scheduler has passed over a cordoned node. */
 export function isCordonNamed(problem: string | undefined): boolean {
   return problem?.includes('node(s) were unschedulable') === true
