@@ -80,11 +80,13 @@ void test('a standalone server stops until its log is back or the loss is accept
   await project.assertCured('zoo')
   assert.equal(await project.zk('zoo', 'get /first'), 'one')
 
+  // The restarts have saved /first in a snapshot.
+  await project.zk('zoo', 'create /only-in-the-log')
   await project.down()
   await define().compose('up', '--detach')
   const [, accept = ''] = commandBlocks('troubleshooting/startup.md', 'Accept the loss')
   await define({}).shell(accept.replace('zoo1', 'zoo'))
-  assert.doesNotMatch(await project.zk('zoo', 'ls /'), /first/)
+  assert.doesNotMatch(await project.zk('zoo', 'ls /'), /only-in-the-log/)
   await project.zk('zoo', 'create /second two')
   await project.down()
   await project.up()
