@@ -10,13 +10,14 @@ export const PREVIOUS_RELEASE: string = readFileSync(
   join(REPOSITORY, 'test', 'previous-release'),
   'utf8',
 ).trim()
+export const RELEASE_0_1 = '578654a'
 /** For tests of behaviour that only version 0.2 has, such as its long leases. */
 export const RELEASE_0_2 = 'dfd6a23a'
 
 const checkouts = new Map<string, Promise<string>>()
 
 /** The folder exists until the process ends. Rejects in a clone without that commit. */
-export async function earlierRelease(commit: string = '578654a'): Promise<string> {
+export async function earlierRelease(commit: string): Promise<string> {
   const checkout = checkouts.get(commit) ?? unpack(commit)
   checkouts.set(commit, checkout)
   return checkout

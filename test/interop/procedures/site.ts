@@ -11,7 +11,9 @@ import { awaitQuestion, recover, refusalOf } from '../wrong-disks/decide.ts'
 import { ADMIN_SERVER, Stage } from '../wrong-disks/ensemble-setup.ts'
 import { hasFailed, SERVICE_MS, type Service, servingOf } from '../wrong-disks/judge.ts'
 import type { Circumstance } from './circumstances.ts'
-import { earlierRelease } from './earlier-release.ts'
+import { earlierRelease, PREVIOUS_RELEASE, RELEASE_0_1 } from './earlier-release.ts'
+
+const RELEASES = { previous: PREVIOUS_RELEASE, oldest: RELEASE_0_1 } as const
 
 /** The content of a zoo.cfg. Without voters it is that of a standalone server. */
 export interface Layout {
@@ -196,15 +198,16 @@ export class Site {
    * Installs another program on a stopped machine. Its configuration and log stay. On Apache's side
    * of the comparison, every program is Apache.
    */
-  async install(member: Member, program: ServerKind | 'earlier'): Promise<void> {
+  async install(member: Member, program: ServerKind | keyof typeof RELEASES): Promise<void> {
     if (this.kind === 'apache') return
     const { folder } = member.server
     const files = readdirSync(folder).map(name => {
       return { name, text: readFileSync(join(folder, name), 'utf8') }
     })
     const { ensemble } = this.stage
-    if (program === 'earlier') await ensemble.replace(member, 'ours', await earlierRelease())
-    else await ensemble.replace(member, program)
+    if (program === 'previous' || program === 'oldest') {
+      await ensemble.replace(member, 'ours', await earlierRelease(RELEASES[program]))
+    } else await ensemble.replace(member, program)
     const to = member.server.folder
     for (const { name, text } of files) writeFileSync(join(to, name), text.replaceAll(folder, to))
   }

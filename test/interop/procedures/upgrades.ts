@@ -33,24 +33,32 @@ async function replaceDisksOnApache(site: Site, order: readonly Member[]): Promi
   await site.checkRestart()
 }
 
+async function upgradeAndRollBack(site: Site, release: Program): Promise<void> {
+  await beginOn(site, release)
+  await rollTo(site, 'ours')
+  await site.check('upgraded')
+  await rollTo(site, release)
+  await site.check('rolled back')
+}
+
 export const UPGRADES: readonly Procedure[] = [
   {
     name: 'upgrade-rolling',
-    title: 'upgrade from the last release member by member, and go back the same way',
+    title: 'upgrade from the previous release member by member, and go back the same way',
     variants: [['reconfig', 'stopped']],
-    run: async site => {
-      await beginOn(site, 'earlier')
-      await rollTo(site, 'ours')
-      await site.check('upgraded')
-      await rollTo(site, 'earlier')
-      await site.check('back on the last release')
-    },
+    run: async site => upgradeAndRollBack(site, 'previous'),
+  },
+  {
+    name: 'upgrade-skipping',
+    title: 'the same from 0.1.0, skipping all releases in between',
+    variants: [['reconfig', 'stopped']],
+    run: async site => upgradeAndRollBack(site, 'oldest'),
   },
   {
     name: 'upgrade-at-once',
-    title: 'upgrade all members from the last release at once, then roll back to Apache',
+    title: 'upgrade all members from the previous release at once, then roll back to Apache',
     run: async site => {
-      await beginOn(site, 'earlier')
+      await beginOn(site, 'previous')
       await switchTo(site, 'ours')
       await site.check('upgraded')
       await rollTo(site, 'apache')
