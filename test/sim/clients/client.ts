@@ -126,6 +126,11 @@ export class Client implements ClientEnd {
     return this.isConnected || this.#world.nowMs < this.#lostAtMs + REPORT_MS
   }
 
+  /** A client that is closing its session is still connected, but its requests are dropped. */
+  get canAsk(): boolean {
+    return this.isConnected && !this.#isClosing
+  }
+
   /** Questions without an answer. */
   get waiting(): number {
     return this.#pending.length

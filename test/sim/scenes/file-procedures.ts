@@ -76,7 +76,7 @@ async function propose(ensemble: Ensemble, leader: Machine): Promise<bigint> {
 
 async function reconfigure(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
-  await ensemble.until('its client is there', () => ensemble.clients[leader.id - 1]!.isConnected)
+  await ensemble.until('its client is there', () => ensemble.clients[leader.id - 1]!.canAsk)
   const version = await propose(ensemble, leader)
   await ensemble.until('it is committed', () => leader.peer?.committedConfig.version === version)
 }

@@ -24,7 +24,7 @@ export function scene(
 /** Waits until all clients are connected. A client that begins a session causes a transaction. */
 export function connected(ensemble: Ensemble): Promise<void> {
   const { clients } = ensemble
-  return ensemble.until('all have a session', () => clients.every(({ isConnected }) => isConnected))
+  return ensemble.until('all have a session', () => clients.every(({ canAsk }) => canAsk))
 }
 
 export function members(voters: number, observers: number): Scene['size'] {
