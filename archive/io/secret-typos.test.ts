@@ -32,8 +32,8 @@ await once(store.listen(0, '127.0.0.1'), 'listening')
 const { port } = store.address() as AddressInfo
 
 // A typo can make up any address, so every connection of this process goes to the store above.
-// oxlint-disable-next-line typescript/unbound-method -- it is called with a socket below
 const connect: (options: TcpNetConnectOpts, onConnect?: () => void) => Socket =
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with a socket below
   Socket.prototype.connect
 mock.method(Socket.prototype, 'connect', function (this: Socket, ...args: unknown[]) {
   const [options, onConnect] = args.flat() as [{ host?: string }, (() => void) | null]
