@@ -125,28 +125,35 @@ async function takeTurns(
   return results
 }
 
-/** Runs whole steps, one after the other, for at least `timeMs`, or one step that is prepared. */
+/** Runs whole steps, one after the other, for at least `timeMs`. Preparing a step doesn't count. */
 async function measure(
   { name, ensemble: { pids }, bystander }: Servers,
   step: Step,
   timeMs: number,
 ): Promise<Round> {
-  await step.prepare?.()
-  const leastMs = step.prepare === undefined ? timeMs : 0
   // A JVM keeps compiling for minutes. That work ends eventually, so it isn't held against Apache.
   const cpuUs = (): number => pids.reduce((us, pid) => us - jvmCompilerUs(pid), timesOf(pids).cpuUs)
-  const beforeUs = cpuUs()
   let steps = 0
   let tookMs = 0
-  const stallMs = await bystander.watch(async () => {
-    for (const startedMs = performance.now(); steps === 0 || tookMs < leastMs; steps++) {
+  let usedUs = 0
+  let stallMs = 0
+  const runSteps = async (): Promise<void> => {
+    do {
+      const startedMs = performance.now()
       await step()
-      tookMs = performance.now() - startedMs
-    }
-  })
+      tookMs += performance.now() - startedMs
+      steps++
+    } while (step.prepare === undefined && tookMs < timeMs)
+  }
+  do {
+    await step.prepare?.()
+    const beforeUs = cpuUs()
+    stallMs = Math.max(stallMs, await bystander.watch(runSteps))
+    usedUs += cpuUs() - beforeUs
+  } while (tookMs < timeMs)
   return {
     server: name,
-    cpuMs: (cpuUs() - beforeUs) / 1000 / steps,
+    cpuMs: usedUs / 1000 / steps,
     stepMs: tookMs / steps,
     stallMs,
     rssBytes: timesOf(pids).rssBytes / pids.length,
