@@ -24,9 +24,12 @@ test('the list has a row for each goal that the page of a run marks as missed', 
 
 test('paired rounds count instead of the short ones, also where they are worse', () => {
   const run = RUNS.find(({ loads, isBusy }) => loads.length > 20 && isBusy !== true)!
-  const rounds = { ours: { p99Us: [90, 90] }, Apache: { p99Us: [10, 10] } }
+  const rounds = {
+    ours: { p99Us: [90, 90], cpuUs: [9000, 9000] },
+    Apache: { p99Us: [10, 10], cpuUs: [1000, 1000] },
+  }
   const runs = [{ ...run, paired: [{ name: 'set-at-500', command: '', rounds }] }]
-  assert.match(headline(runs), /worst 9\.00 times .*, at 500 writes per second/)
+  assert.match(headline(runs), /at 500 writes per second \| 9 ms \| 1 ms/)
   assert.match(missedGoals(runs), /set-at-500: p99 latency \| 9\.00 \(9\.00 to 9\.00\)/)
 })
 

@@ -16,9 +16,6 @@ import { rounded, tableOf } from './table.ts'
 
 const RESULTS = join(import.meta.dirname, 'results')
 
-/** The configurations that the README shows. */
-const HEADLINES: readonly string[] = ['standalone', '3 voters']
-
 export interface Run extends Results {
   /** The name of its page in results/. */
   readonly page: string
@@ -138,23 +135,6 @@ const RESULT_ROWS: readonly (readonly [string, string, Field, (n: number) => str
   ['Memory per server, after these loads', 'set-at-500', 'rssBytes', perMember],
 ]
 
-/** Plain words for the loads that come close to being the worst. */
-const LOAD_WORDS: Readonly<Record<string, string>> = {
-  'set-1x1': 'for a single writer',
-  'get-500s': 'for reads from 500 clients',
-  storm: 'when clients connect and disconnect as fast as they can',
-  'set-at-500': 'at 500 writes per second',
-}
-
-function worstOf(runs: readonly Run[], field: NumberField): string {
-  const [worst] = loadsOf(runs.filter(run => HEADLINES.includes(configurationOf(run))))
-    .map(({ run, workload: { name } }) => ({ run, name, ratio: ratioOf(run, name, field) }))
-    .sort((a, b) => b.ratio - a.ratio)
-  if (worst === undefined) throw new Error('results/ has no loads for the README')
-  const words = LOAD_WORDS[worst.name] ?? `under the load \`${worst.name}\``
-  return `at worst ${digits(worst.ratio)} times Apache's, ${words} (${configurationOf(worst.run)})`
-}
-
 /** The README's results for small requests. */
 export function headline(runs: readonly Run[]): string {
   const loads = RESULT_ROWS.map(([title, name, field, print]) => [
@@ -170,10 +150,7 @@ export function headline(runs: readonly Run[]): string {
       `${rounded(apache)} ms`,
     ])
   const head = ['Three servers, 100-byte values', 'zkcluster', 'Apache']
-  return [
-    `${tableOf(head, [...loads, ...failover])}\n`,
-    `With small requests, our 99th-percentile latency was ${worstOf(runs, 'p99Us')}.`,
-  ].join('\n')
+  return tableOf(head, [...loads, ...failover])
 }
 
 /** Names every combination of versions and processor that the README's figures come from. */

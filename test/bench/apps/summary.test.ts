@@ -12,8 +12,15 @@ function result(name: string, cpuMs: number, stalls: readonly number[]): AppResu
 
 const RESULTS = [result('registry', 1.25, [5, 90, 5]), result('write-900k', 20, [5, 5, 5])]
 
-test('the README names the worst workload even if it is not in the chart', () => {
-  assert.match(worstApps(RESULTS), /13% of Apache's .*\n.* 200%, for ".*900 kB"/)
+test('the README names every lost workload, even if it is not in the chart', () => {
+  assert.match(
+    worstApps([...RESULTS, result('close-10k', 11, [5])]),
+    /13% of Apache's .* was 200%\.\nApache needed less.*\n\n.*900 kB: 200%\n.*at once: 110%$/,
+  )
+})
+
+test('if no workload is lost, the README still has the worst result', () => {
+  assert.match(worstApps([RESULTS[0]!, result('close-10k', 9, [5])]), / was 90%\.$/)
 })
 
 test('extreme cases do not improve the mean', () => {

@@ -15,16 +15,21 @@ export function appsChart(results: readonly AppResult[]): string {
   return chartOf(profiles.map(each => ({ title: workloadOf(each).title, ratio: cpuRatio(each) })))
 }
 
+/** The mean and the worst result, and every workload that we lose. */
 export function worstApps(results: readonly AppResult[]): string {
-  const [costliest] = results.toSorted((a, b) => cpuRatio(b) - cpuRatio(a))
+  const costliestFirst = results.toSorted((a, b) => cpuRatio(b) - cpuRatio(a))
+  const [costliest] = costliestFirst
   if (costliest === undefined) {
     throw new Error('results/ has no application workloads. Run: npm run bench -- apps')
   }
   const profiles = results.filter(isProfile)
+  const lost = costliestFirst
+    .filter(result => cpuRatio(result) > 1)
+    .map(result => `* ${workloadOf(result).title}: ${percent(cpuRatio(result))}`)
   return [
     `Over [${profiles.length} workloads modelled on applications](test/bench/results/apps/README.md), zkcluster needed`,
-    `${percent(meanCpuRatio(profiles))} of Apache's CPU time (geometric mean). We also measured ${results.length - profiles.length} extreme cases.`,
-    `The worst of these results was ${percent(cpuRatio(costliest))}, for "${workloadOf(costliest).title}".`,
+    `${percent(meanCpuRatio(profiles))} of Apache's CPU time (geometric mean). The worst result, counting ${results.length - profiles.length} extreme cases too, was ${percent(cpuRatio(costliest))}.`,
+    ...(lost.length > 0 ? ['Apache needed less in these workloads:\n', ...lost] : []),
   ].join('\n')
 }
 
