@@ -137,20 +137,21 @@ async function measure(
   let tookMs = 0
   let usedUs = 0
   let stallMs = 0
+  const hasTimeLeft = (): boolean => tookMs < timeMs
   const runSteps = async (): Promise<void> => {
     do {
       const startedMs = performance.now()
       await step()
       tookMs += performance.now() - startedMs
       steps++
-    } while (step.prepare === undefined && tookMs < timeMs)
+    } while (step.prepare === undefined && hasTimeLeft())
   }
   do {
     await step.prepare?.()
     const beforeUs = cpuUs()
     stallMs = Math.max(stallMs, await bystander.watch(runSteps))
     usedUs += cpuUs() - beforeUs
-  } while (tookMs < timeMs)
+  } while (hasTimeLeft())
   return {
     server: name,
     cpuMs: usedUs / 1000 / steps,

@@ -13,7 +13,10 @@ import { hasFailed, SERVICE_MS, type Service, servingOf } from '../wrong-disks/j
 import type { Circumstance } from './circumstances.ts'
 import { earlierRelease, PREVIOUS_RELEASE, RELEASE_0_1 } from './earlier-release.ts'
 
-const RELEASES = { previous: PREVIOUS_RELEASE, oldest: RELEASE_0_1 } as const
+const RELEASES: Readonly<Record<'previous' | 'oldest', string>> = {
+  previous: PREVIOUS_RELEASE,
+  oldest: RELEASE_0_1,
+}
 
 /** The content of a zoo.cfg. Without voters it is that of a standalone server. */
 export interface Layout {
