@@ -40,6 +40,7 @@ for (const count of [1, 2]) {
     world.deleteClaim(0)
     await world.settle(5)
     ok(!(await evicts(world, 'zk-0')))
+    match(messageOf(world, 'Degraded'), /; drains are held .*\. To save the data, .*"voters":3}}'$/)
     await followStatus(world)
     ok(await evicts(world, 'zk-0'))
   })

@@ -525,7 +525,14 @@ function withHealth(own: ConditionFinding, health: readonly HealthFinding[]): Co
   const told = found.map(({ message }) => message).join('; ')
   // The message is cut at its end, where a part of a command would be worse than none.
   const first = own.message.slice(0, Math.max(0, MESSAGE_MAX - told.length - 2))
-  return isSaid ? { ...(problem ?? own), message: told } : { ...own, message: `${first}; ${told}` }
+  return isSaid ? { ...(problem ?? own), message: told } : { ...own, message: joined(first, told) }
+}
+
+/** A command stays at the end, where it can be copied, unless the addition has its own. */
+function joined(message: string, addition: string): string {
+  const at = message.lastIndexOf('. ', message.indexOf('kubectl '))
+  if (at < 0 || addition.includes('kubectl ')) return `${message}; ${addition}`
+  return `${message.slice(0, at)}; ${addition.replace(/\.$/, '')}${message.slice(at)}`
 }
 
 function findingsOfPlan(
