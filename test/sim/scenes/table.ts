@@ -1,6 +1,7 @@
 /** All named scenes: `npm run sim -- --scene relay`. */
 
 import { OVERLOADS } from '../clients/overloads.ts'
+import { aheadOfLeader } from './ahead-of-leader.ts'
 import { apacheLeads } from './apache-leads.ts'
 import { clone } from './clone.ts'
 import { closedPortOfLastTwo } from './closed-port.ts'
@@ -41,6 +42,7 @@ export const SCENES: readonly Scene[] = [
   unprovenTail,
   unawareLeader,
   deposedLeader,
+  aheadOfLeader,
   closedPortOfLastTwo,
   lostDisk,
   lostDiskAndFailedLeader,
