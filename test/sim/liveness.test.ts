@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { seeds } from '../../tools/test-helpers/seed.ts'
 import { play } from './io/play.ts'
+import { livenessPlanOf } from './liveness/plan.ts'
+import { runLiveness } from './liveness/run.ts'
+import { ACCEPTED_PAUSES_MS } from './liveness/slow-seeds.ts'
 
 const SEEDS = 200
 const QUICK_SEEDS = 3
@@ -22,3 +25,11 @@ test('it does so with many seeds', { tags: ['slow'] }, () => playAll(seeds(SEEDS
 test('it does so with seeds that have found rare faults', { tags: ['slow'] }, () =>
   playAll(RARE_SEEDS),
 )
+
+for (const seed of ACCEPTED_PAUSES_MS.keys()) {
+  test(`seed ${seed} passes, and still needs its longer bound`, { tags: ['slow'] }, async () => {
+    await playAll([seed])
+    const strict = { ...livenessPlanOf(seed, false), acceptedPauseMs: 0 }
+    await assert.rejects(runLiveness(strict, setImmediate), /a healthy majority serves/)
+  })
+}

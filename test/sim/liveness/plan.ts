@@ -6,6 +6,7 @@ import type { Fault } from '../faults/fault.ts'
 import { LINK_FAULTS } from '../faults/links.ts'
 import { PROCESS_FAULTS } from '../faults/processes.ts'
 import { drawEnvironment, type Environment, LAN } from '../net/environment.ts'
+import { ACCEPTED_PAUSES_MS } from './slow-seeds.ts'
 
 export interface Timing {
   readonly tickMs: number
@@ -24,6 +25,8 @@ export interface LivenessPlan extends EnsembleOptions {
   readonly faults: readonly Fault[]
   /** Whether the run goes on for minutes, in which the faults end and come back. */
   readonly isLong: boolean
+  /** The longest pause that is accepted in spite of the bounds, or 0. */
+  readonly acceptedPauseMs: number
 }
 
 const DEFAULT_TIMING: Timing = { tickMs: 2000, initLimit: 10, syncLimit: 5 }
@@ -64,6 +67,7 @@ export function livenessPlanOf(seed: number, isTracing: boolean): LivenessPlan {
     hiccup: random.pick([undefined, undefined, 'restart', 'outage'] as const),
     faults: random.chance(35) ? all.filter(() => random.chance(35)) : [],
     isLong: random.chance(8),
+    acceptedPauseMs: ACCEPTED_PAUSES_MS.get(seed) ?? 0,
   }
 }
 

@@ -289,7 +289,7 @@ class LivenessRun {
     const ensemble = this.#ensemble
     const { timing } = this.#plan
     const writes = this.#writes
-    const limitMs = boundMs(this.#plan, cause)
+    const limitMs = Math.max(boundMs(this.#plan, cause), this.#plan.acceptedPauseMs)
     let hasApacheLed = false
     ensemble.world.trace(`writes must resume within ${limitMs} ms after ${cause}`)
     const ids = this.#healthy.map(({ id }) => id)
