@@ -56,6 +56,8 @@ interface Attempt {
   readonly epoch: number
   readonly endsAtMs: number
   readonly isForSlowness: boolean
+  /** The absent voters whose disk space the successor is meant to gain. */
+  readonly awaited: readonly PeerId[]
 }
 
 export class HandOvers {
@@ -63,6 +65,7 @@ export class HandOvers {
   readonly #reasons = new LastingConditions<true>()
   readonly #failedAtMs = new Map<PeerId, number>()
   readonly #unanswered = new Map<PeerId, number>()
+  readonly #awaitedInVain = new Set<PeerId>()
   #attempt: Attempt | undefined = undefined
   #yieldedAtMs = Number.NEGATIVE_INFINITY
   /** The last leader that this member has followed. */
@@ -94,6 +97,7 @@ export class HandOvers {
     const nowMs = clock.monotonicMs()
     measurements.onLearners(hasWaitingLearner(member))
     this.#closeAttempt(member, nowMs)
+    this.#noteReturnedVoters(member, nowMs)
     if (member.role === 'following') this.#predecessor = member.leader
     const isLeading = member.role === 'leading' && member.phase === 'established'
     const situation = isLeading ? this.#situation(member, disk, false) : undefined
@@ -114,7 +118,8 @@ export class HandOvers {
     const roundTripsMs = Number.isFinite(writeMs) ? SUCCESSOR_ROUND_TRIPS * writeMs : 0
     const extraWaitMs = Math.min(roundTripsMs, SUCCESSOR_WAIT_MOST_MS)
     const endsAtMs = nowMs + extraWaitMs + RETRY_MS
-    this.#attempt = { to, epoch: member.epoch, endsAtMs, isForSlowness }
+    const awaited = choice.reason === 'fullDisk' ? absentVoters(member) : []
+    this.#attempt = { to, epoch: member.epoch, endsAtMs, isForSlowness, awaited }
     const facts = isForSlowness ? { to, writeMs, expectedMs } : { to }
     log.warn(`the leadership is handed over: ${REASON_TEXTS[choice.reason]}`, facts)
     begin({ to, extraWaitMs })
@@ -132,6 +137,14 @@ export class HandOvers {
     }
     if (attempt.isForSlowness) this.#yieldedAtMs = nowMs
     if (leader !== attempt.to) this.#failedAtMs.set(attempt.to, nowMs)
+    else for (const id of attempt.awaited) this.#awaitedInVain.add(id)
+  }
+
+  #noteReturnedVoters({ isServing, leader }: PeerDescription, nowMs: number): void {
+    for (const id of this.#awaitedInVain) {
+      const isFollowing = this.#options.measurements.reports(nowMs).get(id)?.answersChecks === true
+      if (isFollowing || (isServing && id === leader)) this.#awaitedInVain.delete(id)
+    }
   }
 
   #situation(member: PeerDescription, disk: LeaderDisk, isAsked: boolean): LeaderSituation {
@@ -158,6 +171,7 @@ export class HandOvers {
           roundTrips: measurements.roundTripsTo(id, nowMs),
         })),
       unanswered: this.#unanswered,
+      awaitedInVain: this.#awaitedInVain,
       reports,
       isQuorum: has => peer.isQuorum(has),
     }
@@ -166,4 +180,10 @@ export class HandOvers {
 
 function hasWaitingLearner({ learners }: PeerDescription): boolean {
   return learners.some(({ isSynced }) => !isSynced)
+}
+
+function absentVoters({ committedConfig, id: me, learners }: PeerDescription): readonly PeerId[] {
+  return votersOf(committedConfig)
+    .map(({ id }) => id)
+    .filter(voter => voter !== me && !learners.some(({ id }) => id === voter))
 }

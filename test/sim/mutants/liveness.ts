@@ -48,6 +48,20 @@ const MISTAKES: readonly Mutant[] = [
     scene: 'every leader is slow',
   },
   {
+    name: 'a leader that needs a full voter ignores the voters that it locks out',
+    file: 'node/delays/hand-over-rule.ts',
+    find: ' || isLockedOut(situation, voter)',
+    replace: '',
+    scene: 'a leader locks out the voters with space',
+  },
+  {
+    name: 'leaders keep handing over for a voter that joins none of them',
+    file: 'node/delays/hand-over-rule.ts',
+    find: ' && !awaitedInVain.has(voter)',
+    replace: '',
+    scene: 'the voters with space join no leader',
+  },
+  {
     name: 'a starved voter is taken for a second ensemble',
     file: 'node/zab/disks/split-monitor.ts',
     find: ' || this.#isBehind(from, vote)',

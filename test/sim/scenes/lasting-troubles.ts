@@ -82,6 +82,36 @@ async function successorCannotLead(ensemble: Ensemble): Promise<void> {
   invariant(other?.isLeading === true && epochs <= 3, 'the able voter leads', () => ({ epochs }))
 }
 
+/**
+ * Of five voters, one is full, and two can't connect to the quorum port of `to`, or to any. They
+ * still hear the leader on its election port.
+ */
+async function lockOutTwoBesideFullVoter(ensemble: Ensemble, to?: Machine): Promise<void> {
+  const [full, , ...lockedOut] = others(ensemble, leaderOf(ensemble))
+  const port = { ...(to && { to: to.id }), port: 'quorum', effect: 'reject' } as const
+  addRules(
+    ensemble,
+    lockedOut.map(({ id }) => ({ ...port, from: id })),
+  )
+  for (const machine of lockedOut) machine.end(false)
+  await ensemble.run(15_000)
+  troubleDisk(full, { isNearlyFull: true })
+}
+
+async function leaderLocksOutVotersWithSpace(ensemble: Ensemble): Promise<void> {
+  await lockOutTwoBesideFullVoter(ensemble, leaderOf(ensemble))
+  await ensemble.run(9000)
+  await expectWrite(ensemble, 1000)
+}
+
+async function votersWithSpaceJoinNoLeader(ensemble: Ensemble): Promise<void> {
+  const before = epoch(leaderOf(ensemble))
+  await lockOutTwoBesideFullVoter(ensemble)
+  await ensemble.run(90_000)
+  const epochs = epoch(leaderOf(ensemble)) - before
+  invariant(epochs <= 2, 'each voter with space hands over once at most', () => ({ epochs }))
+}
+
 /** The starved voter counts time in its own ticks, so it names the old leader for minutes. */
 async function starvedVoterAndVanishedLeader(ensemble: Ensemble): Promise<void> {
   const leader = leaderOf(ensemble)
@@ -167,6 +197,8 @@ export const LASTING_TROUBLES: readonly Scene[] = [
   scene('all disks are nearly full', allDisksAreNearlyFull, withVoters(3)),
   scene('all disks fill up together', disksFillUpTogether, withVoters(3)),
   scene('a full leader chooses a successor that cannot lead', successorCannotLead, withVoters(3)),
+  scene('a leader locks out the voters with space', leaderLocksOutVotersWithSpace, withVoters(5)),
+  scene('the voters with space join no leader', votersWithSpaceJoinNoLeader, withVoters(5)),
   scene('an observer joins a leader whose disk hangs', observerJoinsHungLeader, {
     size: { ...members(3, 1), timeoutsMs: [40_000] },
     settings: [
