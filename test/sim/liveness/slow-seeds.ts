@@ -11,4 +11,6 @@ export const ACCEPTED_PAUSES_MS: ReadonlyMap<number, number> = new Map([
   // The leader's network flaps, and comes back just often enough to reset its followers' timeouts.
   [2690, 11_000],
   [3883, 11_000],
+  // A starved voter is elected, and makes just enough progress to keep its followers waiting.
+  [6833, 11_500],
 ])
