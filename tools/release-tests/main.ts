@@ -66,7 +66,11 @@ else if (list) {
   for (const name of IGNORED_VARIABLES) delete process.env[name]
   process.env['E2E_SLICE'] = 'required'
   const interrupt = new AbortController()
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => interrupt.abort())
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+    // The list of parts imports the interop harness, whose handlers would exit at once and
+    // leave the part running.
+    process.removeAllListeners(signal).on(signal, () => interrupt.abort())
+  }
   console.log(`Testing ${version} on ${readCommit()} with ZKCLUSTER_SEED=${SEED}.`)
   const hasPassed = await runParts(parts, {
     results,

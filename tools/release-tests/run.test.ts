@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -119,6 +119,18 @@ test('an interrupted part may clean up, and the next run begins with it', async 
   match(table, /1 passed, 0 failed, 0 couldn't run, 2 not started/)
   ok(existsSync(join(folder, 'cleaned')))
   deepEqual((await run(parts)).ran, ['long', 'after'])
+})
+
+test('the command stops its part after Ctrl-C, and prints the table', async t => {
+  const { folder } = setUp(t)
+  const main = join(import.meta.dirname, 'main.ts')
+  const command = spawn(process.execPath, [main, '--results', folder, 'fuzz'])
+  let output = ''
+  for await (const chunk of command.stdout) {
+    output += chunk
+    if (!command.killed && output.includes('fuzz is running')) command.kill('SIGINT')
+  }
+  match(output, /0 passed, 0 failed, .*\nThe run was interrupted/)
 })
 
 test('a part that hangs is ended and fails', async t => {
