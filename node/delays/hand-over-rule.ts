@@ -63,7 +63,7 @@ export interface LeaderSituation {
   readonly followers: readonly SyncedFollower[]
   /** How many of this leader's attempts to hand over each follower has left unanswered. */
   readonly unanswered: ReadonlyMap<PeerId, number>
-  /** The voters that this member has handed over for, and that have served under no leader since. */
+  /** The voters for which this member has handed over, and which have not served since. */
   readonly awaitedInVain: ReadonlySet<PeerId>
   readonly reports: DelayReports
   readonly isQuorum: IsQuorum
