@@ -62,6 +62,13 @@ const MISTAKES: readonly Mutant[] = [
     scene: 'the voters with space join no leader',
   },
   {
+    name: 'a leader never hands over twice for the same voter',
+    file: 'node/member/leadership/hand-overs.ts',
+    find: '    this.#noteReturnedVoters(member, nowMs)\n',
+    replace: '',
+    scene: 'a leader locks out the same voters again',
+  },
+  {
     name: 'a starved voter is taken for a second ensemble',
     file: 'node/zab/disks/split-monitor.ts',
     find: ' || this.#isBehind(from, vote)',

@@ -104,6 +104,18 @@ async function leaderLocksOutVotersWithSpace(ensemble: Ensemble): Promise<void> 
   await expectWrite(ensemble, 1000)
 }
 
+/** The first hand-over has helped, so it is no reason to do without a second one. */
+async function leaderLocksOutVotersAgain(ensemble: Ensemble): Promise<void> {
+  const first = leaderOf(ensemble)
+  await leaderLocksOutVotersWithSpace(ensemble)
+  await serve(ensemble, ...ensemble.machines)
+  await ensemble.run(5000)
+  leaderOf(ensemble).server?.ensemble?.handOver(first.id)
+  await within(ensemble, 5000, 'the first leader is back', () => first.isLeading)
+  await ensemble.run(9000)
+  await expectWrite(ensemble, 1000)
+}
+
 async function votersWithSpaceJoinNoLeader(ensemble: Ensemble): Promise<void> {
   const before = epoch(leaderOf(ensemble))
   await lockOutTwoBesideFullVoter(ensemble)
@@ -198,6 +210,7 @@ export const LASTING_TROUBLES: readonly Scene[] = [
   scene('all disks fill up together', disksFillUpTogether, withVoters(3)),
   scene('a full leader chooses a successor that cannot lead', successorCannotLead, withVoters(3)),
   scene('a leader locks out the voters with space', leaderLocksOutVotersWithSpace, withVoters(5)),
+  scene('a leader locks out the same voters again', leaderLocksOutVotersAgain, withVoters(5)),
   scene('the voters with space join no leader', votersWithSpaceJoinNoLeader, withVoters(5)),
   scene('an observer joins a leader whose disk hangs', observerJoinsHungLeader, {
     size: { ...members(3, 1), timeoutsMs: [40_000] },
