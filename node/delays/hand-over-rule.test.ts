@@ -38,7 +38,7 @@ function decision(changes: Partial<LeaderSituation>): string {
     disk: HEALTHY,
     hasWaitingLearner: false,
     unanswered: new Map(),
-    awaitedInVain: new Set(),
+    lockedOut: [],
     reports: reportsOf({}),
     isQuorum,
     ...followersWith(true, true),
@@ -238,18 +238,17 @@ test('a leader that needs a full follower hands over only to a voter that hears 
   deepEqual(decisionIfVoter4IsHeardBy(), 'stays')
 })
 
-test('it also hands over for a voter that it hears, if that voter is running without a leader', () => {
+test('it also hands over for a voter that it hears, if that voter is locked out', () => {
   const links = [{ to: 4, leastMs: 1, meanMs: 1, isSilent: false, isPortClosed: false }]
   const heard = reportsOf({}, { 1: { links }, 3: { links } })
-  const decisionWith = (answersChecks: boolean, changes: Partial<LeaderSituation> = {}) =>
+  const decisionWith = (changes: Partial<LeaderSituation>) =>
     decision({
       ...followersWith(true, false),
       isQuorum: has => [1, 2, 3, 4, 5].filter(has).length > 2,
-      reports: new Map([...heard, [4, { ...heard.get(2)!, answersChecks }]]),
+      reports: new Map([...heard, [4, heard.get(2)!]]),
       ...changes,
     })
-  deepEqual(decisionWith(false), 'fullDisk! 1')
-  deepEqual(decisionWith(true), 'stays', 'it was following until it died')
-  deepEqual(decisionWith(false, { hasWaitingLearner: true }), 'stays', 'it may be joining')
-  deepEqual(decisionWith(false, { awaitedInVain: new Set([4]) }), 'stays', 'that was tried')
+  deepEqual(decisionWith({ lockedOut: [4] }), 'fullDisk! 1')
+  deepEqual(decisionWith({}), 'stays', 'it may still connect')
+  deepEqual(decisionWith({ lockedOut: [4], hasWaitingLearner: true }), 'stays', 'it may be joining')
 })

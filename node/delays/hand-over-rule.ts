@@ -63,8 +63,8 @@ export interface LeaderSituation {
   readonly followers: readonly SyncedFollower[]
   /** How many of this leader's attempts to hand over each follower has left unanswered. */
   readonly unanswered: ReadonlyMap<PeerId, number>
-  /** The voters for which this member has handed over, and which have not served since. */
-  readonly awaitedInVain: ReadonlySet<PeerId>
+  /** The voters that are running but don't connect (`locked-out-voters.ts`). */
+  readonly lockedOut: readonly PeerId[]
   readonly reports: DelayReports
   readonly isQuorum: IsQuorum
 }
@@ -149,18 +149,8 @@ function couldJoin(situation: LeaderSituation, voter: PeerId, successor: PeerId)
   if (isSendingSnapshot(situation)) return false
   if (followers.some(({ id }) => id === voter) || !hasHeardRecently(reports, successor, voter))
     return false
-  return disk.isNearlyFull || !hasHeardRecently(reports, me, voter) || isLockedOut(situation, voter)
-}
-
-/**
- * Whether a voter is running but doesn't connect, perhaps because this leader's quorum port is
- * closed to it. Each leader assumes that only once, because two leaders with space must not keep
- * handing over for a voter that joins neither of them.
- */
-function isLockedOut(situation: LeaderSituation, voter: PeerId): boolean {
-  const { awaitedInVain, hasWaitingLearner, reports } = situation
-  const followsNobody = reports.get(voter)?.answersChecks === false
-  return followsNobody && !hasWaitingLearner && !awaitedInVain.has(voter)
+  const isLockedOut = situation.lockedOut.includes(voter) && !situation.hasWaitingLearner
+  return disk.isNearlyFull || !hasHeardRecently(reports, me, voter) || isLockedOut
 }
 
 function fasterOf(situation: LeaderSituation, ids: readonly PeerId[]): readonly PeerId[] {

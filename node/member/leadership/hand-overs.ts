@@ -12,8 +12,10 @@ import {
   type LeaderSituation,
 } from '../../delays/hand-over-rule.ts'
 import { LastingConditions } from '../../delays/lasting-conditions.ts'
+import { LockedOutVoters, type VoterActivity } from '../../delays/locked-out-voters.ts'
 import type { DelayMeasurements } from '../../delays/measurements.ts'
 import type { HandOverRequest } from '../../zab/inputs.ts'
+import type { ZabOptions } from '../../zab/options.ts'
 import type { Peer } from '../../zab/peer.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
 
@@ -42,10 +44,11 @@ interface HandOversOptions {
   readonly peer: Pick<Peer, 'describe' | 'isQuorum' | 'mayLead'>
   readonly measurements: Pick<
     DelayMeasurements,
-    'isUnable' | 'onLearners' | 'reports' | 'roundTripsTo'
+    'isHeard' | 'isUnable' | 'onLearners' | 'reports' | 'roundTripsTo'
   >
   readonly clock: Pick<Clock, 'monotonicMs'>
   readonly log: Log
+  readonly zab: Pick<ZabOptions, 'connectLimitTicks' | 'initLimitTicks' | 'tickTimeMs'>
   /** Whether a slow leader hands over by itself (`leader.autoHandOver`). */
   readonly mayHandOver: boolean
   readonly begin: (request: HandOverRequest) => void
@@ -65,7 +68,7 @@ export class HandOvers {
   readonly #reasons = new LastingConditions<true>()
   readonly #failedAtMs = new Map<PeerId, number>()
   readonly #unanswered = new Map<PeerId, number>()
-  readonly #awaitedInVain = new Set<PeerId>()
+  readonly #lockedOut: LockedOutVoters
   #attempt: Attempt | undefined = undefined
   #yieldedAtMs = Number.NEGATIVE_INFINITY
   /** The last leader that this member has followed. */
@@ -73,6 +76,9 @@ export class HandOvers {
 
   constructor(options: HandOversOptions) {
     this.#options = options
+    const { connectLimitTicks, initLimitTicks, tickTimeMs } = options.zab
+    // A learner's `SilenceCounter` ends its calls up to one tick after the limit.
+    this.#lockedOut = new LockedOutVoters(((connectLimitTicks || initLimitTicks) + 1) * tickTimeMs)
   }
 
   /** Whether this member has recently handed over because it was slow. */
@@ -97,7 +103,7 @@ export class HandOvers {
     const nowMs = clock.monotonicMs()
     measurements.onLearners(hasWaitingLearner(member))
     this.#closeAttempt(member, nowMs)
-    this.#noteReturnedVoters(member, nowMs)
+    if (member.isServing) this.#watchVoters(member, nowMs)
     if (member.role === 'following') this.#predecessor = member.leader
     const isLeading = member.role === 'leading' && member.phase === 'established'
     const situation = isLeading ? this.#situation(member, disk, false) : undefined
@@ -120,7 +126,8 @@ export class HandOvers {
     const endsAtMs = nowMs + extraWaitMs + RETRY_MS
     const awaited = choice.reason === 'fullDisk' ? absentVoters(member) : []
     this.#attempt = { to, epoch: member.epoch, endsAtMs, isForSlowness, awaited }
-    const facts = isForSlowness ? { to, writeMs, expectedMs } : { to }
+    const absent = awaited.length > 0 ? { absentVoters: awaited.join(', ') } : {}
+    const facts = isForSlowness ? { to, writeMs, expectedMs } : { to, ...absent }
     log.warn(`the leadership is handed over: ${REASON_TEXTS[choice.reason]}`, facts)
     begin({ to, extraWaitMs })
     return true
@@ -137,14 +144,19 @@ export class HandOvers {
     }
     if (attempt.isForSlowness) this.#yieldedAtMs = nowMs
     if (leader !== attempt.to) this.#failedAtMs.set(attempt.to, nowMs)
-    else for (const id of attempt.awaited) this.#awaitedInVain.add(id)
+    else this.#lockedOut.onHandedOver(attempt.awaited)
   }
 
-  #noteReturnedVoters({ isServing, leader }: PeerDescription, nowMs: number): void {
-    for (const id of this.#awaitedInVain) {
-      const isFollowing = this.#options.measurements.reports(nowMs).get(id)?.answersChecks === true
-      if (isFollowing || (isServing && id === leader)) this.#awaitedInVain.delete(id)
+  #watchVoters({ committedConfig, epoch, id: me, leader }: PeerDescription, nowMs: number): void {
+    const { measurements } = this.#options
+    const reports = measurements.reports(nowMs)
+    const activityOf = (id: PeerId): VoterActivity => {
+      if (id === leader) return 'serving'
+      if (!measurements.isHeard(id, nowMs)) return 'silent'
+      return reports.get(id)?.answersChecks === true ? 'serving' : 'leaderless'
     }
+    const others = votersOf(committedConfig).filter(({ id }) => id !== me)
+    this.#lockedOut.update(epoch, new Map(others.map(({ id }) => [id, activityOf(id)])), nowMs)
   }
 
   #situation(member: PeerDescription, disk: LeaderDisk, isAsked: boolean): LeaderSituation {
@@ -171,7 +183,7 @@ export class HandOvers {
           roundTrips: measurements.roundTripsTo(id, nowMs),
         })),
       unanswered: this.#unanswered,
-      awaitedInVain: this.#awaitedInVain,
+      lockedOut: this.#lockedOut.ids(nowMs),
       reports,
       isQuorum: has => peer.isQuorum(has),
     }

@@ -86,30 +86,46 @@ async function successorCannotLead(ensemble: Ensemble): Promise<void> {
  * Of five voters, one is full, and two can't connect to the quorum port of `to`, or to any. They
  * still hear the leader on its election port.
  */
-async function lockOutTwoBesideFullVoter(ensemble: Ensemble, to?: Machine): Promise<void> {
+async function lockOutTwoBesideFullVoter(
+  ensemble: Ensemble,
+  effect: 'reject' | 'drop',
+  to?: Machine,
+): Promise<void> {
   const [full, , ...lockedOut] = others(ensemble, leaderOf(ensemble))
-  const port = { ...(to && { to: to.id }), port: 'quorum', effect: 'reject' } as const
+  const port = { ...(to && { to: to.id }), port: 'quorum', effect } as const
   addRules(
     ensemble,
     lockedOut.map(({ id }) => ({ ...port, from: id })),
   )
   for (const machine of lockedOut) machine.end(false)
-  await ensemble.run(15_000)
+  await ensemble.run(15_000 + ensemble.world.random.int(60_000))
   troubleDisk(full, { isNearlyFull: true })
 }
 
 async function leaderLocksOutVotersWithSpace(ensemble: Ensemble): Promise<void> {
-  await lockOutTwoBesideFullVoter(ensemble, leaderOf(ensemble))
+  await lockOutTwoBesideFullVoter(ensemble, 'reject', leaderOf(ensemble))
   await ensemble.run(9000)
   await expectWrite(ensemble, 1000)
+}
+
+/**
+ * If the firewall drops their packets, the voters keep calling the first leader for a while after
+ * it has handed over. Its successor must wait for them.
+ */
+async function leaderDropsCallsOfVotersWithSpace(ensemble: Ensemble): Promise<void> {
+  const first = leaderOf(ensemble)
+  const before = epoch(first)
+  await lockOutTwoBesideFullVoter(ensemble, 'drop', first)
+  await ensemble.run(30_000)
+  await expectWrite(ensemble, 1000)
+  const epochs = epoch(leaderOf(ensemble)) - before
+  invariant(epochs === 1, 'the successor stays', () => ({ epochs }))
 }
 
 /** The first hand-over has helped, so it is no reason to do without a second one. */
 async function leaderLocksOutVotersAgain(ensemble: Ensemble): Promise<void> {
   const first = leaderOf(ensemble)
-  await leaderLocksOutVotersWithSpace(ensemble)
-  await serve(ensemble, ...ensemble.machines)
-  await ensemble.run(5000)
+  await leaderDropsCallsOfVotersWithSpace(ensemble)
   leaderOf(ensemble).server?.ensemble?.handOver(first.id)
   await within(ensemble, 5000, 'the first leader is back', () => first.isLeading)
   await ensemble.run(9000)
@@ -118,7 +134,7 @@ async function leaderLocksOutVotersAgain(ensemble: Ensemble): Promise<void> {
 
 async function votersWithSpaceJoinNoLeader(ensemble: Ensemble): Promise<void> {
   const before = epoch(leaderOf(ensemble))
-  await lockOutTwoBesideFullVoter(ensemble)
+  await lockOutTwoBesideFullVoter(ensemble, 'reject')
   await ensemble.run(90_000)
   const epochs = epoch(leaderOf(ensemble)) - before
   invariant(epochs <= 2, 'each voter with space hands over once at most', () => ({ epochs }))
@@ -210,6 +226,7 @@ export const LASTING_TROUBLES: readonly Scene[] = [
   scene('all disks fill up together', disksFillUpTogether, withVoters(3)),
   scene('a full leader chooses a successor that cannot lead', successorCannotLead, withVoters(3)),
   scene('a leader locks out the voters with space', leaderLocksOutVotersWithSpace, withVoters(5)),
+  scene("a firewall drops the voters' calls", leaderDropsCallsOfVotersWithSpace, withVoters(5)),
   scene('a leader locks out the same voters again', leaderLocksOutVotersAgain, withVoters(5)),
   scene('the voters with space join no leader', votersWithSpaceJoinNoLeader, withVoters(5)),
   scene('an observer joins a leader whose disk hangs', observerJoinsHungLeader, {
