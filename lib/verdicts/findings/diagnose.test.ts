@@ -113,6 +113,14 @@ function withFaults(faults: readonly StopReason[]): Partial<EnsembleSigns> {
   return { stops: { ...judgeStops({ membership: undefined, members }), faults } }
 }
 
+test('a missing voter warns of an outage only while writes still succeed', () => {
+  const saidIf = (canCommit: boolean): string =>
+    said([{ state: 'out', joinTrouble: 'why' }], { stops: { ...withFaults([]).stops!, canCommit } })
+  match(saidIf(true), /If one more voter fails/)
+  match(saidIf(false), /Writes fail/)
+  doesNotMatch(saidIf(false), /If one more voter fails/)
+})
+
 const failedCall = (member: number, peer: number): StopReason => {
   const texts = { text: `Member ${member} cannot call ${peer}.`, remedy: 'Check the firewall.' }
   return { kind: 'connection', member, peer, ...texts }

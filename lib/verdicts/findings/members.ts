@@ -229,7 +229,8 @@ function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
   const each = [...details].flatMap(([name, detail]) => detail && `${capitalize(name)}: ${detail}.`)
   const said = others.length > 0 ? [`${head}.`, ...each] : [`${head}${first && `: ${first}`}.`]
   const members = hits.map(({ member }) => member)
-  const isLast = ensemble.margin === 0 && ensemble.hasQuorum && members.some(isMissingVoter)
+  const takesWrites = ensemble.hasQuorum && ensemble.stops?.canCommit !== false
+  const isLast = ensemble.margin === 0 && takesWrites && members.some(isMissingVoter)
   const all = [...said, isLast ? 'If one more voter fails, writes stop.' : ''].filter(Boolean)
   const lines = others.length > 0 ? all : [all.join(' ')]
   const level = rule.level === 'absence' ? levelOfAbsence(members, ensemble) : rule.level
