@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import type { Member } from '../ensemble/ensemble.ts'
+import { until } from '../harness/wait.ts'
 import { reconfig } from '../procedures/sizes.ts'
 import type { VotersSite } from './voters-site.ts'
 
@@ -32,6 +34,23 @@ async function beginAdding(site: VotersSite): Promise<void> {
   site.list(FOUR, FOUR)
   await site.expectCalm()
   await site.site.serve(site.members(4))
+}
+
+/**
+ * The outage needs member 1 to hear the new voter first. If it votes for member 2 even for a
+ * moment, member 2 counts that as a quorum of its old list, and leads.
+ */
+async function stopWhileMember2IsLate(site: VotersSite, leader: Member): Promise<void> {
+  const { server: late } = site.site.member(2)
+  const votesForNewVoter = (): number => site.site.member(1).countLogged(/"vote","leader":4,/)
+  const before = votesForNewVoter()
+  await late.suspend()
+  try {
+    await site.stop(leader)
+    await until('member 1 votes for member 4', () => votesForNewVoter() > before)
+  } finally {
+    late.resume()
+  }
 }
 
 async function move(
@@ -68,7 +87,9 @@ export const VOTER_CHANGES: Readonly<Record<string, (site: VotersSite) => Promis
     const waited = await site.zk('status --wait 0')
     assert.match(waited.out, /Member 3 must not stop yet/)
     assert.equal(waited.exitCode, 1, waited.out)
-    await site.restart(3, 'no', /Members 1 and 4 count the voters 1, 2, 3 and 4\./)
+    await site.restart(3, 'no', /Members 1 and 4 count the voters 1, 2, 3 and 4\./, leader =>
+      stopWhileMember2IsLate(site, leader),
+    )
   },
   'add-a-voter-that-was-not-started': async site => {
     await site.begin(THREE, 3)

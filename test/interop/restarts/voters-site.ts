@@ -118,10 +118,15 @@ export class VotersSite {
   }
 
   /** Asks whether the member may stop, restarts it, and expects that the answer was true. */
-  async restart(id: number, expected: 'yes' | 'no', names?: RegExp): Promise<void> {
+  async restart(
+    id: number,
+    expected: 'yes' | 'no',
+    names?: RegExp,
+    stop: (member: Member) => Promise<void> = member => this.stop(member),
+  ): Promise<void> {
     await this.expectAnswer(id, expected, names)
     const member = this.site.member(id)
-    await this.stop(member)
+    await stop(member)
     const haveWritten = await this.writes()
     await this.site.start([member])
     const serves = async (): Promise<boolean> => (await member.srvr()) !== undefined
