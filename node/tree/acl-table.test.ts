@@ -100,6 +100,17 @@ test('a missing or empty list is lost, even if another list has taken its id', (
   assert.equal(table.usageOf(LOST_ACL)?.users, 8)
 })
 
+test('a list that the snapshot lacked is reported once, and a complete snapshot never', () => {
+  const table = new AclTable()
+  const lists = new Writer().vector([{ id: 2, list: READ_ONLY_ACL }], writeAclEntry)
+  table.read(new Reader(lists.copy()))
+  for (const id of [2, OPEN_ACL_ID]) table.acquireStored(id)
+  assert.equal(table.takeMissedList(), false)
+  table.release(table.acquireStored(3))
+  table.dropUnused()
+  assert.deepEqual([table.takeMissedList(), table.takeMissedList()], [true, false])
+})
+
 test('a negative count is refused', () => {
   const bytes = new Writer().int(-1).copy()
   assert.throws(() => new AclTable().read(new Reader(bytes)), JuteError)

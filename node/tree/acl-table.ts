@@ -73,6 +73,7 @@ export class AclTable {
    * dropped during that time, because a znode later in the snapshot may use it.
    */
   #stored: Map<StoredAclId, Entry> | undefined = undefined
+  #hasMissedList = false
   /** The number of snapshots that are being written. */
   #listings = 0
   /**
@@ -127,9 +128,19 @@ export class AclTable {
   acquireStored(id: StoredAclId): number {
     if (id === OPEN_ACL_ID) return OPEN_ACL_ID
     const entry = this.#stored?.get(id) ?? this.#overflowed(id)
-    if (entry === undefined) return this.acquire(LOST_ACL)
+    if (entry === undefined) {
+      this.#hasMissedList = true
+      return this.acquire(LOST_ACL)
+    }
     entry.users++
     return entry.id
+  }
+
+  /** Returns true once if the loaded snapshot lacked a list, even if replay has restored it. */
+  takeMissedList(): boolean {
+    const hasMissed = this.#hasMissedList
+    this.#hasMissedList = false
+    return hasMissed
   }
 
   /**

@@ -1,67 +1,13 @@
 /** Both servers start from a snapshot whose counters are just below their limits. */
 import assert from 'node:assert/strict'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { type TestContext, test } from 'node:test'
-import { ADLER_START, adler32 } from '../../../lib/base/adler32.ts'
+import { test } from 'node:test'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
-import { type Acl, writeAcl } from '../../../lib/wire/records/data.ts'
-import { Writer } from '../../../lib/wire/writer.ts'
-import {
-  writeSnapshotHeader,
-  writeTrailer,
-} from '../../../node/storage/snapshots/snapshot-format.ts'
 import { acl, Client, ok } from '../harness/client.ts'
 import { dumpTree, over } from './disk.ts'
+import { aclOf, dataDirWith, type StoredZnode } from './handmade-snapshots.ts'
 import { command, WITH_ADMIN } from './remedies.ts'
 
 const INT_MAX = 2 ** 31 - 1
-
-interface StoredZnode {
-  readonly path: string
-  readonly aclId?: bigint
-  readonly version?: number
-  /** The number of children that were ever created. */
-  readonly created?: number
-  readonly aversion?: number
-}
-
-/** An ACL that admits everyone, and that no other znode has. */
-function aclOf(path: string): readonly Acl[] {
-  return [
-    { perms: 31, id: { scheme: 'world', id: 'anyone' } },
-    { perms: 1, id: { scheme: 'digest', id: `${path}:hash` } },
-  ]
-}
-
-function dataDirWith(t: TestContext, znodes: readonly StoredZnode[], zxid = 1n): string {
-  const out = new Writer()
-  writeSnapshotHeader(out)
-  const listed = znodes.filter(({ aclId }) => aclId !== undefined)
-  out.int(0).int(listed.length)
-  for (const { aclId = 0n, path } of listed) out.long(aclId).vector(aclOf(path), writeAcl)
-  const system: StoredZnode[] = ['', '/zookeeper', '/zookeeper/quota', '/zookeeper/config'].map(
-    path => ({ path }),
-  )
-  for (const { path, aclId = -1n, version = 0, created = 0, aversion = 0 } of [
-    ...system,
-    ...znodes,
-  ]) {
-    out.string(path).int(0).long(aclId).long(1n).long(1n).long(0n).long(0n)
-    out.int(version).int(created).int(aversion).long(0n).long(1n)
-  }
-  out.string('/')
-  writeTrailer(out, adler32(ADLER_START, out.bytes, 0, out.length), {
-    digest: null,
-    lastZxid: null,
-  })
-  const dataDir = mkdtempSync(join(tmpdir(), 'zkcluster-counters-'))
-  t.after(() => rmSync(dataDir, { recursive: true }))
-  mkdirSync(join(dataDir, 'version-2'))
-  writeFileSync(join(dataDir, 'version-2', `snapshot.${zxid.toString(16)}`), out.written())
-  return dataDir
-}
 
 void test('the counters that clients see pass their limits as in Apache', async t => {
   const znodes: readonly StoredZnode[] = [
