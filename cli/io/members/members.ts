@@ -93,6 +93,7 @@ export async function ensembleStatus(
 async function listByServers(
   settings: ConnectionSettings,
   adminPorts: readonly number[] | undefined,
+  mayRepeat: boolean = true,
 ): Promise<Listing> {
   const { server, options } = settings
   const tls = tlsOptionsOf(options)
@@ -117,6 +118,9 @@ async function listByServers(
   try {
     source = await askInSession(sources.map(({ server }) => server).join(','), options)
   } catch (error) {
+    // A leader with leaderServes=no opens no sessions, and it serves a moment before its followers.
+    if (mayRepeat && (await hasBegunToServe(first, options)))
+      return await listByServers(settings, adminPorts, false)
     const listed = await askKnown(first, settings, adminPorts)
     const sessionFailure = (error as Error).message
     if (listed) return { ...listed, named, hasNoSessions: true, sessionFailure }
@@ -165,8 +169,20 @@ function contextOf(membership: Membership): StatusContext {
   }
 }
 
-function isServing({ srvr }: MemberReplies): boolean {
+function isServing({ srvr }: Pick<MemberReplies, 'srvr'>): boolean {
   return srvr !== '' && !saysNotServing(srvr)
+}
+
+/** Whether one of the servers that said that they don't serve does so by now. */
+async function hasBegunToServe(
+  earlier: readonly MemberReplies[],
+  options: ConnectOptions,
+): Promise<boolean> {
+  const waiting = earlier.flatMap(({ server, srvr }) =>
+    saysNotServing(srvr) ? namedIn(server) : [],
+  )
+  const now = await Promise.all(waiting.map(({ place }) => askSrvr(place, tlsOptionsOf(options))))
+  return now.some(({ text }) => isServing({ srvr: text }))
 }
 
 /**

@@ -1,6 +1,8 @@
 /** The answers for members whose client ports refuse some clients, now or after a restart. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
@@ -8,6 +10,7 @@ import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { Ensemble, OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { Client } from '../harness/client.ts'
 import { Server } from '../harness/server.ts'
+import { splice } from '../harness/splice.ts'
 import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { until } from '../harness/wait.ts'
 
@@ -52,6 +55,28 @@ void test('a leader with leaderServes=no counts as a healthy voter', async t => 
   const zk = (line: string) => typed(servers, [`${line} --wait 60 --admin-port ${ports}`])
   assert.match((await zk('status')).out, /\n\nQuorum: 3 of 3 voters serve; 1 of them may fail\.\n$/)
   for (const { id } of ensemble.members) assert.equal((await zk(`ok-to-stop ${id}`)).exitCode, 0)
+})
+
+void test('zk opens its session on a follower that has only just begun to serve', async t => {
+  const cfg = { 'admin.enableServer': true, leaderServes: 'no' }
+  const ensemble = await Ensemble.prepare([OURS, OURS, OURS], { cfg })
+  t.after(() => ensemble.stop())
+  for (const { server } of ensemble.members) await server.launch()
+  const ports = ensemble.members.map(({ ports }) => ports.admin).join()
+  const all = ensemble.members.map(({ port }) => `127.0.0.1:${port}`).join()
+  const table = (await typed(all, [`status --wait 60 --admin-port ${ports}`])).out
+  const portOf = (role: string) => Number(new RegExp(`:(\\d+) +${role} `).exec(table)?.[1])
+
+  let connections = 0
+  const late = createServer(socket => {
+    if (connections++ > 0) splice(socket, connect(portOf('follower'), '127.0.0.1'))
+    else socket.resume().end('This ZooKeeper instance is not currently serving requests\n')
+  })
+  const [latePort = 0] = await freePorts(1)
+  await once(late.listen(latePort, '127.0.0.1'), 'listening')
+  t.after(() => late.close())
+  const { out } = await typed(`127.0.0.1:${portOf('leader')},127.0.0.1:${latePort}`, ['status'])
+  assert.match(out, /^Quorum: 3 of 3 voters serve; 1 of them may fail\.$/m)
 })
 
 void test('zk finds the other members although it can open no session', async () => {
