@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Disks, Ensemble, Member, Place } from '../ensemble/ensemble.ts'
+import { ok } from '../harness/client.ts'
 import { pause, poll, until } from '../harness/wait.ts'
 import type { FaultInjector } from './nemesis.ts'
 import { SmallDisk, type Speed } from './small-disk.ts'
@@ -95,9 +96,9 @@ export class FullDisks implements FaultInjector {
 const SLOW: Speed = { writes: 2 }
 /**
  * On such a disk, a commit takes 1.5 to 3 seconds, and a request may have to wait for two of them.
- * The clients give up after 4 seconds, so only some of their requests are answered in time.
+ * The workers give up sooner, so it takes a client with a longer timeout to see the commits.
  */
-const SLOW_QUORUM_MS = 40_000
+const PATIENT_SESSION_MS = 10_000
 /** A write above this limit is logged as slow. Members with healthy disks hardly ever exceed it. */
 export const SLOW_WRITE_MS = 400
 /** One block takes longer than the leader waits for an answer. */
@@ -120,12 +121,16 @@ export class SlowDisks implements FaultInjector {
     // The other members are a quorum, so a slow member delays no client.
     for (const speed of [SLOW, STANDING]) {
       const { leader, followers } = await this.#roles()
-      await this.#during(followers.slice(0, 1), speed, 100)
-      await this.#during([leader], speed, 100)
+      for (const members of [followers.slice(0, 1), [leader]])
+        await this.#during(members, speed, () => awaitProgress(this.#scene, 100))
     }
-    // Now every commit needs a slow disk, but some commits must succeed.
-    const { followers } = await this.#roles()
-    await this.#during(followers, SLOW, 3, SLOW_QUORUM_MS)
+    // Now every commit needs a slow disk, but each must still succeed.
+    const { leader, followers } = await this.#roles()
+    const patient = await leader.connect({ timeOut: PATIENT_SESSION_MS })
+    await this.#during(followers, SLOW, async () => {
+      for (let i = 0; i < 3; i++) ok(await patient.create(`/slow-${i}`))
+      await patient.close()
+    }).finally(() => patient.destroy())
     await ensemble.awaitServing(ensemble.members)
   }
 
@@ -146,8 +151,7 @@ export class SlowDisks implements FaultInjector {
   async #during(
     members: readonly Member[],
     speed: Speed,
-    writes: number,
-    limitMs?: number,
+    awaitWrites: () => Promise<void>,
   ): Promise<void> {
     const { disks } = this.#scene
     const names = members.map(({ id }) => id).join(', ')
@@ -155,7 +159,7 @@ export class SlowDisks implements FaultInjector {
     const before = members.map(countSlowWrites)
     try {
       for (const member of members) disks.of(member).slowDown(member.server.pid, speed)
-      await awaitProgress(this.#scene, writes, limitMs)
+      await awaitWrites()
       await pause(SLOW_MS)
     } finally {
       for (const member of members) disks.of(member).speedUp()

@@ -53,10 +53,9 @@ export class Record {
 export async function awaitProgress(
   { record }: { readonly record: Record },
   writes: number,
-  limitMs: number = PROGRESS_MS,
 ): Promise<void> {
   const before = record.acknowledged
-  await until(`${writes} further writes`, () => record.acknowledged - before >= writes, limitMs)
+  await until(`${writes} further writes`, () => record.acknowledged - before >= writes, PROGRESS_MS)
 }
 
 class LostConnection extends Error {}
