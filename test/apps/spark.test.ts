@@ -28,10 +28,12 @@ async function startMaster(jvms: Jvms, servers: string): Promise<Jvm> {
 }
 
 async function changeLeaders(ensemble: Ensemble, jvms: Jvms): Promise<void> {
-  // The largest id wins an election, so this member stays a follower.
   const own = (await ensemble.inMode('follower'))[0]!
   const master = await startMaster(jvms, own.server.connectString)
-  for (const stop of ['terminate', 'kill'] as const) {
+  // After a kill, the largest id wins the election, so `own` stays a follower. A hand-over may go
+  // to any member, so it comes last.
+  const stops = own.kind === 'ours' ? (['kill', 'terminate'] as const) : (['terminate'] as const)
+  for (const stop of stops) {
     const leader = await ensemble.leader()
     if (leader === own) throw new Error("the master's own member leads")
     await leader.server[stop]()
