@@ -44,6 +44,9 @@ const { runLiveness } = await import('../liveness/run.ts')
 
 async function play(seed: number): Promise<unknown> {
   if (mutant.isOfLiveness === true) return runLiveness(livenessPlanOf(seed, false), setImmediate)
+  if (mutant.needsCrowd === true && only === '') {
+    return runSeed({ ...planOf(seed, false), hasCrowd: true }, setImmediate)
+  }
   if (mutant.theme !== undefined && only === '') {
     return runSeed(planOf(seed, false, mutant.theme), setImmediate)
   }

@@ -10,6 +10,8 @@ export interface Mutant {
   readonly scene?: string
   /** Seeds play only random faults, all with this theme. */
   readonly theme?: string
+  /** Seeds play only random faults, all with a crowd of slow readers. */
+  readonly needsCrowd?: boolean
   /** Seeds play the liveness check instead of random faults and scenes. */
   readonly isOfLiveness?: boolean
 }

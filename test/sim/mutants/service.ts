@@ -36,12 +36,14 @@ export const SERVICE: readonly Mutant[] = [
     file: 'node/tree/znodes.ts',
     find: 'this.replies.valueChanged(id)',
     replace: '',
+    needsCrowd: true,
   },
   {
     name: 'a shared list changes while it is being sent',
     file: 'node/tree/child-list.ts',
     find: 'names.isExclusive && ',
     replace: '',
+    needsCrowd: true,
   },
   {
     name: 'the only watch is never notified',
