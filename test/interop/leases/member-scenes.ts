@@ -107,10 +107,10 @@ function scenesOf(role: string, id: number, shortCuts: readonly number[]): reado
 }
 
 export const MEMBER_SCENES: readonly Scene[] = [
-  // TCP retransmits after about 3.2 and 6.5 seconds. A cut that ended just before either time would
-  // compare the luck of the two ensembles, because a busy machine ends it a little later.
-  ...scenesOf('leader', 3, [1, 2.4, 5, 8]),
-  ...scenesOf('follower', 2, [2.4, 8]),
+  // TCP retransmits after about 3.2 seconds. On a busy machine, a cut of 3 seconds ends before or
+  // after that by luck, so the leader has one cut on each side.
+  ...scenesOf('leader', 3, [1, 2.4, 3.6, 5, 8]),
+  ...scenesOf('follower', 2, [3, 8]),
   timedFault('observer-cut', 25, cut(4), { observer: 'of the leader' }),
   timedFault('observer-master-cut', 25, cut(2), { observer: 'of member 2' }),
   timedFault('master-with-observer', 25, cut(2, 4), { observer: 'of member 2' }),
