@@ -126,6 +126,25 @@ test('lists that a snapshot lacks have the ids after its highest, as Apache expe
   assert.deepEqual([used.get('/a'), used.get('/b')], [highest + 1n, highest + 2n])
 })
 
+test('a snapshot has the lists that appear while its file is being opened', () => {
+  const database = newDatabase()
+  createLock(database, '/changed')
+  const writer = new TreeWriter(database)
+  database.tree.replaceAcl(database.tree.find('/changed'), aclOf('late'))
+  createLock(database, '/created')
+  const loaded = load(writer.next()!)
+  assert.deepEqual(aclAt(loaded, '/changed'), aclOf('late'))
+  assert.deepEqual(aclAt(loaded, '/created'), aclOf('/created'))
+})
+
+test('a snapshot of one moment has the lists that are dropped after that moment', () => {
+  const database = newDatabase()
+  createLock(database, '/changed')
+  const writer = new TreeWriter(database, { isStill: true })
+  database.tree.replaceAcl(database.tree.find('/changed'), aclOf('late'))
+  assert.deepEqual(aclAt(load(writer.next()!), '/changed'), aclOf('/changed'))
+})
+
 test("while ids are reused, no snapshot gives a znode another znode's ACL", () => {
   const ACL_ID_MAX = 32
   const PATHS = Array.from({ length: 8 }, (_, i) => `/lock${i}`)

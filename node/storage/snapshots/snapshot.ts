@@ -121,10 +121,7 @@ export interface SnapshotWrite {
   cancel(): void
 }
 
-/**
- * Starts writing a snapshot. The sessions, ACL lists and zxid are captured at the moment of the
- * call.
- */
+/** Starts writing a snapshot. The sessions and the zxid are captured at the moment of the call. */
 export function startSnapshot(options: SnapshotOptions): SnapshotWrite {
   return begin(options, (...parts) => writeAll(options, ...parts))
 }

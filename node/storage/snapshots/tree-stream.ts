@@ -48,10 +48,10 @@ interface TreeWriterOptions {
 }
 
 /**
- * Serialises a database while it keeps changing. The sessions and ACL lists are captured in the
- * constructor. Each znode is written in the state that it has when its chunk is produced, unless
- * `isStill` is set. Call `close` when you are done or give up. Until then, the tree doesn't reuse
- * the ids of deleted znodes and ACL lists.
+ * Serialises a database while it keeps changing. The sessions are captured in the constructor.
+ * Unless `isStill` is set, the ACL lists are captured when their section begins, and each znode is
+ * written in the state that it has when its chunk is produced. Call `close` when you are done or
+ * give up. Until then, the tree doesn't reuse the ids of deleted znodes and ACL lists.
  */
 export class TreeWriter {
   /**
@@ -67,6 +67,7 @@ export class TreeWriter {
   /** The buffer starts small, because most trees are much smaller than a chunk. */
   readonly #writer: Writer = new Writer(4096)
   readonly #chunks: Iterator<undefined>
+  #lists: readonly AclTableEntry[] | undefined = undefined
   #isOpen = true
 
   constructor(database: Database, options: TreeWriterOptions = {}) {
@@ -76,8 +77,8 @@ export class TreeWriter {
     this.#counter = counterOf(database.lastZxid)
     this.#chunkBytes = options.chunkBytes ?? TREE_CHUNK_BYTES
     const sessions = database.sessions
-    const lists = database.tree.acls.beginListing()
-    this.#chunks = this.#write([...sessions.keys()], [...sessions.values()], lists)
+    if (options.isStill === true) this.#lists = database.tree.acls.beginListing()
+    this.#chunks = this.#write([...sessions.keys()], [...sessions.values()])
     this.#still =
       options.isStill === true
         ? new PointInTimeScan(database.tree, options.savedMaxBytes)
@@ -112,15 +113,11 @@ export class TreeWriter {
     if (!this.#isOpen) return
     this.#isOpen = false
     this.#database.tree.endScan(this.#still)
-    this.#database.tree.acls.endListing()
+    if (this.#lists !== undefined) this.#database.tree.acls.endListing()
   }
 
   /** Yields whenever a chunk is full. */
-  *#write(
-    sessions: readonly SessionId[],
-    timeoutsMs: readonly number[],
-    lists: readonly AclTableEntry[],
-  ): Generator<undefined> {
+  *#write(sessions: readonly SessionId[], timeoutsMs: readonly number[]): Generator<undefined> {
     const writer = this.#writer
     const { tree } = this.#database
     writer.int(sessions.length)
@@ -128,8 +125,11 @@ export class TreeWriter {
       writer.long(sessions[i]!).int(timeoutsMs[i]!)
       if (writer.length >= this.#chunkBytes) yield
     }
-    writer.int(lists.length)
-    for (const entry of lists) {
+    // Capture the lists as late as possible. The snapshot lacks any list that appears afterwards,
+    // and Apache may then be unable to start from it (disk.md "Lost ACLs").
+    this.#lists ??= tree.acls.beginListing()
+    writer.int(this.#lists.length)
+    for (const entry of this.#lists) {
       writeAclEntry(writer, entry)
       if (writer.length >= this.#chunkBytes) yield
     }
