@@ -47,7 +47,7 @@ COPY --from=minimal-root /minimal/ /
 ENV PATH=/usr/local/bin:/usr/bin
 
 FROM ${BASE:-only-node} AS operator
-ARG VERSION=0.8.0
+ARG VERSION=0.9.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-operator" \
       org.opencontainers.image.description="Runs ZooKeeper ensembles on Kubernetes" \
@@ -63,7 +63,7 @@ ENTRYPOINT ["node", "/app/dist/operator/main.js"]
 CMD []
 
 FROM ${BASE:-without-npm} AS member
-ARG VERSION=0.8.0
+ARG VERSION=0.9.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster" \
       org.opencontainers.image.description="A ZooKeeper 3.9 member" \
@@ -96,7 +96,7 @@ CMD []
 
 # The same member without a shell. `env` and `tar` are small programs of ours (cli/io/minimal).
 FROM only-node AS minimal
-ARG VERSION=0.8.0
+ARG VERSION=0.9.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="zkcluster-minimal" \
       org.opencontainers.image.description="A ZooKeeper 3.9 member" \

@@ -18,7 +18,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 spec:
   podSelector:
     matchLabels:
@@ -43,7 +43,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 ---
 # Source: zk-operator/templates/crds.yaml
 apiVersion: apiextensions.k8s.io/v1
@@ -5446,7 +5446,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -5537,7 +5537,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
@@ -5562,7 +5562,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
     rbac.authorization.k8s.io/aggregate-to-view: "true"
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
@@ -5581,7 +5581,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
     rbac.authorization.k8s.io/aggregate-to-edit: "true"
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
@@ -5602,7 +5602,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5622,7 +5622,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -5644,7 +5644,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -5661,7 +5661,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -5682,7 +5682,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 spec:
   selector:
     app.kubernetes.io/name: zkcluster-operator
@@ -5703,7 +5703,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 spec:
   replicas: 1
   selector:
@@ -5717,7 +5717,7 @@ spec:
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/name: zkcluster-operator
         app.kubernetes.io/version: 0.8.0
-        helm.sh/chart: zk-operator-0.8.0
+        helm.sh/chart: zk-operator-0.9.0
     spec:
       serviceAccountName: zk-operator
       securityContext:
@@ -5726,7 +5726,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: operator
-          image: "zkcluster-operator:0.8.0"
+          image: "zkcluster-operator:0.9.0"
           imagePullPolicy: IfNotPresent
           env:
             - name: POD_NAME
@@ -5740,7 +5740,7 @@ spec:
             - name: ZKCLUSTER_LEASE
               value: "zkcluster-operator"
             - name: ZKCLUSTER_NODE_IMAGE
-              value: "zkcluster-node:0.8.0"
+              value: "zkcluster-node:0.9.0"
             - name: ZKCLUSTER_MAX_UPGRADES
               value: "0"
             - name: ZKCLUSTER_CLUSTER_DOMAIN

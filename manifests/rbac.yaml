@@ -12,7 +12,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 ---
 # Source: zk-operator/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -24,7 +24,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   # The objects that users write.
   - apiGroups: [zkcluster.dev]
@@ -115,7 +115,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   # `list` shows whether the zone or node of a Pending voter's volume has been lost.
   - apiGroups: [""]
@@ -140,7 +140,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -160,7 +160,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -182,7 +182,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -199,7 +199,7 @@ metadata:
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/name: zkcluster-operator
     app.kubernetes.io/version: 0.8.0
-    helm.sh/chart: zk-operator-0.8.0
+    helm.sh/chart: zk-operator-0.9.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
