@@ -47,8 +47,6 @@ watchSecrets: false
 # Maximum number of reconciliations per second. One that finds work makes about fifteen requests to the API server. Clusters
 # that need work come first, and healthy ones are checked at most every 20 seconds.
 reconcilesPerSecond: 10
-# The former name of `reconcilesPerSecond`. It applies if you leave `reconcilesPerSecond` at its default.
-looksPerSecond: 10
 
 # Reject ZkCluster settings that would give a pod access to anything outside its cluster. These are host paths, host
 # ports, other workloads' volumes, running as root, and Secrets or ServiceAccounts without the label

@@ -70,12 +70,10 @@ export const TLS_SCHEMA: Field = {
             'issues. Remove them, or remove secretName',
         },
         {
-          // `secretName` normally can't be added or removed. That is allowed only if it names the
-          // Secret that the operator manages, which ends in `-managed-tls`. Users need this
-          // exception to prepare a rollback to a version before 0.4.0.
+          // A stored spec may name the Secret that the operator manages, to prepare a rollback to
+          // 0.3.0. Its certificate is only renewed again once that name is removed.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
-            "(has(self.secretName) && self.secretName.endsWith('-managed-tls')) || " +
             "(has(oldSelf.secretName) && oldSelf.secretName.endsWith('-managed-tls'))",
           message:
             'secretName: cannot be added or removed, because members with the old and the new ' +

@@ -52,7 +52,6 @@ export async function reconcileAuth(
   ports: PasswordPorts,
   state: AuthState,
   users: readonly Login[],
-  usersProblem: string | undefined,
 ): Promise<boolean> {
   const { cluster, members, secret, nowMs } = state
   const { auth } = cluster.spec
@@ -89,7 +88,7 @@ export async function reconcileAuth(
   await refreshMounts(ports.kube, members, logins.revision, nowMs)
   const root = mayBeClosed ? await setRoot(state, closes) : true
   const isDone = root === true && membersWithOldLogins(members, logins.revision).length === 0
-  const problem = usersProblem ?? passwordProblem ?? (typeof root === 'string' ? root : '')
+  const problem = passwordProblem ?? (typeof root === 'string' ? root : '')
   const applied = isDone ? contentHash(auth) : mark(Annotation.authApplied)
   await write(applied, problem, root === true ? closes : mayBeClosed)
   return isDone || typeof root === 'string'

@@ -8,6 +8,7 @@ import {
   notEqual,
   ok,
   partialDeepStrictEqual,
+  rejects,
 } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
@@ -57,7 +58,6 @@ function setUp(wanted: JsonObject = {}) {
   const member = {
     ...HEALTHY.pods[0]!.answer!,
     loginRevision: Number.MAX_SAFE_INTEGER,
-    confinesUsers: true,
   }
   ensemble.describe = async () => member
   /** Returns the arguments of the calls to the tree, and the pause before the next pass. */
@@ -154,10 +154,10 @@ test('a tenant that is admitted later takes no path from its holder', async () =
 })
 
 test('a confined user gets what both its tenant and its own paths allow', async () => {
-  const { user, pass, jaas, member } = setUp({
+  const { user, pass, jaas } = setUp({
     tenants: [{ namespace: '*' }, { namespace: 'a', confined: true, paths: ['/x', '/y/z'] }],
   })
-  const whole = user('a/whole')
+  user('a/whole')
   user('a/part', { paths: ['/x/1', '/y', '/other'] })
   user('a/none', { paths: ['/other'] })
   user('b/free')
@@ -169,9 +169,6 @@ test('a confined user gets what both its tenant and its own paths allow', async 
       .match(/(?<=subtrees_).*/g),
     ['a/whole=/x,/y/z', 'a/part=/y/z,/x/1', 'a/none=', 'b/own=/other'],
   )
-  member.confinesUsers = false
-  await pass()
-  equal(reason(whole), 'NotConfined')
 })
 
 test('a password changes with rotatedAt, and the old one works for overlapSeconds', async () => {
@@ -422,7 +419,7 @@ test('users keep their passwords while they cannot be listed, or members still n
   t.mock
     .method(kube, 'list')
     .mock.mockImplementationOnce(() => Promise.reject(new KubeError('Forbidden', 'no')))
-  await pass()
+  await rejects(pass(), KubeError)
   equal(jaas(), before)
   kube.editSpec(cluster, { auth: null })
   await pass()

@@ -4,7 +4,7 @@
  */
 
 import type { Clock } from '../../lib/base/ports.ts'
-import { hasErrorReason, KubeError } from '../../lib/kubernetes/errors.ts'
+import { KubeError } from '../../lib/kubernetes/errors.ts'
 import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
@@ -75,8 +75,6 @@ const PASSING: readonly string[] = [
   'KubernetesUnavailable',
 ]
 
-const NONE: Applications = { users: [], nodes: [] }
-
 /**
  * Runs one pass, which begins as a check unless `expectsWork` is true. Rejects with KubeError if the
  * cluster or its Secret can't be read or written.
@@ -134,13 +132,7 @@ async function runPass(
 ): Promise<ReconcileResult> {
   const { kube, namespaces } = ports
   const isManaged = namespaces.includes('') || namespaces.includes(namespace)
-  // An operator that still has the RBAC permissions of an older version can't list ZkUsers and
-  // ZkNodes. Its clusters must work anyway, so continue without those objects.
-  const listing = await listApplications(ports, { namespace, name }).catch((error: unknown) => {
-    if (hasErrorReason(error, 'Forbidden')) return error
-    throw error
-  })
-  const objects = listing instanceof KubeError ? NONE : listing
+  const objects = await listApplications(ports, { namespace, name })
   const found = isManaged ? await kube.get({ ...KINDS.cluster, namespace, name }) : undefined
   const cluster = found && readCluster(found)
   if (cluster === undefined || cluster.meta.isDeleting) {
@@ -159,7 +151,7 @@ async function runPass(
   }
   const isDone = cluster.spec.paused
     ? await pause(ports, objects)
-    : await serve(ports, cluster, secret, listing, outcome)
+    : await serve(ports, cluster, secret, objects, outcome)
   const isSettled = isDone || cluster.spec.stopped
   return { againMs: isSettled ? AGAIN_MS.rest : AGAIN_MS.wait, failed: false, isSettled }
 }
@@ -230,13 +222,11 @@ async function serve(
   ports: ApplicationPorts,
   cluster: ZkCluster,
   secret: LiveObject | undefined,
-  listing: Applications | KubeError,
+  objects: Applications,
   outcome: LoginsOutcome,
 ): Promise<boolean> {
   const { kube, clock, random } = ports
   const { namespace, name } = cluster.meta
-  const isRefused = listing instanceof KubeError
-  const objects = isRefused ? NONE : listing
   const isWritable = mayWriteLoginsSecret(secret, cluster)
   const logins = readLogins(isWritable ? secret : undefined, random)
   const members = await observeMembers(ports, cluster.meta)
@@ -246,18 +236,12 @@ async function serve(
   try {
     const done: boolean[] = []
     if (isWritable && (cluster.spec.auth ?? secret) !== undefined) {
-      // Keep the existing logins if the ZkUsers can't be listed. Also keep them after `spec.auth`
-      // was removed, for as long as some members may still require a login.
+      // Keep the logins after `spec.auth` was removed, for as long as some members may require one.
       const isLeaving = cluster.spec.auth === undefined && members.some(({ auth }) => auth)
-      const wanted =
-        isRefused || isLeaving ? logins.users : users.flatMap(({ login }) => login ?? [])
-      const usersProblem = isRefused
-        ? `ZkUsers and ZkNodes cannot be read: ${listing.message}`
-        : undefined
+      const wanted = isLeaving ? logins.users : users.flatMap(({ login }) => login ?? [])
       const state = { cluster, members, tree, secret, logins, nowMs }
-      done.push(await reconcileAuth(ports, state, wanted, usersProblem))
+      done.push(await reconcileAuth(ports, state, wanted))
       outcome.isWritten = true
-      if (logins.users.length > 0) outcome.failure = usersProblem
     } else done.push(cluster.spec.auth === undefined)
     const heard = isWritable ? members : []
     done.push(await each(users, one => report(ports, one.user, ...userStatus(one, heard))))

@@ -113,13 +113,6 @@ function delivery(
       `members do not report their users: ${names(withoutLogins)}; ${expected}`,
     )
   }
-  const lax = answering.filter(({ answer }) => answer?.confinesUsers !== true)
-  if (login?.subtrees !== undefined && lax.length > 0) {
-    return conditionFalse(
-      'NotConfined',
-      `members of an older version ignore its paths: ${names(lax)}`,
-    )
-  }
   const late = membersWithOldLogins(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
   if (late.length > 0)
     return conditionFalse(

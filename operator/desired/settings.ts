@@ -47,8 +47,8 @@ export interface ObservedFacts {
    */
   readonly credentialsUid: string
   /**
-   * Set if the image in the spec would be a downgrade. It is the image that the members keep
-   * running instead.
+   * The image that the members keep, if the one in the spec would be a downgrade, or if their
+   * release is too old for a rolling upgrade.
    */
   readonly heldImage: string | undefined
   /** The reloadable settings that stay, because a rollback has endangered a field. */

@@ -192,8 +192,6 @@ export function combineMemberAnswers(
     readLatencyMs: monitorP99(monitor, 'readlatency'),
     ...omitUndefined({ load: loadOf(monitor) }),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
-    ...(pod['confinesUsers'] === true && { confinesUsers: true }),
-    ...('memory_clients_max_bytes' in monitor && { hasClientBudget: true }),
     loginRevision: asNumber(pod['loginRevision']),
     ...(Array.isArray(pod['certificates']) && { certificates: pod['certificates'].map(String) }),
     space: spaceOf(pod),

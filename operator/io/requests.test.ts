@@ -104,7 +104,7 @@ test('commands reach a member with their arguments and credentials', async t => 
 
 test("each of a member's figures reaches its own field", () => {
   const space = { freeBytes: 21, snapshotBytes: 22, logFreeBytes: 23 }
-  const same = { loginRevision: 24, certificates: ['a'], confinesUsers: true }
+  const same = { loginRevision: 24, certificates: ['a'] }
   const monitor = {
     server_state: 'leader',
     synced_followers: 1,

@@ -168,12 +168,11 @@ test('answers of a member are parsed, with both metrics providers', () => {
   deepEqual(answer?.space, space)
 })
 
-test('a full tree is recognised by its code or its figures, and by the sentence of 0.7.0', () => {
+test('a full tree is recognised by its code or its figures', () => {
   const figures = (used: number) => ({ memory_used_bytes: used, memory_refusal_bytes: 100 })
   for (const [what, zab, used, isFull] of [
     ['its code', { memory_trouble: 'x', memory_trouble_kinds: ['tree'] }, 97, true],
     ['its figures, before the member has reported it', {}, 100, true],
-    ['an older member', { memory_trouble: 'the tree needs 97 MiB' }, 97, true],
     [
       'a greedy client',
       { memory_trouble: 'the tree needs', memory_trouble_kinds: ['watches'] },

@@ -102,8 +102,7 @@ export async function observeCluster(
     ),
     observePending(kube, claims, pods),
     observeSecrets(kube, cluster, sets, pods),
-    // The permissions of an older version don't include revisions.
-    ignoreKubeError('Forbidden', kube.list(KINDS.revision, namespace, selector)),
+    kube.list(KINDS.revision, namespace, selector),
     observeClaims(kube, cluster, claims, pods),
     observeBackups(ports, cluster, others),
   ])
@@ -134,14 +133,14 @@ export async function observeCluster(
       seen.map(pod => withMissingSecretProblem(withPodWarnings(pod, pending), secrets)),
     ),
     refusedPods: refusals,
-    unlabelled: objectsLackingLabels(cluster, [...pods, ...(revisions ?? [])]),
+    unlabelled: objectsLackingLabels(cluster, [...pods, ...revisions]),
     budgetConflict: budgetConflict(budgets, pods),
     areDrainsHeld: allowsNoEviction(ownBudgets, names.voters(name)),
     claims: ownClaims,
     missingClass: await observeStorageClasses(kube, cluster, ownClaims),
     secrets,
-    keptConfigMaps: revisions && new Set(revisions.flatMap(configMapsOfRevision)),
-    templateParts: observeTemplateParts(revisions ?? [], others, ownSets, seen),
+    keptConfigMaps: new Set(revisions.flatMap(configMapsOfRevision)),
+    templateParts: observeTemplateParts(revisions, others, ownSets, seen),
     credentialsUid:
       secret !== undefined && controllerUid(secret) === cluster.meta.uid
         ? secret.metadata.uid

@@ -30,6 +30,7 @@ import { drainPolicy } from './stops/budget.ts'
 import { heldImage } from './updates/downgrade.ts'
 import { keptForMembers } from './updates/endangered-fields.ts'
 import { restartAsked, rolloutRestartTimes } from './updates/restarts.ts'
+import { unsupportedImage } from './updates/unsupported-release.ts'
 
 /**
  * How long members are allowed to start with empty disks. The operator renews this permission until
@@ -54,7 +55,7 @@ export function desiredInput(observed: ObservedState, settings: OperatorSettings
 
 function factsOf(observed: ObservedState, settings: OperatorSettings): ObservedFacts {
   const auth = authStageForNewPods(observed)
-  const held = heldImage(observed, settings)
+  const held = unsupportedImage(observed) ?? heldImage(observed, settings)
   const image = held ?? wantedImage({ cluster: observed.cluster, settings })
   return {
     // Only the members of a brand-new ensemble may start with an empty disk. During a restore, for
@@ -68,7 +69,7 @@ function factsOf(observed: ObservedState, settings: OperatorSettings): ObservedF
     credentialsUid: observed.credentialsUid ?? '',
     heldImage: held,
     ...keptForMembers(observed, image),
-    postponedSeparations: postponedSeparations(observed, image),
+    postponedSeparations: postponedSeparations(observed),
     memberTls: memberTlsOf(observed),
     // Don't switch to Kerberos while members still authenticate each other with passwords. Both
     // methods need a JAAS file, and a member can have only one.

@@ -45,7 +45,6 @@ import {
   stepOf,
 } from './testing/cases.ts'
 import { worldOf } from './testing/observed.ts'
-import { unsupportedFields } from './updates/old-members.ts'
 import { rollingRestart } from './updates/rolling-restart.ts'
 import { restartUnreadyFirst } from './voters/repair.ts'
 
@@ -56,11 +55,6 @@ const CLIENT_TLS = { secretName: 'server', clientAuth: 'need', plaintext: true }
 const SECRET_GONE = all(spec({ tls: { clients: CLIENT_TLS } }), set({ clientTls: CLIENT_TLS }))
 const FOREIGN = { controllerUid: undefined, isManaged: false }
 const DEADLINE = spec({ update: { progressDeadlineSeconds: 700 } })
-const version = (text: string, hasClientBudget: boolean) =>
-  all(
-    spec({ rebalanceClients: true }),
-    answer(1, { version: `3.9.4-zkcluster-${text}`, hasClientBudget }),
-  )
 
 test('the most urgent rule decides', () => {
   assertCases(observed => brief(planOf(APPLIED(observed)).step), [DEADLINE], {
@@ -134,8 +128,6 @@ test('the most urgent rule decides', () => {
       pod('all', { image: 'zk:2.0.0' }),
     ],
     'an invalid setting': ['refused ConfigInvalid', spec({ config: { snapCount: 'many' } })],
-    'a field that a member ignores': ['refused MemberTooOld', version('0.2.0', false)],
-    'a field that all members know': ['settled', version('0.2.0', true)],
     'an unwanted budget': ['remove zk', spec({ disruptionBudget: false })],
     'a pool above maxReplicas': ['scale p to 2', pool(3, { autoscaling: { maxReplicas: 2 } })],
     'a stop': ['run 0 of zk', spec({ stopped: true })],
@@ -181,7 +173,6 @@ test('only unused configurations are removed', () => {
     'a pod mounts it': [NOTHING, pod(2, { configMaps: [OLD_MAP] })],
     'a template mounts it': [NOTHING, set({ configMaps: [OLD_MAP] })],
     'a rollback needs it': [NOTHING, seen({ keptConfigMaps: new Set([OLD_MAP]) })],
-    'unknown rollbacks': [NOTHING, seen({ keptConfigMaps: undefined })],
     foreign: [NOTHING, object(`ConfigMap/${OLD_MAP}`, FOREIGN)],
   })
 })
@@ -561,17 +552,6 @@ test('observers keep their own Services while their pool asks for them', () => {
   })
   const observed = all(exposed(1), service('p-observers-0-external', { address: 'lb' }))(HEALTHY)
   equal(externalEndpoint(observed, observed.pods), 'lb:2181')
-})
-
-test('each field that an old member ignores is named', () => {
-  const fields = ['encryption', 'kmsKeyId', 'proxy', 'proxySecretName', 'stsEndpoint']
-  const destination = Object.fromEntries(fields.map(field => [field, 'x']))
-  const wanted = spec({ auth: {}, kerberos: {}, backup: { takeOver: 'x', destination } })
-  const namedFor = (text: string) =>
-    unsupportedFields(all(wanted, version(text, false))(HEALTHY))?.match(/(?<=\.)\w+\b(?!\.\w)/g)
-  const newer = ['rebalanceClients', 'takeOver', ...fields]
-  deepEqual(namedFor('0.1.0'), ['auth', 'backup', 'kerberos', ...newer])
-  deepEqual(namedFor('0.2.0'), newer)
 })
 
 test('a changed selector is restored only on a Service that the cluster owns', () => {

@@ -75,9 +75,8 @@ import {
 } from './storage/keep-last-copy.ts'
 import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './storage/volumes.ts'
 import { reportEndangeredFields, sparingFields } from './updates/endangered-fields.ts'
-import { configRefused, reportDowngrade } from './updates/held-values.ts'
+import { configRefused, reportDowngrade, reportUnsupportedRelease } from './updates/held-values.ts'
 import { reportOldCrds, whenStatusWritable } from './updates/old-crds.ts'
-import { reportOldMembers } from './updates/old-members.ts'
 import {
   awaitTemplate,
   handOverOnNodeDrain,
@@ -260,13 +259,13 @@ const REPORT: Rules = {
   downgrade: always(reportDowngrade),
   configRefused: always(configRefused),
   reportRestoredLimit: always(reportRestoredLimit),
-  reportOldMembers: always(reportOldMembers),
   reportAuth: always(reportAuth),
   reportLittleRoom: always(reportLowDiskSpace),
   reportHeldMove: outsideMigration(reportHeldVolumeMove),
   reportHeldObservers: outsideMigration(reportHeldObservers),
   observersReady: outsideMigration(observersReady),
   reportHeldStop: always(reportHeldStop),
+  reportUnsupportedRelease: always(reportUnsupportedRelease),
   reportLateMigration: always(reportLateMigration),
   reportMigration: always(reportMigration),
 }

@@ -38,14 +38,11 @@ export interface MemberLoad {
   readonly busiestClientPercent: number
   /** Connections whose sessions own ephemeral znodes. */
   readonly ephemeralOwners: number
-  /**
-   * The share of the requests that came from connections whose sessions own ephemeral znodes.
-   * Reported from 0.4.0 on.
-   */
+  /** The share of the requests that came from connections whose sessions own ephemeral znodes. */
   readonly ownerRequestPercent?: number | undefined
   /**
    * The percentage of time in which the member was either using a CPU core or waiting for one. The
-   * value is the highest of the recent samples. Members report it since version 0.4.0.
+   * value is the highest of the recent samples.
    */
   readonly cpuPressurePercent?: number | undefined
   /** 99th percentile of the time to flush the transaction log. */
@@ -77,7 +74,7 @@ export interface MemberAnswer {
   readonly connections: number
   /** The 99th percentile of read latency, or undefined if there were no reads. */
   readonly readLatencyMs: number | undefined
-  /** The member's load, which it reports from 0.3.0 on. */
+  /** Absent while the member doesn't serve clients. */
   readonly load?: MemberLoad | undefined
   /** A hash of the reloadable settings that the member is currently using. */
   readonly settings: string | undefined
@@ -85,16 +82,9 @@ export interface MemberAnswer {
   readonly loginRevision?: number | undefined
   /**
    * The fingerprint of the certificate that the member presents to other members, followed by the
-   * fingerprints of its CAs. Reported from 0.4.0 on.
+   * fingerprints of its CAs.
    */
   readonly certificates?: readonly string[] | undefined
-  /** True if the member can confine users to their subtrees. Absent if its version can't. */
-  readonly confinesUsers?: boolean
-  /**
-   * True if the member limits the memory that clients can use. The operator uses this field to
-   * distinguish release 0.2.0 from a development build with the same version number.
-   */
-  readonly hasClientBudget?: boolean
   /** The member's disk space, if it reports that. */
   readonly space: DiskSpace | undefined
   /**
@@ -110,10 +100,7 @@ export interface MemberAnswer {
   readonly setAside: readonly string[]
   /** Set while files that the member needs are gone, so that its data is only in its memory. */
   readonly lostFiles?: string | undefined
-  /**
-   * The member's latest self-check, and those that it has heard from the other voters. Reported
-   * from 0.7.0 on.
-   */
+  /** The member's latest self-check, and those that it has heard from the other voters. */
   readonly checks?: readonly SelfCheck[] | undefined
   /** Describes what the member currently rejects because it is short of memory. */
   readonly memoryProblem?: string | undefined
@@ -121,13 +108,10 @@ export interface MemberAnswer {
   readonly isTreeFull?: boolean
   /** The memory that the member may use in total. */
   readonly memoryLimitBytes?: number | undefined
-  /**
-   * The members and network links that this member has found to be slow. Reported from 0.5.0 on.
-   */
+  /** The members and network links that this member has found to be slow. */
   readonly slow?: readonly DelayFinding[]
   /**
    * The host names of other members that this member couldn't resolve, each with its error code.
-   * Reported from 0.5.0 on.
    */
   readonly failedLookups?: Readonly<Record<string, string>>
   /**
@@ -166,10 +150,7 @@ export interface DiskAnswer {
    * administrator to choose one.
    */
   readonly isConflict: boolean
-  /**
-   * A token that identifies the reported state. A request to recover must include it. Older members
-   * don't send one.
-   */
+  /** A token that identifies the reported state. A request to recover must include it. */
   readonly token?: string | undefined
 }
 

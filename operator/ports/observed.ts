@@ -461,9 +461,9 @@ export interface ObservedState {
   readonly secrets: ReadonlyMap<string, ReadonlySet<string>>
   /**
    * The names of the ConfigMaps that a StatefulSet would need if it were rolled back to an earlier
-   * template. Undefined if that isn't known.
+   * template.
    */
-  readonly keptConfigMaps: ReadonlySet<string> | undefined
+  readonly keptConfigMaps: ReadonlySet<string>
   /** The parts of the templates of outdated pods and of their successors, by revision. */
   readonly templateParts?: ReadonlyMap<string, readonly TemplatePart[]> | undefined
   /** Uid of the Secret with the operator's password, or undefined if this cluster has none. */

@@ -14,9 +14,10 @@ import { desiredInput } from '../plan/facts.ts'
 import { planNextStep } from '../plan/plan.ts'
 import { backupHealth } from '../plan/recovery/backups.ts'
 import { writeOutage } from '../plan/status/health.ts'
-import { reasonOfStep, SETTLED_STEP } from '../plan/steps.ts'
+import { SETTLED_STEP } from '../plan/steps.ts'
 import { areFaultsIgnored, refusedVoters } from '../plan/stops/hidden-faults.ts'
 import { servedImage } from '../plan/updates/downgrade.ts'
+import { hasUnsupportedTag } from '../plan/updates/unsupported-release.ts'
 import { isOlderVersion } from '../plan/updates/versions.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import { keepTemplates } from './kept-templates.ts'
@@ -113,6 +114,8 @@ function imageToKeep(observed: ObservedState, wanted: string): string | undefine
   const template = set?.isEdited === true ? undefined : set?.image
   const present = template ?? before?.keptImage ?? voterPods(observed)[0]?.image ?? set?.image
   if (present === undefined || present === wanted) return undefined
+  // An ensemble that was stopped for its upgrade from an unsupported release must not wait.
+  if (observed.pods.length === 0 && hasUnsupportedTag(present)) return undefined
   return isRepair(observed, present, wanted) ? undefined : present
 }
 
@@ -133,9 +136,7 @@ function obstacleOf(observed: ObservedState, desired: DesiredState): string | un
   if (paused || stopped) return `while spec.${paused ? 'paused' : 'stopped'} is true`
   if (observed.migration !== undefined) return 'until the migration has finished'
   const { step, gate } = planNextStep(observed, desired, new Set())
-  // Only the upgrade can cure members that are too old for the spec.
-  const isWell = step.step === 'settled' || reasonOfStep(step) === 'MemberTooOld'
-  if (!isWell || !gate.isSettled || writeOutage(observed) !== undefined) {
+  if (step.step !== 'settled' || !gate.isSettled || writeOutage(observed) !== undefined) {
     return 'until this ensemble is Ready'
   }
   // An ensemble can be Ready although its rollout would be held, and would then block all others.

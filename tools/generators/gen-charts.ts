@@ -158,12 +158,15 @@ function objectSchema(values: readonly Value[]): ObjectSchema {
   }
 }
 
-function renderSchema(values: readonly Value[], foreign: readonly ForeignValues[]): string {
+/** Values without effect that an installed release may still have, so its upgrade must accept them. */
+const RETIRED: Readonly<Record<string, readonly string[]>> = { 'zk-operator': ['looksPerSecond'] }
+
+function renderSchema(values: readonly Value[], accepted: readonly string[]): string {
   const schema = {
     $schema: 'https://json-schema.org/draft-07/schema#',
     ...objectSchema(values),
   }
-  for (const name of foreign.flatMap(({ names }) => names)) allow(schema, name.split('.'))
+  for (const name of accepted) allow(schema, name.split('.'))
   // Values that helm passes to a subchart: its condition and the global values.
   schema.properties['enabled'] = { type: 'boolean' }
   const globals = schema.properties['global'] ?? { type: 'object' }
@@ -252,7 +255,8 @@ export function chartFiles(): ReadonlyMap<string, string> {
   for (const chart of CHARTS) {
     const values = valuesOf(chart)
     const foreign = foreignValuesOf(chart)
-    files.set(`charts/${chart}/values.schema.json`, renderSchema(values, foreign))
+    const accepted = [...foreign.flatMap(({ names }) => names), ...(RETIRED[chart] ?? [])]
+    files.set(`charts/${chart}/values.schema.json`, renderSchema(values, accepted))
     const readme = renderReadme(chart, values, foreign).trimEnd()
     files.set(`charts/${chart}/README.md`, `${readme}\n`)
   }

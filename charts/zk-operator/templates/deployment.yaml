@@ -71,8 +71,7 @@ spec:
             - name: ZKCLUSTER_GUARDS_PODS
               value: {{ .Values.guardPods | quote }}
             - name: ZKCLUSTER_RATE
-              {{- $rate := default 10 .Values.reconcilesPerSecond }}
-              value: {{ ternary .Values.looksPerSecond $rate (eq (toString $rate) "10") | quote }}
+              value: {{ .Values.reconcilesPerSecond | quote }}
             - name: LOG_LEVEL
               value: {{ .Values.logLevel | lower | quote }}
           ports:
@@ -80,22 +79,21 @@ spec:
               containerPort: 8080
             - name: health
               containerPort: 8081
-          {{- /* The defaults are for `helm upgrade --reuse-values` from a chart without these values. */}}
           startupProbe:
             httpGet:
               path: /healthz
               port: health
-            {{- .Values.startupProbe | default (dict "periodSeconds" 2 "timeoutSeconds" 10 "failureThreshold" 150) | toYaml | nindent 12 }}
+            {{- .Values.startupProbe | toYaml | nindent 12 }}
           livenessProbe:
             httpGet:
               path: /healthz
               port: health
-            {{- .Values.livenessProbe | default (dict "periodSeconds" 20 "timeoutSeconds" 15 "failureThreshold" 6) | toYaml | nindent 12 }}
+            {{- .Values.livenessProbe | toYaml | nindent 12 }}
           readinessProbe:
             httpGet:
               path: /readyz
               port: health
-            {{- .Values.readinessProbe | default (dict "periodSeconds" 5 "timeoutSeconds" 10 "failureThreshold" 6) | toYaml | nindent 12 }}
+            {{- .Values.readinessProbe | toYaml | nindent 12 }}
           resources:
             {{- toYaml .Values.resources | nindent 12 }}
           securityContext:

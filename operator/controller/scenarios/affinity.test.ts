@@ -1,4 +1,4 @@
-/** `placement.affinity` together with `separateNodes`, also on ensembles from 0.4.0. */
+/** `placement.affinity` together with `separateNodes`. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { listAt, objectAt, textAt } from '../../api/read.ts'
@@ -19,8 +19,7 @@ async function onNodes(separateNodes: string, ...sizes: readonly number[]) {
   return world
 }
 
-/** Version 0.4.0 wrote the same template for every `separateNodes` as this one does for `Off`. */
-async function upgraded(separateNodes: string, ...sizes: readonly number[]) {
+async function turnedOn(separateNodes: string, ...sizes: readonly number[]) {
   const world = await onNodes('Off', ...sizes)
   const before = uids(world)
   world.edit({ placement: { separateNodes } })
@@ -50,8 +49,8 @@ test("Required is added to the user's own anti-affinity", async () => {
   )
 })
 
-test('after an upgrade, voters that share a node keep running until they can be apart', async () => {
-  const { world, before } = await upgraded('Required', 9, 9, 9)
+test('voters that share a node keep running until they can be apart', async () => {
+  const { world, before } = await turnedOn('Required', 9, 9, 9)
   deepEqual(uids(world), before)
   const applied = world.condition('ConfigurationApplied')
   equal(applied['reason'], 'NodeShared')
@@ -71,17 +70,8 @@ test('after an upgrade, voters that share a node keep running until they can be 
   assertHealthy(world)
 })
 
-test('after an upgrade, voters on separate nodes get the requirement at once', async () => {
-  const { world } = await upgraded('Required', 2, 2, 2, 2)
+test('voters on separate nodes get the requirement at once', async () => {
+  const { world } = await turnedOn('Required', 2, 2, 2, 2)
   equal(listAt(antiAffinity(world), REQUIRED).length, 1)
   assertHealthy(world)
-})
-
-test('after an upgrade, a mere preference restarts no pod, and comes with the next image', async () => {
-  const { world, before } = await upgraded('Preferred', 2, 2, 2, 2)
-  deepEqual(uids(world), before)
-  world.edit({ image: 'node:better' })
-  ok(await world.settle())
-  deepEqual(Object.keys(antiAffinity(world)), ['preferredDuringSchedulingIgnoredDuringExecution'])
-  equal(world.log.filter(line => line.includes('restartPod')).length, 3)
 })

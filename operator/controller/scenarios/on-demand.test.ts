@@ -142,7 +142,6 @@ const UNHELPFUL: [string, number[], (traffic: Traffic) => unknown][] = [
       Object.assign(traffic, { reads: 0, unusual: ({ id = 0 }) => (id <= 3 ? STUCK : {}) }),
   ],
   ['AtMaximum', [0, 2], ({ world }) => world.edit(scaledBy({ maxReplicas: 2 }))],
-  ['MembersTooOld', [0], ({ world }) => (world.ensemble.figures = () => ({}))],
 ]
 
 for (const [reason, sizes, prepare] of UNHELPFUL) {

@@ -37,7 +37,7 @@ export class HiddenFaults {
   /** How blocked connections fail. */
   linkFailure: Failure<LinkFailure> = { kind: 'timedOut', text: 'timed out' }
   startFailure: Failure<StartFailure> = { kind: 'dataAccess', text: 'a file is unreadable' }
-  /** Set this to false for members before 0.7.0. */
+  /** False if the members' self-checks don't reach the operator. */
   areReported: boolean = true
   readonly #latest = new WeakMap<Process, { check: SelfCheck; key: string; dueMs: number }>()
 

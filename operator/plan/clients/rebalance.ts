@@ -52,7 +52,6 @@ const PAUSE_MS = ROUND_PAUSE_MS + 1000
 const RETRY_MS = 600_000
 const WAITING = 'Clients move when all members serve and the ensemble matches its spec.'
 const SLOW = 'No client moves while a member is slow, because it could move to that member.'
-const TOO_OLD = 'No client moves, because rebalanceExempt needs members of version 0.3.0 or later.'
 const OWN_SERVICE = "If they use a pool's own Service, set dedicated: true on that pool."
 
 /**
@@ -133,9 +132,6 @@ function advance(
   }
   if (sinceMs < PAUSE_MS) return { status: before, isActive: true }
   const exemptsOwners = cluster.spec.rebalanceExempt === 'EphemeralOwners'
-  if (exemptsOwners && pods.some(pod => pod.answer?.load === undefined)) {
-    return { status: { ...waiting, time: before.time, message: TOO_OLD } }
-  }
   const members = pods.map(pod => ({ id: pod.id, connections: movableConnections(observed, pod) }))
   const decision = planRebalanceRound(members, before.progress)
   if ('outcome' in decision) {

@@ -6,7 +6,6 @@
 import type { PlanRule } from '../context.ts'
 
 export const pruneConfigMaps: PlanRule = ({ observed, desired }) => {
-  if (observed.keptConfigMaps === undefined) return undefined
   const used = new Set<string>([desired.configName, ...observed.keptConfigMaps])
   for (const pod of observed.pods) for (const name of pod.configMaps) used.add(name)
   for (const set of observed.sets.values()) for (const name of set.configMaps) used.add(name)

@@ -90,7 +90,7 @@ function verdict({ replicas, connections, latencyMs, lowForSeconds, limits }: Lo
     sets: new Map(),
     pods,
     services: new Map(),
-    keptConfigMaps: undefined,
+    keptConfigMaps: new Set(),
     inherited: new Set(),
     refusedPods: new Map(),
     claims: [],

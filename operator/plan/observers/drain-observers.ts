@@ -48,15 +48,10 @@ export function leavingPods(observed: ObservedState, pool: ZkObservers): readonl
   return podsOfPool(observed, pool).filter(pod => pod.ordinal >= pool.spec.replicas)
 }
 
-/**
- * Returns the pods that a scale-down removes and whose clients can be moved away first. A member
- * that doesn't report its load runs an old version. That version can't fail its readiness probe on
- * request, so it can't leave its Services. Such a member is stopped without a drain.
- */
+/** Returns the pods that a scale-down removes and whose clients can be moved away first. */
 function drainablePods(observed: ObservedState, pool: ZkObservers): readonly ObservedPod[] {
   return leavingPods(observed, pool).filter(
-    ({ isTerminating, answer }) =>
-      !isTerminating && answer?.isServing === true && answer.load !== undefined,
+    ({ isTerminating, answer }) => !isTerminating && answer?.isServing === true,
   )
 }
 

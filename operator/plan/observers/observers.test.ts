@@ -212,7 +212,6 @@ test('a shared pool follows the load of all members, when that can help', () => 
       'Steady',
       load('all', { utilizationPercent: 45, flushMs: 501, cpuPressurePercent: 50 }),
     ],
-    'no reports': ['MembersTooOld', answer('all', { load: undefined })],
   })
 })
 
@@ -250,7 +249,6 @@ test('a settled ensemble rebalances once after its pods have changed', () => {
       due: [[['zk-1', false]]],
       'with exempt owners': [[['zk-1', true]], EXEMPT],
       'all clients are exempt': [NOTHING, EXEMPT, load(1, { ephemeralOwners: 300 })],
-      'a member cannot exempt them': [NOTHING, EXEMPT, answer(2, { load: undefined })],
       'switched off': [NOTHING, spec({ rebalanceClients: false })],
       'too early': [NOTHING, begun(3)],
       ended: [NOTHING, begun(9000, 'Balanced')],
@@ -322,7 +320,6 @@ test('only pods that are really starting hold back new observers', () => {
 test('an observer that cannot be drained stops at once', () => {
   assertCases(observed => keptReplicas(observed, observed.pools[0]!), [leaving(9)], {
     'just after the last round': [2, leaving(9, { roundsLeft: 0, time: ago(3) })],
-    'too old': [1, answer(4, { load: undefined })],
     'not serving': [1, answer(4, { isServing: false })],
     stopping: [1, pod(4, { isTerminating: true })],
   })

@@ -37,8 +37,6 @@ export const SCALING_OBSTACLES = {
   NoEffect:
     'The last scale-up neither lowered the utilization nor raised the throughput, so no more observers are added for this load. Check with zk top which clients cause it, and whether the nodes have CPU left.',
   AtMaximum: 'The load needs more observers than maxReplicas allows.',
-  MembersTooOld:
-    'The members do not report their utilization. targetUtilizationPercent needs members of version 0.3.0 or later.',
 } as const
 
 export type ScalingObstacle = keyof typeof SCALING_OBSTACLES
@@ -132,8 +130,7 @@ export function explainUnscalableLoad(
   const isSlow = limitMs !== undefined && (readLatencyOf(own) ?? 0) > limitMs
   if (!isSlow && target === undefined) return undefined
   const loads = memberLoadsOf(isSlow ? own : group.pods)
-  if (loads.length === 0)
-    return group.pods.some(pod => pod.answer?.isServing) ? 'MembersTooOld' : undefined
+  if (loads.length === 0) return undefined
   const busy = loads.filter(({ utilizationPercent: percent }) =>
     isSlow ? percent >= BUSY_PERCENT : exceedsTarget(percent, target),
   )

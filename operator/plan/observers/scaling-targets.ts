@@ -109,8 +109,8 @@ function byOwnConnections(group: ClientGroup, pool: ZkObservers): ReplicaNeed | 
 function byLatency(group: ClientGroup, pool: ZkObservers): ReplicaNeed | undefined {
   const { autoscaling, replicas: now } = pool.spec
   const limitMs = autoscaling?.readLatencyMs
-  // Consider only busy members, because on other members, slow reads aren't caused by load. Members
-  // that run an older version don't report their load, so treat them as busy.
+  // Consider only busy members, because on other members, slow reads aren't caused by load. A
+  // member whose load is unknown counts as busy.
   const busy = podsOfPool(group, pool).filter(({ answer }) => {
     const load = answer?.load
     return load === undefined || load.utilizationPercent >= BUSY_PERCENT

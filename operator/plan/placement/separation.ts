@@ -1,12 +1,9 @@
 /**
- * Decides when to add the anti-affinity of `separateNodes` to StatefulSets that lack it. They may
- * lack it because, up to version 0.4.0, setting `placement.affinity` turned it off.
- *
- * Adding the anti-affinity restarts the members. If two voters share a node, one of them may then
- * find no node to run on. So the operator adds the anti-affinity only when that is safe and worth a
- * restart.
+ * Decides when `separateNodes: Required` takes effect for members that so far have only the user's
+ * own affinity. The rule restarts the members. If two voters share a node, one of them may then find
+ * no node to run on, so the operator waits until each member has a node of its own.
  */
-import { canonicalJson, type Labels } from '../../api/manifest.ts'
+import type { Labels } from '../../api/manifest.ts'
 import type { Placement } from '../../api/types.ts'
 import { nodeSeparationOf } from '../../desired/affinity.ts'
 import { poolSelector, voterSelector } from '../../desired/labels.ts'
@@ -34,15 +31,16 @@ function groupsOf({ cluster: { meta, spec }, pools }: ObservedState): readonly G
 
 /**
  * Returns the StatefulSets to which the anti-affinity of `separateNodes` isn't added yet. Their
- * pods get only the user's own affinity. `image` is the image that new pods will run.
+ * pods get only the user's own affinity.
  */
-export function postponedSeparations(observed: ObservedState, image: string): ReadonlySet<string> {
-  const postponed = groupsOf(observed).filter(group => isPostponed(observed, group, image))
+export function postponedSeparations(observed: ObservedState): ReadonlySet<string> {
+  const postponed = groupsOf(observed).filter(group => isPostponed(observed, group))
   return new Set(postponed.map(group => group.set))
 }
 
-function isPostponed(observed: ObservedState, group: Group, image: string): boolean {
+function isPostponed(observed: ObservedState, group: Group): boolean {
   const { affinity, separateNodes } = group.placement
+  if (separateNodes !== 'Required') return false
   const set = observed.sets.get(group.set)
   const pods = observed.pods.filter(pod => pod.set === group.set)
   // The StatefulSet is missing while it is being recreated. In that case, read its former affinity
@@ -50,11 +48,6 @@ function isPostponed(observed: ObservedState, group: Group, image: string): bool
   const present = set ?? pods[0]
   if (affinity === undefined || present?.affinity === undefined) return false
   if (nodeSeparationOf(present.affinity, group.selector) !== 'Off') return false
-  // If the anti-affinity is only preferred rather than required, it isn't worth a restart. It is
-  // then added only when the pods have to restart anyway.
-  if (separateNodes !== 'Required') {
-    return present.image === image && canonicalJson(present.affinity) === canonicalJson(affinity)
-  }
   const nodes = new Set(pods.flatMap(pod => pod.node ?? []))
   const isVoters = group.set === names.voters(observed.cluster.meta.name)
   // Also count voters that have no pod right now. Such a voter's volume may tie it to a node that
@@ -72,8 +65,8 @@ export function postponedSeparationText(
   observed: ObservedState,
   postponed: ReadonlySet<string> = new Set(),
 ): string | undefined {
-  for (const { set, placement } of groupsOf(observed)) {
-    if (placement.separateNodes !== 'Required' || !postponed.has(set)) continue
+  for (const { set } of groupsOf(observed)) {
+    if (!postponed.has(set)) continue
     const pods = observed.pods.filter(pod => pod.set === set && pod.node !== undefined)
     const node = pods.find(pod => pods.some(each => each !== pod && each.node === pod.node))?.node
     if (node === undefined) continue

@@ -158,10 +158,9 @@ function isDue(observed: ObservedState, { fromMs, untilMs }: Certificate): boole
 }
 
 /**
- * Returns the members that may not have loaded the current Secret. If a member doesn't answer, or
- * its version is too old to report certificates, the operator stops waiting for it after
- * SECRET_DELIVERY_MS. Without that limit, one failed node could keep a leaked CA from ever being
- * replaced.
+ * Returns the members that may not have loaded the current Secret. If a member doesn't report its
+ * certificates, the operator stops waiting for it after SECRET_DELIVERY_MS. Without that limit, one
+ * failed node could keep a leaked CA from ever being replaced.
  */
 export function awaitedMembers({
   certificates,

@@ -51,7 +51,7 @@ import { deletedClaims, lastCopyWarning, lostFilesWarning } from '../storage/kee
 import { expansionProblem, isGrowing, undersizedClaims } from '../storage/volumes.ts'
 import { endangeredFieldsText } from '../updates/endangered-fields.ts'
 import { downgradeText } from '../updates/held-values.ts'
-import { unsupportedFields } from '../updates/old-members.ts'
+import { RELEASE_UNSUPPORTED, unsupportedReleaseText } from '../updates/unsupported-release.ts'
 import { unreplacedVoters } from '../voters/missing-voters.ts'
 import { isUnreadyTooLong, lostDisks, lostDisksText } from '../voters/repair.ts'
 import {
@@ -187,6 +187,8 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         )
   },
   ConfigurationApplied: (observed, { desired }) => {
+    const unsupported = unsupportedReleaseText(observed)
+    if (unsupported !== undefined) return conditionFalse(RELEASE_UNSUPPORTED, unsupported)
     const endangered = endangeredFieldsText(observed)
     if (endangered !== undefined) return conditionFalse('FieldsUnknown', endangered)
     if (hasOldTemplate(observed, desired)) return conditionFalse('TemplateOld', OLD_TEMPLATE)
@@ -199,8 +201,6 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     }
     const shared = postponedSeparationText(observed, desired.input.facts.postponedSeparations)
     if (shared !== undefined) return conditionFalse('NodeShared', shared)
-    const unsupported = unsupportedFields(observed)
-    if (unsupported !== undefined) return conditionFalse('MemberTooOld', unsupported)
     const reading = observed.pods.filter(
       pod => pod.answer !== undefined && pod.answer.settings !== desired.settingsHash,
     )
@@ -327,7 +327,7 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const secret = voterSetOf(observed) && secretProblem(observed, desired)
     if (secret !== undefined) return conditionTrue('SecretMissing', secret)
     // A user who rolls back because of a crash must learn why that has no effect.
-    const downgrade = downgradeText(desired.input)
+    const downgrade = downgradeText(observed, desired.input)
     const down = voterPods(observed).find(pod => isCrashing(observed, pod))
     if (downgrade !== undefined && down !== undefined) {
       const problem = `${down.name} does not become ready${problemSuffix(down)}`

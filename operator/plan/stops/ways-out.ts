@@ -101,11 +101,11 @@ export function overrideAdvice(observed: ObservedState): string | undefined {
   return `To restart and drain anyway, at the risk of an outage: ${kubectlCommand(meta.namespace, ...words)}`
 }
 
-/** Restores the usual budget without the operator. 0.7.0 also changed its selector. */
+/** Restores the usual budget without the operator. */
 export function releaseCommand({ cluster: { meta } }: ObservedState): string {
   const patch = {
     metadata: { annotations: { [Annotation.drainsHeld]: null } },
-    spec: { maxUnavailable: 1, selector: { matchExpressions: null } },
+    spec: { maxUnavailable: 1 },
   }
   const budget = names.voters(meta.name)
   return kubectlCommand(meta.namespace, 'patch', 'pdb', budget, '--type=merge', '-p', patch)

@@ -1,14 +1,17 @@
 /**
  * Decides which objects stay as they are, because they were built from a field that this operator
- * doesn't know or can no longer read. Building them again would silently drop that setting.
+ * doesn't know or can no longer read. Building them again would silently drop that setting. The
+ * members of an unsupported release stay as they are too.
  */
 import type { Part } from '../../api/fields-in-use.ts'
 import type { ObjectKey } from '../../api/manifest.ts'
 import { names } from '../../desired/names.ts'
 import type { ObservedState } from '../../ports/observed.ts'
+import { unsupportedImage } from './unsupported-release.ts'
 
-export function isPartHeld({ fields }: ObservedState, part: Part): boolean {
-  return fields?.endangered.some(({ parts }) => parts.includes(part)) === true
+export function isPartHeld(observed: ObservedState, part: Part): boolean {
+  if (part === 'members' && unsupportedImage(observed) !== undefined) return true
+  return observed.fields?.endangered.some(({ parts }) => parts.includes(part)) === true
 }
 
 /**

@@ -8,7 +8,13 @@ import { startupProblem } from '../../desired/config-keys.ts'
 import { wantedImage } from '../../desired/pod.ts'
 import type { DesiredInput } from '../../desired/settings.ts'
 import { zooCfg } from '../../desired/zoo-cfg.ts'
+import type { ObservedState } from '../../ports/observed.ts'
 import { type PlanRule, refusedStep } from '../context.ts'
+import {
+  RELEASE_UNSUPPORTED,
+  unsupportedImage,
+  unsupportedReleaseText,
+} from './unsupported-release.ts'
 
 /**
  * Reports a configuration that members would refuse. desired/config-map.ts keeps the members on
@@ -25,14 +31,19 @@ export const configRefused: PlanRule = ({ desired: { input } }) => {
  * Reports that the spec's image would be a downgrade. downgrade.ts keeps the members on their
  * current image.
  */
-export const reportDowngrade: PlanRule = ({ desired }) => {
-  const message = downgradeText(desired.input)
+export const reportDowngrade: PlanRule = ({ observed, desired }) => {
+  const message = downgradeText(observed, desired.input)
   return message === undefined ? undefined : refusedStep('DowngradeRefused', message)
 }
 
-export function downgradeText(input: DesiredInput): string | undefined {
+export function downgradeText(observed: ObservedState, input: DesiredInput): string | undefined {
   const held = input.facts.heldImage
-  if (held === undefined) return undefined
+  if (held === undefined || unsupportedImage(observed) !== undefined) return undefined
   const way = 'update.allowDowngrade: true allows it'
   return `${wantedImage(input)} is older than ${held}, which all voters have run; ${way}`
+}
+
+export const reportUnsupportedRelease: PlanRule = ({ observed }) => {
+  const message = unsupportedReleaseText(observed)
+  return message === undefined ? undefined : refusedStep(RELEASE_UNSUPPORTED, message)
 }

@@ -4,7 +4,7 @@
  * Splits an image into `registry/name` and the numbers of a tag such as `v1.2.3-x`. Returns
  * undefined if the tag has no version.
  */
-function versionOf(
+export function versionOf(
   image: string,
 ): { readonly name: string; readonly numbers: readonly number[] } | undefined {
   const [tagged = ''] = image.split('@')

@@ -60,7 +60,6 @@ function runBlock(text: string | undefined, name: string): Promise<string> {
     .replace('oci://registry.example/team/', '')
     .replace('zk-system', OPERATOR_NAMESPACE)
     .replace(' zk zk ', ` zk ${name} `)
-    .replace('zk-managed-tls', `${name}-managed-tls`)
   return command('sh', '-ec', own)
 }
 
@@ -149,14 +148,13 @@ void describe('the previous release', () => {
     await assertRuns(CURRENT)
   })
 
-  void test('an ensemble with managed TLS is prepared for the rollback', async () => {
+  void test('creates an ensemble with managed TLS', async () => {
     const update = { allowDowngrade: true, minReadySeconds: 1 }
     await createEnsemble(
       { tls: { members: {} }, storage: { whenDeleted: 'Delete' }, update },
       SECURED,
     )
     await awaitSettled(SECURED, 3, 2 * STEP_MS)
-    await runBlock(commandBlocks('../CHANGELOG.md', 'Before a rollback to 0.3.0')[0], SECURED)
   })
 
   void test('returns with a rollback, and reads the data and backups of this release', async () => {

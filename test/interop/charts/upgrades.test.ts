@@ -26,3 +26,7 @@ test('Helm refuses a limit that is not a number of ensembles', async () => {
     await rejects(limitWith(`maxConcurrentUpgrades=${value}`), /maxConcurrentUpgrades/)
   }
 })
+
+test('a value that an installed release may still have is accepted', async () => {
+  equal(await limitWith('looksPerSecond=10', 'maxConcurrentUpgrades=2'), 2)
+})

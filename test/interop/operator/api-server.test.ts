@@ -164,8 +164,6 @@ void describe('Kubernetes 1.29', () => {
     }
     await until('members trust only a new CA', isReplaced, 120_000, 1000)
     await rejects(patch({ secretName: 'mine', rotatedAt: null }), /cannot be added or removed/)
-    await rejects(patch({ secretName: 'zk-managed-tls' }), /apply only to certificates/)
-    await patch({ secretName: 'zk-managed-tls', rotatedAt: null })
-    await patch({ secretName: null })
+    await rejects(patch({ secretName: 'zk-managed-tls', rotatedAt: null }), /cannot be added/)
   })
 })

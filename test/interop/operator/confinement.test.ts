@@ -113,14 +113,11 @@ void describe('a confined tenant', () => {
     match(await run(await kazooPython(), args), /^refused/)
   })
 
-  void test('cannot widen its paths, and is told if members ignore them', async () => {
+  void test('cannot widen its paths', async () => {
     const user = scene.user('a/wide', { paths: [OTHER, `${OWN}/part`] })
     await scene.settle()
     const jaas = secretText(scene.find(KINDS.secret, 'apps/zk-logins'), 'jaas.conf') ?? ''
     ok(jaas.includes(`"subtrees_a/wide"="${OWN}/part"`))
     equal(reasonOf(user), 'Accepted')
-    scene.members.confinesUsers = false
-    await scene.settle()
-    equal(reasonOf(user), 'NotConfined')
   })
 })

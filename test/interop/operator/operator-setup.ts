@@ -33,11 +33,10 @@ const HOME = 'apps'
 class Members extends MemberClient {
   revision: number | undefined
   isDown = false
-  confinesUsers = true
 
   override async describe(): Promise<MemberAnswer | undefined> {
     const zab = { myid: 1, zabstate: 'broadcast', error: null }
-    const pod = { loginRevision: this.revision, confinesUsers: this.confinesUsers }
+    const pod = { loginRevision: this.revision }
     return this.isDown ? undefined : combineMemberAnswers(pod, zab, { server_state: 'leader' }, '')
   }
 }

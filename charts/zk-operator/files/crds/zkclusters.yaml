@@ -1671,8 +1671,7 @@ spec:
                         - rule: "!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))"
                           message: rotatedAt and lifetimeSeconds apply only to certificates that the operator issues. Remove
                             them, or remove secretName
-                        - rule: has(self.secretName) == has(oldSelf.secretName) || (has(self.secretName) &&
-                            self.secretName.endsWith('-managed-tls')) || (has(oldSelf.secretName) &&
+                        - rule: has(self.secretName) == has(oldSelf.secretName) || (has(oldSelf.secretName) &&
                             oldSelf.secretName.endsWith('-managed-tls'))
                           message: "secretName: cannot be added or removed, because members with the old and the new
                             certificates would not trust each other; remove tls.members first"
@@ -2851,7 +2850,7 @@ spec:
                         - Pinned
                       description: A `Waiting` ensemble keeps its image, and an `Upgrading` one counts towards the limit.
                         A `Current` ensemble uses the operator's image. A `Pinned` one sets
-                        `spec.image`, or has refused a downgrade.
+                        `spec.image`, has refused a downgrade, or is too old for a rolling upgrade.
                     image:
                       type: string
                       maxLength: 4096
