@@ -10,7 +10,7 @@ import {
   ProtocolFeature,
 } from '../lib/wire/records/quorum.ts'
 import { DIGEST_VERSION, type SingleTxn, writeTxn } from '../lib/wire/records/txn.ts'
-import { txnChecksumOf, txnHeaderOf } from '../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../lib/wire/records/txn-identity.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import { ArchiveFollower, type TimelineTip } from './follower.ts'
 import { newDatabase } from './replay.ts'
@@ -112,13 +112,16 @@ test('a failed multi is the same after Apache has replaced its parts by errors',
 
 test('a zkcluster leader may hold the last transaction in another form', () => {
   const withoutDigest = entry(5).subarray(0, -12)
-  const meet = (features: number, summed: Uint8Array) => (): void => {
-    const data = encodeAncestry({ ensembleId: 0x11n, checksum: txnChecksumOf(summed) })
-    link(TIP, ProtocolFeature.ancestry | features).send(PacketType.ancestry, z(5), data)
+  const meet = (held: Uint8Array) => (): void => {
+    const data = encodeAncestry({ ensembleId: 0x11n, checksum: headerChecksumOf(held) })
+    link(TIP, ProtocolFeature.ancestry).send(PacketType.ancestry, z(5), data)
   }
-  meet(0, withoutDigest)()
-  meet(ProtocolFeature.headerChecksum, txnHeaderOf(withoutDigest))()
-  throws(meet(ProtocolFeature.headerChecksum, txnHeaderOf(entry(5, 2))), OTHER)
+  meet(withoutDigest)()
+  throws(meet(entry(5, 2)), OTHER)
+})
+
+test('a leader of version 0.2 is refused, because its checksums would suggest another history', () => {
+  throws(() => link(TIP, 63), /the leader runs zkcluster 0\.2 or older/)
 })
 
 test('a proposal is archived only with its commit', () => {

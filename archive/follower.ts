@@ -10,8 +10,10 @@ import { JuteError } from '../lib/wire/reader.ts'
 import {
   encodeAckEpoch,
   encodeLearnerInfo,
+  isTooOldPeer,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  PEER_IS_TOO_OLD,
   ProtocolFeature,
   packetName,
   type QuorumPacket,
@@ -80,7 +82,6 @@ export interface FollowerEvents {
  * that its history matches the leader's. A zkcluster leader sends the whole tree to any unknown
  * learner that doesn't offer `ancestry`, and would do the same to the archiver.
  */
-const FEATURES = ProtocolFeature.ancestry | ProtocolFeature.headerChecksum
 const NO_SESSIONS: Uint8Array = new Uint8Array(0)
 /** INFORMANDACTIVATE begins with the id of the next leader. */
 const LEADER_ID_BYTES = 8
@@ -109,8 +110,6 @@ export class ArchiveFollower {
   /** The last transaction that was received on this connection. */
   #previous: Uint8Array | undefined = undefined
   #isByIdentity = false
-  /** The features that both the archiver and the leader have. */
-  #features = 0
   #replay: TxnReplay | undefined = undefined
   readonly #proposed = new Map<Zxid, Uint8Array>()
 
@@ -125,7 +124,11 @@ export class ArchiveFollower {
 
   /** Sends the first packet. `serverId` must be negative, and different for each open link. */
   open(serverId: bigint): void {
-    const info = { serverId, protocolVersion: LEARNER_PROTOCOL_VERSION, features: FEATURES }
+    const info = {
+      serverId,
+      protocolVersion: LEARNER_PROTOCOL_VERSION,
+      features: ProtocolFeature.ancestry,
+    }
     const data = encodeLearnerInfo({ ...info, configVersion: 0n, ensembleId: NO_ENSEMBLE_ID })
     this.#send(PacketType.observerInfo, NO_ZXID, data)
   }
@@ -186,8 +189,9 @@ export class ArchiveFollower {
   #onLeaderInfo(zxid: Zxid, data: Uint8Array): void {
     this.epoch = epochOf(zxid)
     const tip = this.#tip
-    this.#features = readLeaderInfo(data).features & FEATURES
-    const hasAncestry = (this.#features & ProtocolFeature.ancestry) !== 0
+    const { features } = readLeaderInfo(data)
+    if (isTooOldPeer(features)) throw new JuteError(`the leader ${PEER_IS_TOO_OLD}`)
+    const hasAncestry = (features & ProtocolFeature.ancestry) !== 0
     this.#isByIdentity = hasAncestry && tip?.ensemble !== undefined
     if (!this.#isByIdentity) {
       this.#overlap = tip?.last?.entry
@@ -205,7 +209,7 @@ export class ArchiveFollower {
       throw new HistoryBreak('other-history', 'the ensemble has another identity')
     }
     const entry = common === tip.zxid ? tip.last?.entry : undefined
-    const isSame = matchesAncestry(entry, checksum, this.#features)
+    const isSame = matchesAncestry(entry, checksum)
     if (isSame === false) {
       throw new HistoryBreak('other-history', `the leader has another ${hex(common)}`)
     }

@@ -17,13 +17,8 @@ export interface Term {
   /** The time of the epoch's first transaction, or 0 if the member never saw that transaction. */
   readonly timeMs: number
   /**
-   * The Adler-32 checksum of the epoch's first log entry, or 0. Only versions before 0.3.0 use this
-   * field when they compare histories.
-   */
-  readonly checksum: number
-  /**
    * The Adler-32 of the TxnHeader of the epoch's first transaction. Absent if a version before
-   * 0.3.0 recorded or sent the term.
+   * 0.3.0 recorded the term.
    */
   readonly headerChecksum?: number
 }
@@ -105,14 +100,17 @@ export interface DiskReport extends Lineage {
   readonly staysOut: boolean
 }
 
+/** The third field of each term, which readers skip. */
+const UNUSED = 0
+
 export function writeDiskReport(writer: Writer, report: DiskReport): void {
   const { recovery } = report
   writer.long(report.ensembleId).int(report.acceptedEpoch).long(report.last).long(report.committed)
   writer.long(report.lastWrite).longFromNumber(report.lastWriteMs).int(report.znodes)
   writer.boolean(report.isStarting).boolean(report.staysOut)
   writeList(writer, report.differsFrom, id => writer.int(id))
-  writeList(writer, report.terms, ({ last, timeMs, checksum }) => {
-    writer.long(last).longFromNumber(timeMs).int(checksum)
+  writeList(writer, report.terms, ({ last, timeMs }) => {
+    writer.long(last).longFromNumber(timeMs).int(UNUSED)
   })
   writer.boolean(recovery !== undefined)
   if (recovery !== undefined) writeRecovery(writer, recovery)
@@ -176,7 +174,9 @@ export function parseDiskReport(text: string): DiskReport | undefined {
 }
 
 function readTerm(reader: Reader): Term {
-  return { last: zxid(reader.long()), timeMs: reader.longAsNumber(), checksum: reader.int() }
+  const term = { last: zxid(reader.long()), timeMs: reader.longAsNumber() }
+  reader.int()
+  return term
 }
 
 function readHeaderChecksums(reader: Reader, terms: readonly Term[]): readonly Term[] {

@@ -40,11 +40,11 @@ export interface Notification {
    * comes after the bytes that Apache reads.
    */
   readonly ensembleId: bigint
-  /** What the sender's disk holds. Apache's members and version 0.1.0 don't send it. */
+  /** What the sender's disk holds. Apache's members don't send it. */
   readonly disk?: DiskReport | undefined
   /**
    * How well the sender's leader is working, as the sender sees it. This field is sent only
-   * together with `disk`, and only since zkcluster 0.5.0.
+   * together with `disk`.
    */
   readonly stance?: LeaderContactReport | undefined
 }
@@ -81,7 +81,7 @@ export const NO_LEADER_CONTACT_REPORT: LeaderContactReport = {
 /**
  * The size of an encoded `LeaderContactReport`, which comes right after the `DiskReport`. A disk
  * report can end with optional fields, each of which is at least four bytes long. A stance is
- * shorter, so earlier zkcluster versions don't mistake it for one of those fields.
+ * shorter, so a reader can't mistake it for one of those fields.
  */
 const STANCE_BYTES = 3
 const StanceBit = { isServed: 1, doubts: 2, asks: 4, understandsSelfChecks: 8 } as const
@@ -130,8 +130,8 @@ export function readNotification(
 }
 
 /**
- * Whether the sender of a notification runs 0.7.0 or later. `content` is the frame from which the
- * notification was read.
+ * Whether the sender of a notification takes part in self-checks, which Apache's members don't.
+ * `content` is the frame from which the notification was read.
  */
 export function understandsSelfChecks({ stance }: Notification, content: Uint8Array): boolean {
   const bits = stance === undefined ? 0 : (content.at(-STANCE_BYTES) ?? 0)

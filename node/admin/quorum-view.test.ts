@@ -180,7 +180,7 @@ test('disks has the whole report of each member, and the recovery of its own', (
     differsFrom: [3],
     isStarting: true,
     staysOut: false,
-    terms: [{ last: makeZxid(8, 7), timeMs: 1, checksum: 2, headerChecksum: 3 }],
+    terms: [{ last: makeZxid(8, 7), timeMs: 1, headerChecksum: 3 }],
     recovery: { epoch: 8, timeMs: 5, replaced: [1n], voters: [2], observers: [1], scope },
   }
   const empty = { ...own, last: zxid(-1n), recovery: undefined }

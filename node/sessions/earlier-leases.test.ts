@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import type { PingNotes } from '../../lib/wire/records/ping-notes.ts'
 import { EarlierLeases } from './earlier-leases.ts'
 import { LeaseMemory } from './lease-memory.ts'
-import { LongLeases } from './long-leases.ts'
 import { LostLeases } from './lost-leases.ts'
 
 const LEASE_MS = 11_000
@@ -96,18 +95,6 @@ test('a lost lease ends when all its holders have been seen after the loss', () 
   assert.equal(lease.endMs, 11_000)
   lost.present(4, 2500, 3000)
   assert.equal(lease.endMs, 3000)
-})
-
-test('a long lease is granted only while all members and a quorum know of it', () => {
-  const long = new LongLeases()
-  assert.equal(long.announce(2, 1000), false)
-  long.neededUntil(LONGEST_MS)
-  assert.equal(long.announce(2, 2000), true)
-  long.answered(2, 1000)
-  assert.equal(long.mayGrant(2000), false)
-  long.answered(2, 2000)
-  assert.deepEqual([long.mayGrant(1000), long.mayGrant(2000)], [false, true])
-  assert.equal(long.announce(2, LONGEST_MS), false)
 })
 
 test('a member that joins after the earlier leases have ended does not extend them', () => {

@@ -11,8 +11,8 @@ interface Start {
   /** The length of this leader's leases. */
   readonly leaseMs: number
   /**
-   * The longest time that a lease from an earlier leader is assumed to last. zkcluster 0.2 grants
-   * leases of this length.
+   * The longest time that a lease from an earlier leader is assumed to last. Apache's members
+   * serve this long without hearing from their leader.
    */
   readonly longestMs: number
 }

@@ -47,7 +47,7 @@ const CASES: readonly [string, (given: ReturnType<typeof begin>) => unknown, num
   ['its member reports half a timeout of silence', ({ report }) => report(3000), TIMEOUT_MS],
   ['only the leader has served it', ({ session }) => (session.links = []), TIMEOUT_MS],
   [
-    'it is older than the epoch',
+    'it is apache than the epoch',
     ({ session }) => (session.isInherited = true),
     EARLIER_END_MS + TIMEOUT_MS,
   ],
@@ -121,13 +121,13 @@ test('a lost learner keeps only its own sessions, unless it has reported their s
   }
 })
 
-test('the holders of a lease are unknown if an older learner may serve observers', () => {
-  const older = new LearnerLease(LEASE_MS, { clock: 0 }, 0)
-  older.upToDateSent(3, 0)
+test('the holders of a lease are unknown if an Apache learner may serve observers', () => {
+  const apache = new LearnerLease(LEASE_MS, {}, 0)
+  apache.upToDateSent(3, 0)
   const { learner, leases } = begin(true)
   for (const observers of [[8], [9]]) leases.onPresent(learner, observers, 0)
   assert.deepEqual(
-    [leases.holders(older), begin().leases.holders(older), leases.holders(learner)],
+    [leases.holders(apache), begin().leases.holders(apache), leases.holders(learner)],
     [undefined, [3], [2, 9]],
   )
 })

@@ -92,9 +92,9 @@ export class LeaderLeases {
    * Returns the ids of the learner and of the observers that are connected to it. Returns undefined
    * if the learner may have observers that it doesn't report to the leader.
    */
-  holders({ member, observers, sendsNotices }: LearnerLease): readonly PeerId[] | undefined {
+  holders({ member, observers, takesLease }: LearnerLease): readonly PeerId[] | undefined {
     if (member === undefined) return []
-    return sendsNotices || !this.#options.hasObserverMasters ? [member, ...observers] : undefined
+    return takesLease || !this.#options.hasObserverMasters ? [member, ...observers] : undefined
   }
 
   /**

@@ -46,17 +46,12 @@ export class LearnerLease {
     this.#offsetMs = clock === undefined ? undefined : clock - nowMs
   }
 
-  /** Whether the learner uses leases. Apache's members don't. */
+  /**
+   * Whether the learner uses leases, gives them back, and reports its observers. Apache's members
+   * don't.
+   */
   get takesLease(): boolean {
     return this.#offsetMs !== undefined
-  }
-
-  /**
-   * Whether the learner can send a ping without being pinged first. It sends such pings to give up
-   * its lease or to report its observers. Learners that run zkcluster 0.2 don't send them.
-   */
-  get sendsNotices(): boolean {
-    return this.introduction.notices !== undefined
   }
 
   /** The learner's id. It is undefined before UPTODATE, while the learner serves no clients. */

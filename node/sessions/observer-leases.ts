@@ -44,7 +44,7 @@ export class ObserverLeases {
     for (const observer of this.#present.keys()) {
       // Treat an observer as lost as soon as its lease ends. Its link would close only after
       // syncLimit, which may be far longer than the lease.
-      if (observer.sendsNotices && observer.endMs <= nowMs) this.lose(observer)
+      if (observer.takesLease && observer.endMs <= nowMs) this.lose(observer)
       else lagMs = Math.max(lagMs, nowMs - observer.followedAtMs)
     }
     const lostEndMs = this.#lostEndMs

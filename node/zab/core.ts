@@ -409,7 +409,7 @@ export class PeerCore {
   ): void {
     if (to.length === 0) return
     const notification = this.notification(vote, state, stance)
-    this.emit({ do: 'notify', to, notification, heard: this.survey.reports })
+    this.emit({ do: 'notify', to, notification })
   }
 
   notification(

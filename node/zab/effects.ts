@@ -9,7 +9,6 @@ import type { Lineage } from '../../lib/wire/disk-report.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { Notification } from '../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
-import type { DiskReports } from './disks/verdict.ts'
 import type { AlarmName, LinkId, TxnEntry } from './inputs.ts'
 
 export type Role = 'looking' | 'leading' | 'following' | 'observing'
@@ -92,17 +91,7 @@ export interface QuorumPortCall {
 }
 
 export type Effect =
-  | {
-      readonly do: 'notify'
-      readonly to: readonly PeerId[]
-      readonly notification: Notification
-      /**
-       * The disk reports that this member has received from the other members. `notification`
-       * contains this member's own disk report. `diskReportForPeer` adapts that report for each
-       * recipient, based on the recipient's entry in `heard`.
-       */
-      readonly heard: DiskReports
-    }
+  | { readonly do: 'notify'; readonly to: readonly PeerId[]; readonly notification: Notification }
   /**
    * Open a connection to the quorum port of the elected leader, or to an observer master's port.
    */

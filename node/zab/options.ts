@@ -172,7 +172,6 @@ export const DEFAULT_ZAB_OPTIONS: Omit<ZabOptions, 'me'> = {
     ProtocolFeature.compressedSnap |
     ProtocolFeature.compressedDiff |
     ProtocolFeature.runs |
-    ProtocolFeature.headerChecksum |
     ProtocolFeature.ancestry,
   isSyncConfirmed: true,
   isEmptyTrusted: false,

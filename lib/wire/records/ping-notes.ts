@@ -70,8 +70,8 @@ export interface PingNotes {
    */
   readonly 'lease-length'?: number
   /**
-   * From the leader: the length of the longest lease that it grants. This can exceed
-   * `lease-length`, because learners of version 0.2 get longer leases.
+   * From the leader: the length of the longest lease that it grants. Ours equals
+   * `lease-length`, but that of a leader of 0.8.0 can be longer.
    */
   readonly 'longest-lease'?: number
   /**
@@ -79,7 +79,10 @@ export interface PingNotes {
    * earlier leaders granted, and leases of members without a `server.N` line.
    */
   readonly 'other-leases'?: number
-  /** From a learner: 1 to announce that it may send PINGs on its own initiative (see `notice`). */
+  /**
+   * From a learner: 1 to announce that it may send PINGs on its own initiative (see `notice`). Only
+   * 0.8.0 reads this note.
+   */
   readonly notices?: number
   /**
    * From a learner: marks a PING that the learner sends on its own initiative, rather than as a

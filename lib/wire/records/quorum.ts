@@ -156,14 +156,23 @@ export const ProtocolFeature = {
    * still outstanding.
    */
   runs: 16,
-  /** The member understands ANCESTRY, and stores the id of its ensemble. */
-  ancestry: 32,
   /**
-   * The member compares two transactions by a checksum of only their TxnHeader, not of the whole
-   * transaction. It does so for ANCESTRY packets and for the `Term` records in disk reports.
+   * The member understands ANCESTRY and stores the id of its ensemble (0x20), and compares
+   * transactions by a checksum of only their TxnHeader (0x400).
    */
-  headerChecksum: 1024,
+  ancestry: 0x420,
 } as const
+
+/**
+ * Whether a peer with these features runs zkcluster 0.2 or older. Such a peer compares checksums of
+ * whole transactions, and relies on longer leases than ours, so working with it would be unsafe.
+ */
+export function isTooOldPeer(features: number): boolean {
+  return (features & ProtocolFeature.ancestry) === 0x20
+}
+
+export const PEER_IS_TOO_OLD =
+  'runs zkcluster 0.2 or older. Stop all members, upgrade them and start them again (docs/reference/versions.md)'
 
 /** Decodes the data of FOLLOWERINFO and OBSERVERINFO. Throws JuteError. */
 export function readLearnerInfo(data: Uint8Array): LearnerInfo {
@@ -194,9 +203,9 @@ export function encodeLearnerInfo(info: LearnerInfo): Uint8Array {
 export interface Ancestry {
   /** The id of the leader's ensemble, or 0 if it has none yet. */
   readonly ensembleId: bigint
-  /** The `ancestryChecksum` of the transaction with the packet's zxid, or 0 if it is unknown. */
+  /** The `headerChecksumOf` the transaction with the packet's zxid, or 0 if it is unknown. */
   readonly checksum: number
-  /** The leader's disk report, which version 0.1.0 doesn't send. */
+  /** The leader's disk report, if it has sent a readable one. */
   readonly disk?: DiskReport | undefined
 }
 
@@ -216,7 +225,7 @@ const COMMITTED_CONFIG = 'zkcluster-config'
 
 /**
  * Adds the text of the leader's committed configuration to ANCESTRY. It travels in `authinfo`,
- * which releases before 0.8.0 ignore.
+ * because the disk report must be the end of the packet's data.
  */
 export function withCommittedConfig(ancestry: QuorumPacket, text: string): QuorumPacket {
   return { ...ancestry, authinfo: [{ scheme: COMMITTED_CONFIG, id: text }] }
@@ -283,8 +292,7 @@ interface Revalidate extends SessionTouch {
   readonly isMove: boolean
   /**
    * How many milliseconds ago the learner last heard from the client. The leader counts the
-   * session's timeout from that moment. This field is sent only if `isMove` is false, and zkcluster
-   * 0.2 ignores it.
+   * session's timeout from that moment. This field is sent only if `isMove` is false.
    */
   readonly agoMs?: number
 }

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { isSameBytes } from '../../base/bytes.ts'
 import { OpCode } from '../opcodes.ts'
 import { Reader } from '../reader.ts'
 import { Writer } from '../writer.ts'
-import { ProtocolFeature } from './quorum.ts'
 import { readTxn } from './txn.ts'
-import { ancestryChecksum, isSameTxn, matchesAncestry, txnChecksumOf } from './txn-identity.ts'
+import { headerChecksumOf, isSameTxn, matchesAncestry, matchesAnyTxnForm } from './txn-identity.ts'
 
 const header = (type: number) => new Writer().long(1n).int(2).long(3n).long(4n).int(type)
 const withDigest = (writer: Writer) => writer.int(2).long(77n).copy()
@@ -35,29 +35,30 @@ const FORMS = {
 for (const [name, forms] of Object.entries(FORMS)) {
   test(`${name} is one transaction in all its forms`, () => {
     for (const sent of forms) {
-      const checksum = ancestryChecksum(sent, ProtocolFeature.headerChecksum)
+      const checksum = headerChecksumOf(sent)
       for (const own of forms) {
         assert.ok(isSameTxn(own, sent))
-        assert.equal(matchesAncestry(own, checksum, ProtocolFeature.headerChecksum), true)
-        assert.notEqual(matchesAncestry(own, txnChecksumOf(sent), 0), false, 'of an older leader')
+        assert.equal(matchesAncestry(own, checksum), true)
+        assert.notEqual(
+          matchesAnyTxnForm(own, form => isSameBytes(form, sent)),
+          false,
+        )
         const later = own.with(27, 5)
         assert.ok(!isSameTxn(later, sent))
-        assert.equal(matchesAncestry(later, checksum, ProtocolFeature.headerChecksum), false)
+        assert.equal(matchesAncestry(later, checksum), false)
       }
     }
   })
 }
 
-test('checksums of whole entries still show a real difference', () => {
+test('whole entries still show a real difference', () => {
   for (const entry of [DELETE, CLOSE]) {
-    assert.equal(ancestryChecksum(entry, 0), txnChecksumOf(entry))
-    assert.equal(matchesAncestry(entry, txnChecksumOf(entry.with(27, 5)), 0), false)
+    assert.equal(
+      matchesAnyTxnForm(entry, form => isSameBytes(form, entry.with(27, 5))),
+      false,
+    )
   }
   assert.ok(!isSameTxn(DELETE, withDigest(header(OpCode.delete).string('/b'))))
-})
-
-test('an older learner gets no checksum of a failed multi', () => {
-  for (const entry of FORMS['a failed multi']) assert.equal(ancestryChecksum(entry, 0), 0)
 })
 
 test('a part that Apache has relabelled as an error has the result OK', () => {

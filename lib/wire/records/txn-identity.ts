@@ -8,7 +8,6 @@ import { ADLER_START, adler32 } from '../../base/adler32.ts'
 import { isSameBytes } from '../../base/bytes.ts'
 import { OpCode } from '../opcodes.ts'
 import { JuteError, Reader } from '../reader.ts'
-import { ProtocolFeature } from './quorum.ts'
 import { readTxn, type Txn } from './txn.ts'
 
 const HEADER_BYTES = 32
@@ -24,11 +23,12 @@ export function txnHeaderOf(entry: Uint8Array): Uint8Array {
 }
 
 /**
- * Returns the Adler-32 checksum as a signed 32-bit number, which is the form that members send to
- * each other.
+ * Returns the Adler-32 checksum of the transaction's header as a signed 32-bit number, which is the
+ * form that members send to each other.
  */
-export function txnChecksumOf(bytes: Uint8Array): number {
-  return adler32(ADLER_START, bytes, 0, bytes.length) | 0
+export function headerChecksumOf(entry: Uint8Array): number {
+  const header = txnHeaderOf(entry)
+  return adler32(ADLER_START, header, 0, header.length) | 0
 }
 
 export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
@@ -39,7 +39,7 @@ export function isSameTxn(a: Uint8Array, b: Uint8Array): boolean {
 
 /**
  * Checks whether `matches` accepts any of the encodings that the transaction in `entry` can have.
- * This is needed for checksums from versions before 0.3.0, which cover the whole entry and so
+ * Archives from before 0.3.0 need this, because their hashes cover the whole entry and so
  * depend on its encoding. Returns undefined if `entry` itself doesn't match and we can't work out
  * its other encodings.
  */
@@ -51,32 +51,14 @@ export function matchesAnyTxnForm(
 }
 
 /**
- * Returns the checksum of `entry` for an ANCESTRY packet, with which a learner checks that it
- * shares the leader's history. Returns 0 to send no checksum. `features` are the protocol
- * extensions that both sides support.
- */
-export function ancestryChecksum(entry: Uint8Array | undefined, features: number): number {
-  if (entry === undefined) return 0
-  if ((features & ProtocolFeature.headerChecksum) !== 0) return txnChecksumOf(txnHeaderOf(entry))
-  // Send no checksum if the transaction may have other encodings that we can't work out. A learner
-  // that runs an older version might have stored the transaction in such an encoding. The checksums
-  // would then differ, and the learner would wrongly conclude that it has a different history.
-  return formsOf(entry) === undefined ? 0 : txnChecksumOf(entry)
-}
-
-/**
  * Checks whether the checksum from an ANCESTRY packet matches `entry`. Returns undefined if that
  * can't be determined.
  */
 export function matchesAncestry(
   entry: Uint8Array | undefined,
   checksum: number,
-  features: number,
 ): boolean | undefined {
-  if (entry === undefined || checksum === 0) return undefined
-  if ((features & ProtocolFeature.headerChecksum) !== 0)
-    return checksum === txnChecksumOf(txnHeaderOf(entry))
-  return matchesAnyTxnForm(entry, form => txnChecksumOf(form) === checksum)
+  return entry === undefined || checksum === 0 ? undefined : checksum === headerChecksumOf(entry)
 }
 
 /**

@@ -237,23 +237,6 @@ test('a follower passes on what its leader has said, and the lease of a removed 
   }
 })
 
-test('a follower remembers that a leader of version 0.2 grants long leases', () => {
-  const { leases } = memberAs('following')
-  leases.sending(2, quorumPacket(PacketType.followerInfo))
-  leases.received(2, quorumPacket(PacketType.newLeader), {})
-  leases.received(2, quorumPacket(PacketType.upToDate), { 'lease-end': 9000 })
-  deepEqual([leases.serviceEndMs, introduction(leases)['unlisted-lease']], [9000, SERVICE_MS])
-})
-
-test('a learner of version 0.2 gets a long lease once all others know of it', () => {
-  const { leases, ping } = leader({ 4: { clock: 5000 } })
-  ping(2, 6000)
-  equal(notesOf(leases, 4)['lease-end'], 5000 + LEASE_MS)
-  ping(3, 6100)
-  equal(notesOf(leases, 4)['lease-end'], 5000 + SERVICE_MS)
-  equal(notesOf(leases, 2)['longest-lease'], SERVICE_MS)
-})
-
 test('the only voter needs a lease from the moment that others vote', () => {
   const { leases, state } = memberAs('leading')
   state.quorum = 1

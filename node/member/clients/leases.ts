@@ -22,7 +22,6 @@ import {
   serviceLeaseMs,
   toWholeMs,
 } from '../../sessions/lease-times.ts'
-import { LongLeases } from '../../sessions/long-leases.ts'
 import { ObserverLeases } from '../../sessions/observer-leases.ts'
 import type { Session } from '../../sessions/tracker.ts'
 import { quorumPacket } from '../../zab/core.ts'
@@ -51,8 +50,8 @@ interface Grantor {
   listed: readonly PeerId[]
   /**
    * Whether the leader or observer master understands notices. A notice is a PING packet that a
-   * learner sends without having been pinged. Apache and zkcluster 0.2 would mistake a notice for
-   * the answer to a ping.
+   * learner sends without having been pinged. Apache would mistake a notice for the answer to a
+   * ping.
    */
   readsNotices: boolean
   /** True if a new configuration has come into force since the last ping. */
@@ -75,7 +74,6 @@ export class Leases {
   #leading: LeaderLeases | undefined = undefined
   #grantor: Grantor | undefined = undefined
   #observers = new ObserverLeases()
-  #long = new LongLeases()
 
   constructor(options: LeasesOptions) {
     this.#options = options
@@ -151,7 +149,6 @@ export class Leases {
     if (role === 'looking') return
     this.#grantor = undefined
     this.#observers = new ObserverLeases()
-    this.#long = new LongLeases()
     this.#leaseMs = this.#ownLeaseMs
     this.#setEnd(NEVER)
   }
@@ -224,10 +221,9 @@ export class Leases {
     if (sent.type === PacketType.newLeader) {
       learner.newLeaderSent(nowMs)
       if (!this.#exchangesNotices(learner)) return sent
-      const longestMs = this.#announceLongest(undefined, nowMs)
       return withPingNotes(sent, {
         'lease-length': toWholeMs(this.#leaseMs),
-        'longest-lease': longestMs,
+        'longest-lease': toWholeMs(this.#leaseMs),
         listed: this.#staticList,
       })
     }
@@ -248,7 +244,7 @@ export class Leases {
     if (this.#role === 'looking') return
     if (link === this.#grantor?.link) this.#onGrant(this.#grantor, received, notes, nowMs)
     else if (isIntroduction(received) && !this.#learners.has(link)) {
-      const lengthMs = notes.notices === undefined ? this.#serviceMs : this.#leaseMs
+      const lengthMs = notes.clock === undefined ? this.#serviceMs : this.#leaseMs
       this.#learners.set(link, new LearnerLease(lengthMs, notes, nowMs))
     } else if (received.type === PacketType.ping) this.#onReport(link, notes, nowMs)
   }
@@ -352,11 +348,6 @@ export class Leases {
       this.#memory.follow(longestMs, grantor.listed)
     } else if (othersMs !== undefined && longestMs !== undefined) {
       this.#memory.inform(grantor.epoch, longestMs, nowMs + othersMs, grantor.listed)
-    } else if (endMs !== undefined && !grantor.readsNotices && this.#leaseMs > this.#ownLeaseMs) {
-      // A leader that runs zkcluster 0.2 grants longer leases than this version does. If that
-      // leader is upgraded and restarted, it won't remember the leases that it has granted. So this
-      // member remembers how long those leases may last.
-      this.#memory.unlistedUntil(nowMs + this.#leaseMs)
     }
     this.#extend(endMs ?? (type === PacketType.upToDate ? FOR_EVER : NEVER))
   }
@@ -391,12 +382,7 @@ export class Leases {
     // The epoch is unknown if this member gained and lost the leadership while the consensus code
     // was handling a single input. There is nothing to record in that case.
     if (epoch < 0) return
-    this.#memory.inform(
-      epoch,
-      this.#announceLongest(undefined, nowMs),
-      earlier.endMs,
-      this.#staticList,
-    )
+    this.#memory.inform(epoch, toWholeMs(this.#leaseMs), earlier.endMs, this.#staticList)
     this.#memory.led({ epoch, granted, earlierEndMs: earlier.endMs })
   }
 
@@ -424,25 +410,20 @@ export class Leases {
     this.#options.send(this.#grantor.link, withPingNotes(quorumPacket(PacketType.ping), notes))
   }
 
-  #exchangesNotices({ sendsNotices }: LearnerLease): boolean {
-    return sendsNotices && (this.#role === 'leading' || this.#grantor?.readsNotices === true)
+  #exchangesNotices({ takesLease }: LearnerLease): boolean {
+    return takesLease && (this.#role === 'leading' || this.#grantor?.readsNotices === true)
   }
 
   #withGrant(sent: QuorumPacket, learner: LearnerLease, nowMs: number): QuorumPacket {
-    const wantsLong = this.#leading !== undefined && learner.takesLease && !learner.sendsNotices
-    if (wantsLong) this.#long.neededUntil(learner.endMs)
-    const isLong = wantsLong && this.#long.mayGrant(this.#endMs - this.#leaseMs)
-    const endMs = learner.grant(isLong ? this.serviceEndMs : this.#endMs)
+    const endMs = learner.grant(this.#endMs)
     if (endMs === undefined || (this.#role !== 'leading' && !this.isGranted)) return sent
     const { member } = learner
     if (member === undefined) return withPingNotes(sent, { 'lease-end': endMs })
     const holders = this.#leading === undefined ? [member] : this.#leading.holders(learner)
     if (holders?.every(id => this.#listed.has(id)) !== true)
       this.#memory.unlistedUntil(learner.endMs)
-    if (this.#leading === undefined || !learner.sendsNotices) {
-      return withPingNotes(sent, { 'lease-end': endMs })
-    }
-    const longestMs = this.#announceLongest(member, nowMs)
+    if (this.#leading === undefined) return withPingNotes(sent, { 'lease-end': endMs })
+    const longestMs = toWholeMs(this.#leaseMs)
     // The field `other-leases` tells the learner how long other members' leases may last. That
     // includes members without a `server.N` line. If such a member may hold a lease now, assume
     // that the lease has its full length. The learner's answer to this ping may allow the leader to
@@ -455,10 +436,6 @@ export class Leases {
     })
   }
 
-  #announceLongest(to: PeerId | undefined, nowMs: number): number {
-    return toWholeMs(this.#long.announce(to, nowMs) ? this.#serviceMs : this.#leaseMs)
-  }
-
   #onReport(link: LinkId, notes: PingNotes, nowMs: number): void {
     const learner = this.#learners.get(link)
     if (learner?.member === undefined) return
@@ -466,7 +443,6 @@ export class Leases {
     if (notes.notice === PingNotice.leaseReturned) this.#forget(link, false)
     if (notes.notice !== undefined) return
     learner.pingAnswered(notes.clock, notes['observer-lag'] ?? 0, nowMs)
-    this.#long.answered(learner.member, learner.followedAtMs)
     this.#leading?.onPresent(learner, notes.observer ?? [], nowMs)
     // Skip the renewal if it would hardly extend the lease. That is common, because every `sync`
     // request causes extra pings.

@@ -20,7 +20,6 @@ import { onLeaderAnswer } from '../../pipeline/forwarding/learner.ts'
 import { deliverEntry } from '../../pipeline/writes/commit.ts'
 import { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import { quorumPacket } from '../../zab/core.ts'
-import { diskReportForPeer } from '../../zab/disks/terms.ts'
 import type { Effect } from '../../zab/effects.ts'
 import type { AlarmName, LinkId } from '../../zab/inputs.ts'
 import type { ZabOptions } from '../../zab/options.ts'
@@ -272,11 +271,9 @@ export class EffectRunner {
     })
   }
 
-  #notify({ heard, notification, to }: Extract<Effect, { do: 'notify' }>): void {
-    for (const peer of to) {
-      const disk = notification.disk && diskReportForPeer(notification.disk, heard.get(peer))
-      this.#options.network.notify(peer, encodeNotification({ ...notification, disk }))
-    }
+  #notify({ notification, to }: Extract<Effect, { do: 'notify' }>): void {
+    const content = encodeNotification(notification)
+    for (const peer of to) this.#options.network.notify(peer, content)
   }
 
   #sendSnapshot(effect: Extract<Effect, { do: 'sendSnapshot' }>): void {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf, epochOf, makeZxid, zxid } from '../../../lib/wire/ids.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
-import { txnChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { DiskRecords } from '../../storage/metadata/disk-records.ts'
 import { EPOCH_FILES, readEpoch, writeEpoch } from '../../storage/metadata/epoch-files.ts'
@@ -24,8 +24,8 @@ test("a standalone run on a member's data records how its epoch began", async ()
   writeTxn(writer, txn)
   const term = (await DiskRecords.load(disk, DIR, options.log)).lineage.terms.at(-1)!
   assert.deepEqual(
-    [epochOf(term.last), term.timeMs, term.checksum],
-    [epochOf(txn.zxid), txn.timeMs, txnChecksumOf(writer.copy())],
+    [epochOf(term.last), term.timeMs, term.headerChecksum],
+    [epochOf(txn.zxid), txn.timeMs, headerChecksumOf(writer.copy())],
   )
 })
 

@@ -52,7 +52,7 @@ export async function openStandaloneDisk(
   const epoch = Math.max(accepted ?? 0, epochOf(lastZxid)) + 1
   const lastProposed = makeZxid(epoch, 0)
   const lineage = terms.lineage(recovered, records.lineage)
-  const term = { last: lastProposed, timeMs: 0, checksum: 0 }
+  const term = { last: lastProposed, timeMs: 0 }
   await records.descendFrom({ ...lineage, terms: [...lineage.terms, term] })
   await records.belongTo(confirmedEnsembleId(freshId()))
   await records.acceptLoss(lastZxid)

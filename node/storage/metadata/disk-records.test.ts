@@ -124,7 +124,7 @@ test('a lineage is stored with a commit, and a damaged one counts as missing', a
   const disk = new MemoryDisk()
   const records = await load(disk)
   for (const epoch of [1, 2]) {
-    const term = { last: makeZxid(epoch, 0), timeMs: 5, checksum: 6, headerChecksum: 7 }
+    const term = { last: makeZxid(epoch, 0), timeMs: 5, headerChecksum: 7 }
     const lineage = { terms: [term], recovery: undefined }
     records.remember(makeZxid(epoch, 1), lineage)
     await records.sync()
@@ -144,7 +144,7 @@ test('the identity is no longer final if the log ends in an epoch that no record
     const records = await load(new MemoryDisk())
     await records.belongTo(3n)
     await records.belongTo(7n)
-    const terms = [0, termOf].map(epoch => ({ last: makeZxid(epoch, 0), timeMs: 0, checksum: 0 }))
+    const terms = [0, termOf].map(epoch => ({ last: makeZxid(epoch, 0), timeMs: 0 }))
     records.remember(makeZxid(committedIn, 1), { terms, recovery: undefined })
     await records.sync()
     await records.compareWith(makeZxid(logEndsIn, 5))

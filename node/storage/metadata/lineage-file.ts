@@ -15,12 +15,12 @@ import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 /**
  * Returns the text of the file `lineage`. Each `term` line holds the last zxid of one epoch. For
  * the newest epoch, the zxid is written with the counter 0, because the real last zxid can be read
- * from the transaction log.
+ * from the transaction log. The field after the time is unused.
  */
 export function printLineage({ terms, recovery }: Lineage): string {
-  const lines = terms.map(({ last, timeMs, checksum, headerChecksum = '' }, at) => {
+  const lines = terms.map(({ last, timeMs, headerChecksum = '' }, at) => {
     const end = at === terms.length - 1 ? makeZxid(epochOf(last), 0) : last
-    return `term ${hex(end)} ${timeMs} ${checksum} ${headerChecksum}`.trimEnd()
+    return `term ${hex(end)} ${timeMs} 0 ${headerChecksum}`.trimEnd()
   })
   if (recovery !== undefined) {
     const { epoch, timeMs, replaced, voters, observers, scope } = recovery
@@ -49,8 +49,8 @@ export function parseLineage(text: string): Lineage | undefined {
   return { terms, recovery }
 }
 
-function parseTerm([last = '', timeMs, checksum, headerChecksum]: readonly string[]): Term {
-  const term = { last: zxid(BigInt(last)), timeMs: Number(timeMs), checksum: Number(checksum) }
+function parseTerm([last = '', timeMs, , headerChecksum]: readonly string[]): Term {
+  const term = { last: zxid(BigInt(last)), timeMs: Number(timeMs) }
   return headerChecksum === undefined ? term : { ...term, headerChecksum: Number(headerChecksum) }
 }
 

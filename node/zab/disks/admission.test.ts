@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
 import { makeZxid, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Ancestry, encodeAncestry, PacketType } from '../../../lib/wire/records/quorum.ts'
-import { txnChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { PeerCore, quorumPacket } from '../core.ts'
 import type { DiskStep } from '../effects.ts'
 import type { DurableState } from '../inputs.ts'
@@ -55,7 +55,7 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
 test('a learner with a prefix of the history joins by a DIFF, also with another identity', () => {
   for (const [terms, checksum] of [
     ['1a:20', 0],
-    ['1?:20', txnChecksumOf(LAST.bytes)],
+    ['1?:20', headerChecksumOf(LAST.bytes)],
   ] as const) {
     const { admission, meet, steps } = learner()
     meet(diskOf(terms, { ensembleId: OTHER_ID }), LAST.zxid, checksum)
@@ -99,7 +99,7 @@ test('a learner stays out of a leader that lacks its acknowledged changes, and s
 
 test('another transaction under the same zxid is a conflict, although the terms agree', () => {
   const { core, meet } = learner()
-  meet(diskOf('1a:20'), LAST.zxid, txnChecksumOf(LAST.bytes) + 1)
+  meet(diskOf('1a:20'), LAST.zxid, headerChecksumOf(LAST.bytes) + 1)
   assert.match(core.survey.question?.text ?? '', /^the leader has another history/)
 })
 
@@ -125,12 +125,12 @@ test('after a SNAP from an Apache leader the ensemble id is a proposal, after a 
 
 test('another history of an Apache leader counts only once a quorum follows it', () => {
   const candidate = learner()
-  candidate.admission.onLeaderInfo(2, 0)
+  candidate.admission.onLeaderInfo(2)
   assert.equal(candidate.admission.mayInstall('unclear'), true)
   assert.equal(candidate.admission.mayInstall('no'), false)
   // The votes for an established leader name its own epoch.
   const { admission, steps } = learner()
-  admission.onLeaderInfo(1, 0)
+  admission.onLeaderInfo(1)
   assert.ok(admission.mayInstall('no'))
   admission.onStart('snap', LAST.zxid)
   const reason = 'the leader has another history'
@@ -188,7 +188,7 @@ test('an Apache leader of other voters gets no acknowledged data, and the former
   const isRefused = (meet: (admission: DiskAdmission) => unknown): boolean => {
     const { admission, core } = learner()
     core.hear({ ...membership(5, 0), version: makeZxid(2, 4) })
-    admission.onLeaderInfo(1, 0)
+    admission.onLeaderInfo(1)
     meet(admission)
     assert.equal(core.members.voters.length, core.isLeaving ? 3 : 5)
     return core.isLeaving

@@ -47,8 +47,6 @@ export class DiskAdmission {
   readonly #own: DiskReport
   /** The epoch that the leader announced in LEADERINFO. */
   #epoch = -1
-  /** The features that both this member and the leader have. */
-  #features = 0
   /** The leader's ensemble id from ANCESTRY, which Apache's leaders don't send. */
   #leaderId: bigint | undefined = undefined
   #leader: DiskReport | undefined = undefined
@@ -128,8 +126,7 @@ export class DiskAdmission {
     return this.recovery?.epoch !== this.#own.recovery?.epoch
   }
 
-  onLeaderInfo(epoch: number, features: number): void {
-    this.#features = features
+  onLeaderInfo(epoch: number): void {
     this.#epoch = epoch
   }
 
@@ -180,11 +177,7 @@ export class DiskAdmission {
     // asks for a snapshot doesn't tell the leader where its log really ends. The leader then can't
     // know the last shared zxid, so we ignore the one in the packet.
     const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
-    const isSameTxn = matchesAncestry(
-      findLogEntry(this.#core.history, common),
-      checksum,
-      this.#features,
-    )
+    const isSameTxn = matchesAncestry(findLogEntry(this.#core.history, common), checksum)
     const { hasNoRecord } = this.#core.disk
     const evidence = { own, hasNoRecord, leaderId: ensembleId, leader, common, isSameTxn }
     const finding = judgeAncestry(evidence)

@@ -55,7 +55,7 @@ export interface AncestryEvidence {
    */
   readonly hasNoRecord: boolean
   readonly leaderId: bigint
-  /** The leader's disk report, which version 0.1.0 doesn't send. */
+  /** The leader's disk report, if it has sent a readable one. */
   readonly leader: DiskReport | undefined
   /** The newest zxid that both histories have, or UNUSED_ZXID. */
   readonly common: Zxid

@@ -89,9 +89,6 @@ export class DiskSurvey {
    * Checks whether the sender of a vote is a member of another ensemble, which has reached us
    * because of a wrong address in a configuration. Returns false for one of our own members whose
    * disk comes from another ensemble. That case is handled as a conflict of histories.
-   *
-   * A sender that runs zkcluster 0.1.0 includes no disk report, so we judge it by its ensemble id
-   * alone. Version 0.1.0 does the same: it ignores every member with a different ensemble id.
    */
   isForeignMember({ config, disk, ensembleId }: Notification, own: DiskReport): boolean {
     if (!isForeignEnsemble(ensembleId, own.ensembleId)) return false

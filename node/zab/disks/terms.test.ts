@@ -4,12 +4,7 @@ import { parseDiskReport, printDiskReport } from '../../../lib/wire/disk-report.
 import { makeZxid, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import { LogHistory } from '../history/history.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
-import {
-  diskReportForPeer,
-  haveConflictingTerms,
-  historyContains,
-  withOlderTerms,
-} from './terms.ts'
+import { haveConflictingTerms, historyContains, withOlderTerms } from './terms.ts'
 
 function historyOf(...zxids: Zxid[]): LogHistory {
   const history = new LogHistory({ count: 1, maxBytes: 0, mostBytes: 64 << 20 }, NO_ZXID)
@@ -43,23 +38,14 @@ test('a record extends the terms only if it is of the same history and reaches t
   assert.deepEqual(withOlderTerms(own, termsOf('1a:5 3c:9 4x:0')), own)
 })
 
-const TERM = { last: makeZxid(1, 9), timeMs: 5000, checksum: 7 }
+const TERM = { last: makeZxid(1, 9), timeMs: 5000 }
 
-test('terms differ by time and header, and never by the checksum of the whole entry', () => {
+test('terms differ by time and header', () => {
   const own = [{ ...TERM, headerChecksum: 1 }]
-  assert.ok(!haveConflictingTerms(own, [{ ...TERM, checksum: 8 }]))
-  assert.ok(!haveConflictingTerms(own, [{ ...TERM, checksum: 8, headerChecksum: 1 }]))
+  assert.ok(!haveConflictingTerms(own, [TERM]))
+  assert.ok(!haveConflictingTerms(own, [{ ...TERM, headerChecksum: 1 }]))
   assert.ok(haveConflictingTerms(own, [{ ...TERM, timeMs: 5001 }]))
   assert.ok(haveConflictingTerms(own, [{ ...TERM, headerChecksum: 2 }]))
-})
-
-test('an older member is sent a different checksum only for a term that really differs', () => {
-  const own = diskOf('', { terms: [TERM] })
-  const sentTo = (...terms: (typeof TERM)[]) =>
-    diskReportForPeer(own, diskOf('', { terms })).terms[0]?.checksum
-  assert.equal(sentTo({ ...TERM, checksum: 8 }), 8)
-  assert.equal(sentTo({ ...TERM, checksum: 8, timeMs: 5001 }), 7)
-  assert.equal(sentTo(), 0)
 })
 
 test('header checksums travel in a report, except after a recovery in an older format', () => {

@@ -4,10 +4,10 @@
  * histories diverge without reading a file.
  */
 
-import type { DiskReport, Term } from '../../../lib/wire/disk-report.ts'
+import type { Term } from '../../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, type Zxid } from '../../../lib/wire/ids.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
-import { txnChecksumOf, txnHeaderOf } from '../../../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import type { TxnEntry } from '../inputs.ts'
 
 /**
@@ -31,7 +31,7 @@ export function termOfZxid(terms: Terms, zxid: Zxid): Term | undefined {
  */
 export function truncateTerms(terms: Terms, last: Zxid): Terms {
   const term = termOfZxid(terms, last)
-  if (term === undefined) return last < 0n ? [] : [{ last, timeMs: 0, checksum: 0 }]
+  if (term === undefined) return last < 0n ? [] : [{ last, timeMs: 0 }]
   return [...terms.slice(0, terms.indexOf(term)), { ...term, last }]
 }
 
@@ -45,12 +45,7 @@ export function withNewTerm(terms: Terms, previous: Zxid, first: TxnEntry): Term
   )
   const time = new Reader(first.bytes.subarray(TIME_OFFSET))
   const timeMs = time.remaining < 8 ? 0 : time.longAsNumber()
-  const term = {
-    last: first.zxid,
-    timeMs,
-    checksum: txnChecksumOf(first.bytes),
-    headerChecksum: txnChecksumOf(txnHeaderOf(first.bytes)),
-  }
+  const term = { last: first.zxid, timeMs, headerChecksum: headerChecksumOf(first.bytes) }
   return [...before, term].slice(-TERMS_MAX)
 }
 
@@ -95,23 +90,6 @@ export function historyContains(terms: Terms, source: Terms, zxid: Zxid): boolea
   if (term !== undefined) return zxid <= term.last && isSameTerm(term, termOfZxid(source, zxid))
   const [oldest] = terms
   return oldest !== undefined && zxid < oldest.last ? undefined : false
-}
-
-/**
- * Adapts this member's disk report for a recipient whose own report is `theirs`. zkcluster versions
- * before 0.3.0 report a conflict if two members have different checksums for a term. That can be a
- * false alarm, because the same transaction can have different checksums. So if both members have
- * the same term, it is sent with the recipient's checksum. A term that the recipient hasn't
- * reported is sent without a checksum.
- */
-export function diskReportForPeer(own: DiskReport, theirs: DiskReport | undefined): DiskReport {
-  const terms = own.terms.map(term => {
-    const other = termOfZxid(theirs?.terms ?? [], term.last)
-    const isSame = isSameTerm(term, other)
-    if (isSame === false) return term
-    return { ...term, checksum: isSame === true ? other!.checksum : 0 }
-  })
-  return { ...own, terms }
 }
 
 /**

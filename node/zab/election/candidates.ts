@@ -113,7 +113,7 @@ export class CandidateFilter {
     const hasLostDisk = disk.isBlank || disk.hasHeardAll
     const isOn = options.leaderTimeoutMs > 0 && !hasLostDisk
     // Another voter may hear a candidate that this member can't reach, and pass on its vote. Apache
-    // and version 0.4 would never drop such a candidate, so with them it has to be tried. A member
+    // would never drop such a candidate, so with its members it has to be tried. A member
     // that was heard earlier isn't dropped, because the votes would then follow its crash loop.
     const isMixed = members.voters.some(id => contacts.givesNoStance(id))
     const dropsAbsent = isOn && !isMixed && isQuorum(() => true)

@@ -15,7 +15,7 @@ const CONTACTS_MAX = 1024
 interface Contact {
   /**
    * True if the member's votes carry no disk report, which is a description of the sender's data.
-   * That applies to Apache and to zkcluster 0.1.0.
+   * That applies to Apache.
    */
   readonly isApache: boolean
   readonly hasLeader: boolean
@@ -32,7 +32,7 @@ export class PeerContacts {
    * ended.
    */
   readonly #leftAsOurs = new Set<PeerId>()
-  /** Members that run Apache or a version before 0.5.0, as far as is known. */
+  /** Members whose last vote had no `LeaderContactReport`. */
   readonly #withoutStance = new Set<PeerId>()
 
   /** Members whose election connection has ended, or could not be opened. */
@@ -90,8 +90,8 @@ export class PeerContacts {
   }
 
   /**
-   * Whether the member runs Apache or a zkcluster version before 0.5.0. Such a member sends no
-   * `LeaderContactReport`, so it can't tell other voters whether it still hears from its leader.
+   * Whether the member sends no `LeaderContactReport`, as Apache's members don't. Such a member
+   * can't tell other voters whether it still hears from its leader.
    */
   givesNoStance(id: PeerId): boolean {
     return this.#withoutStance.has(id)

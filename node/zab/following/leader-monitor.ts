@@ -75,8 +75,8 @@ export class LeaderMonitor {
   readonly #opinions = new Map<PeerId, Opinion>()
   #isServed = false
   /**
-   * The value of `leader.timeoutMs` that the leader sends in its pings. It is undefined for Apache
-   * and zkcluster 0.4, which don't send one.
+   * The value of `leader.timeoutMs` that the leader sends in its pings. It is undefined for Apache,
+   * which doesn't send one.
    */
   #statedMs: number | undefined = undefined
   /**

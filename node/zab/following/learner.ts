@@ -20,8 +20,10 @@ import {
   committedConfigOf,
   encodeAckEpoch,
   encodeLearnerInfo,
+  isTooOldPeer,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
+  PEER_IS_TOO_OLD,
   ProtocolFeature,
   packetName,
   type QuorumPacket,
@@ -536,6 +538,11 @@ export class Learner {
   }
 
   #onLeaderInfo(received: QuorumPacket): void {
+    const features = received.data === null ? 0 : readLeaderInfo(received.data).features
+    if (isTooOldPeer(features)) {
+      this.#leaveOldRelease()
+      return
+    }
     this.#core.masters.onAccepted()
     const epoch = epochOf(received.zxid)
     const { disk } = this.#core
@@ -550,11 +557,10 @@ export class Learner {
       }
     }
     this.#epoch = epoch
-    const features = received.data === null ? 0 : readLeaderInfo(received.data).features
     this.#isMasterSlow = this.#servedBy !== undefined && features === 0
     this.#takesEarlyPings = features !== 0
     const both = features & this.#core.options.features
-    this.#admission.onLeaderInfo(epoch, both)
+    this.#admission.onLeaderInfo(epoch)
     if (this.#stream instanceof Follower)
       this.#stream.takesRuns = (both & ProtocolFeature.runs) !== 0
     const { currentEpoch: statedEpoch, lastZxid: last } = disk.statedInPromise(both !== 0)
@@ -569,6 +575,14 @@ export class Learner {
     this.#phase = 'promising'
     const envelope = { link: this.#link, packet: ack }
     this.#token = this.#core.persist([{ step: 'acceptedEpoch', epoch }], [envelope])
+  }
+
+  #leaveOldRelease(): void {
+    const reason = `member ${this.#servedBy ?? this.leader} ${PEER_IS_TOO_OLD}`
+    this.#core.ask('stays out', reason)
+    // If the upgraded voters are a quorum, they can elect one of themselves.
+    if (this.#servedBy === undefined) this.#core.leaveFailed(this.leader, reason)
+    else this.#core.leave(reason)
   }
 
   #onAncestry(received: QuorumPacket): void {

@@ -17,7 +17,9 @@ import { JuteError } from '../../../lib/wire/reader.ts'
 import {
   encodeLeaderInfo,
   isLowOnSpace,
+  isTooOldPeer,
   PacketType,
+  PEER_IS_TOO_OLD,
   ProtocolFeature,
   packetName,
   type QuorumPacket,
@@ -295,6 +297,11 @@ export class Leader {
     const { me, members } = this.#core
     if (members.isReconfigEnabled && introduction.configVersion > members.committed.version) {
       this.#close(handle, 'knows a newer configuration')
+      return
+    }
+    if (isTooOldPeer(handle.features)) {
+      this.#core.warn('member is too old', { member: handle.id, why: `it ${PEER_IS_TOO_OLD}` })
+      this.#close(handle, PEER_IS_TOO_OLD)
       return
     }
     if (handle.id === me) {

@@ -13,7 +13,9 @@ import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 import {
   encodeDesignatedLeader,
   encodeLeaderInfo,
+  isTooOldPeer,
   PacketType,
+  PEER_IS_TOO_OLD,
   packetName,
   type QuorumPacket,
   readForwardedRequest,
@@ -269,6 +271,8 @@ export class ObserverMaster {
       introduction.configVersion > members.committed.version
     ) {
       this.#close(handle, 'knows a newer configuration')
+    } else if (isTooOldPeer(introduction.features)) {
+      this.#close(handle, PEER_IS_TOO_OLD)
     } else {
       handle.register(introduction)
       const former = [...this.#handles.values()].find(

@@ -12,7 +12,7 @@ import type { SyncBuffer } from './sync-buffer.ts'
 
 /** What a leader says about its configurations during a synchronisation. */
 export interface LeaderConfigs {
-  /** From ANCESTRY. Apache's leaders and releases before 0.8.0 don't say it. */
+  /** From ANCESTRY. Apache's leaders don't say it. */
   readonly committed: Membership | undefined
   /** From NEWLEADER. It may be that of an open reconfig. */
   readonly named: Membership | undefined

@@ -7,7 +7,7 @@ import {
   packetName,
   readAncestry,
 } from '../../../lib/wire/records/quorum.ts'
-import { txnChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { PeerCore } from '../core.ts'
 import type { Effect } from '../effects.ts'
 import type { TxnEntry } from '../inputs.ts'
@@ -191,7 +191,7 @@ test('a DIFF from the log on disk begins with the checksum of the common transac
   const [first] = source.effects(() => source.sync.onLogRead(request.token, slice))
   assert.ok(first?.do === 'send')
   const { zxid, data } = first.packets[0]!
-  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, txnChecksumOf(entry(60).bytes)])
+  assert.deepEqual([zxid, readAncestry(data!).checksum], [base, headerChecksumOf(entry(60).bytes)])
 })
 
 test('if the log cannot be read, the learner gets a SNAP, or must reconnect if the DIFF has begun', () => {

@@ -14,11 +14,10 @@ import {
   ProtocolFeature,
   withCommittedConfig,
 } from '../../../lib/wire/records/quorum.ts'
-import { ancestryChecksum } from '../../../lib/wire/records/txn-identity.ts'
+import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { epochZxid, type PeerCore, quorumPacket } from '../core.ts'
 import { type CommonPoint, commonPoint, NO_COMMON_POINT } from '../disks/ancestry.ts'
-import { diskReportForPeer } from '../disks/terms.ts'
 import { SLOWER_THAN_HISTORY } from '../fell-behind.ts'
 import { AlarmName, type LinkId, type LogSlice, type TxnEntry } from '../inputs.ts'
 import type { LearnerHandle } from '../leading/learner-handle.ts'
@@ -256,15 +255,12 @@ export class LearnerSync {
    * learners don't get the packet, because they don't understand it.
    */
   #sendAncestry(handle: LearnerHandle, { zxid, entry }: CommonPoint): void {
-    const { disk, members, options, survey } = this.#core
-    const features = handle.features & options.features
-    if ((features & ProtocolFeature.ancestry) === 0) return
-    const report = this.#core.report()
-    const isOlder = (features & ProtocolFeature.headerChecksum) === 0
+    const { disk, members, options } = this.#core
+    if ((handle.features & options.features & ProtocolFeature.ancestry) === 0) return
     const data = encodeAncestry({
       ensembleId: disk.ensembleId,
-      checksum: ancestryChecksum(entry, features),
-      disk: isOlder ? diskReportForPeer(report, survey.reports.get(handle.id)) : report,
+      checksum: entry === undefined ? 0 : headerChecksumOf(entry),
+      disk: this.#core.report(),
     })
     const packet = quorumPacket(PacketType.ancestry, zxid, data)
     // NEWLEADER names only the newest configuration. If that isn't committed, the learner must

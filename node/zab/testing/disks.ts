@@ -4,13 +4,13 @@ import { makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
 
 /**
  * Parses a list of terms, each of which describes one epoch of a member's history. `1a:9` is epoch
- * 1, whose last zxid has the counter 9. The letter stands for the checksum of the epoch's first
- * transaction, and `?` means that the checksum is unknown.
+ * 1, whose last zxid has the counter 9. The letter stands for the time of the epoch's first
+ * transaction, and `?` means that the time is unknown.
  */
 export function termsOf(text: string): Term[] {
   return [...text.matchAll(/(\d+)(.):(\d+)/g)].map(([, epoch, letter = '', counter]) => {
-    const checksum = letter === '?' ? 0 : letter.charCodeAt(0)
-    return { last: makeZxid(Number(epoch), Number(counter)), timeMs: checksum * 1000, checksum }
+    const timeMs = letter === '?' ? 0 : letter.charCodeAt(0) * 1000
+    return { last: makeZxid(Number(epoch), Number(counter)), timeMs }
   })
 }
 

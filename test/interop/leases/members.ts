@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { Ensemble, type Member, type MemberPlan } from '../ensemble/ensemble.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { poll } from '../harness/wait.ts'
-import { earlierRelease, RELEASE_0_2 } from '../procedures/earlier-release.ts'
+import { earlierRelease, PREVIOUS_RELEASE } from '../procedures/earlier-release.ts'
 import { addressOf, type Network } from './network.ts'
 import { idsOf, type Scene, votersOf } from './scene-definition.ts'
 
@@ -29,7 +29,7 @@ export async function startMembers(
 ): Promise<void> {
   for (const member of ensemble.members) {
     const isPrevious = scene.previous?.includes(member.id) === true
-    const folder = isPrevious ? await earlierRelease(RELEASE_0_2) : code
+    const folder = isPrevious ? await earlierRelease(PREVIOUS_RELEASE) : code
     if (folder !== '' && member.kind === 'ours') await ensemble.replace(member, 'ours', folder)
     writeFileSync(member.server.configFile, configOf(scene, ensemble, member))
   }

@@ -11,7 +11,7 @@ export const PREVIOUS_RELEASE: string = readFileSync(
   'utf8',
 ).trim()
 export const RELEASE_0_1 = '578654a'
-/** For tests of behaviour that only version 0.2 has, such as its long leases. */
+/** The newest release that members refuse as a peer. */
 export const RELEASE_0_2 = 'dfd6a23a'
 
 const checkouts = new Map<string, Promise<string>>()
