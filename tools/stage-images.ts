@@ -59,6 +59,7 @@ const IMAGES: readonly Image[] = [
       '@aws-sdk/client-s3',
       '@azure/identity',
       '@azure/storage-blob',
+      '@exodus/bytes',
       'croner',
       'google-auth-library',
       'jks-js',

@@ -6,7 +6,9 @@ import { join } from 'node:path'
 import { pipeline as pipe, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
+import { getBOMEncoding } from '@exodus/bytes/encoding-browser.js'
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { EXPECTED_ENCODING } from '../../node/config/encoding.ts'
 import type { FileText } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { scratchFolders } from './scratch-folders.ts'
@@ -64,8 +66,8 @@ export interface OpenTextFile {
 }
 
 /**
- * Opens a text file so that it can be read several times. The file may be in UTF-8 or UTF-16, and
- * may be compressed with gzip.
+ * Opens a text file so that it can be read several times. The file may be in UTF-8, or in UTF-16
+ * with a byte order mark, and may be compressed with gzip.
  */
 export async function openTextFile(path: string): Promise<OpenTextFile> {
   const isFile = path !== '-' && (await stat(path)).isFile()
@@ -107,22 +109,13 @@ async function* decoded(parts: AsyncIterable<Buffer>, path: string): AsyncGenera
   let decoder: InstanceType<typeof TextDecoder> | undefined
   try {
     for await (const part of parts) {
-      decoder ??= new TextDecoder(encodingOf(part), { fatal: true })
+      decoder ??= new TextDecoder(getBOMEncoding(part) ?? 'utf-8', { fatal: true })
       yield decoder.decode(part, { stream: true })
     }
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
     const isText = code !== 'ERR_ENCODING_INVALID_ENCODED_DATA'
-    const reason = isText ? message : 'expected text in UTF-8 or UTF-16'
+    const reason = isText ? message : `expected text in ${EXPECTED_ENCODING}`
     throw new CommandError(`${escapeName(path)} cannot be read: ${reason}`)
   }
-}
-
-/**
- * Detects the encoding from the first two bytes. That works because JSON always begins with a byte
- * order mark or an ASCII character.
- */
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff || second === 0) return 'utf-16le'
-  return first === 0xfe || first === 0 ? 'utf-16be' : 'utf-8'
 }

@@ -8,19 +8,18 @@ const REPLACEMENT = 0xfffd
 
 /**
  * For long text, TextDecoder and TextEncoder are many times faster than a loop. They do no I/O, so
- * they are allowed even in code that must be free of I/O. We still need our own loops for two
- * reasons. These classes differ from Jute in special cases such as surrogate pairs, and jsdom lacks
- * them.
+ * they are allowed even in code that must be free of I/O. We still need our own loops, because
+ * these classes differ from Jute in special cases such as surrogate pairs.
  */
-const { TextDecoder, TextEncoder } = globalThis as {
-  TextDecoder?: new (
+const { TextDecoder, TextEncoder } = globalThis as unknown as {
+  TextDecoder: new (
     label: string,
     options: { ignoreBOM: boolean },
   ) => { decode(bytes: Uint8Array): string }
-  TextEncoder?: new () => { encodeInto(text: string, out: Uint8Array): { read: number } }
+  TextEncoder: new () => { encodeInto(text: string, out: Uint8Array): { read: number } }
 }
-const decoder = TextDecoder && new TextDecoder('utf-8', { ignoreBOM: true })
-const encoder = TextEncoder && new TextEncoder()
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true })
+const encoder = new TextEncoder()
 
 /** Up to this length, a loop is faster than a call of TextDecoder or TextEncoder. */
 const SHORT_MAX_BYTES = 48
@@ -45,10 +44,8 @@ export function decodeUtf8(bytes: Uint8Array, start: number, end: number): strin
     if (all < 0x80) return String.fromCharCode.apply(null, codes)
   }
   if (length <= 0) return ''
-  const text = decoder?.decode(bytes.subarray(start, end))
-  return text === undefined || hasReplacementCharacter(text)
-    ? decodeAsJava(bytes, start, end)
-    : text
+  const text = decoder.decode(bytes.subarray(start, end))
+  return hasReplacementCharacter(text) ? decodeAsJava(bytes, start, end) : text
 }
 
 const PART_LENGTH = 4096
@@ -117,7 +114,7 @@ export function encodeUtf8(text: string, out: Uint8Array, at: number): number {
     // For ASCII text, TextEncoder produces the same bytes as Jute. To find out whether the text is
     // ASCII, give the encoder only one byte of room per UTF-16 unit. Any other text won't fit.
     const end = at + text.length
-    if (encoder?.encodeInto(text, out.subarray(at, end)).read === text.length) return end
+    if (encoder.encodeInto(text, out.subarray(at, end)).read === text.length) return end
   }
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i)

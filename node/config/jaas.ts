@@ -6,6 +6,7 @@
  *       user_bob="secret";
  *     };
  */
+import { EXPECTED_ENCODING, isMisencoded } from './encoding.ts'
 
 interface LoginModule {
   readonly className: string
@@ -155,8 +156,9 @@ function* tokensOf(text: string): Generator<Token> {
   for (let at = 0; at < text.length; at = TOKEN.lastIndex) {
     TOKEN.lastIndex = at
     const match = TOKEN.exec(text)
+    const { quoted, word, sign } = match?.groups ?? {}
+    if (isMisencoded(quoted ?? word ?? text[at]!)) throw new JaasError(line, EXPECTED_ENCODING)
     if (match === null) throw new JaasError(line, 'a word, or text in quotation marks that close')
-    const { quoted, word, sign } = match.groups ?? {}
     if (quoted !== undefined) {
       const plain = quoted.replaceAll(ESCAPE, (_, code: string) => unescape(code))
       yield { kind: 'quoted', text: plain, line }

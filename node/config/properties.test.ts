@@ -71,7 +71,7 @@ test('a text that is too long is refused', () => {
 test('the error about an unreadable UTF-16 text names the encoding', () => {
   const bytes = Buffer.from('\ufeffdataDir=/data\n', 'utf16le')
   deepEqual(parseProperties(bytes.toString('utf8')).problems, [
-    'the text contains NUL bytes and may be UTF-16; expected UTF-8',
+    'the text contains NUL bytes; expected UTF-8, or UTF-16 with a byte order mark',
   ])
 })
 

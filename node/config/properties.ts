@@ -2,6 +2,7 @@
  * The syntax of Java's `Properties.load`, in which zoo.cfg and dynamic configuration files are
  * written. Keys and values are trimmed; the last of several duplicates wins.
  */
+import { EXPECTED_ENCODING, isMisencoded } from './encoding.ts'
 
 interface Properties {
   readonly entries: ReadonlyMap<string, string>
@@ -24,10 +25,11 @@ export function parseProperties(text: string): Properties {
     return { entries, duplicates: [], problems }
   }
   if (text.includes('\0')) {
-    problems.push('the text contains NUL bytes and may be UTF-16; expected UTF-8')
+    problems.push(`the text contains NUL bytes; expected ${EXPECTED_ENCODING}`)
     return { entries, duplicates: [], problems }
   }
   for (const { line, number } of logicalLines(text)) {
+    if (isMisencoded(line)) problems.push(`line ${number}: expected ${EXPECTED_ENCODING}`)
     const [key, value] = entryOf(line, number, problems)
     if (entries.has(key)) duplicates.add(key)
     entries.set(key, value)

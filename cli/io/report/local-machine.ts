@@ -108,7 +108,7 @@ export async function readFileTail(path: string): Promise<string> {
     }
     // Keep the byte order mark and an even offset, because Windows saves output as UTF-16.
     const from = Math.max(2, found.size - TAIL_BYTES + (found.size % 2))
-    const { text } = decodeText(Buffer.concat([await read(0, 2), await read(from, TAIL_BYTES)]))
+    const text = decodeText(Buffer.concat([await read(0, 2), await read(from, TAIL_BYTES)]))
     return (from > 2 ? text.slice(text.indexOf('\n') + 1) : text).replaceAll('\r\n', '\n')
   } finally {
     await file.close()

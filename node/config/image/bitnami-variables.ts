@@ -1,4 +1,5 @@
 /** Reads variables by the rules of Bitnami's image. */
+import { encodingProblem } from '../encoding.ts'
 import type { ReadFile } from '../ensemble.ts'
 import { type ConfigFindings, formatSetting } from '../problems.ts'
 import { soundsSecret, withoutSecondSetting } from '../secret-typos.ts'
@@ -40,6 +41,8 @@ export class BitnamiVariables {
     const text = this.#readFile(path)
     if (text === undefined)
       this.#findings.problem(`${formatSetting(fileVariable, path)}: expected a file that exists`)
+    const misencoded = text && encodingProblem(text)
+    if (misencoded) this.#findings.problem(`${formatSetting(fileVariable, path)}: ${misencoded}`)
     return text?.replace(/(?<![\r\n])[\r\n]+$/, '') || otherwise
   }
 

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match, ok, throws } from 'node:assert/strict'
+import { deepEqual, match, ok, throws } from 'node:assert/strict'
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,7 +12,6 @@ const FORMS: Readonly<Record<string, (text: string) => Uint8Array>> = {
   'UTF-8 with a mark': text => Buffer.from(`\ufeff${text}`),
   'UTF-16 of Windows': text => Buffer.from(`\ufeff${text}`, 'utf16le'),
   'UTF-16, the other way round': text => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
-  'UTF-16 without a mark': text => Buffer.from(text, 'utf16le'),
   CRLF: text => Buffer.from(text.replaceAll('\n', '\r\n')),
 }
 
@@ -53,12 +52,17 @@ test('zoo.cfg, the dynamic file, myid and JAAS are read in all common encodings'
     )
     deepEqual(warnings, [], form)
   }
-  const { auth, warnings } = start(text => Buffer.from(text, 'latin1'))
-  equal(auth.sasl.users?.get('jörg')?.reveal(), 'größer')
-  deepEqual(warnings, [
-    `${cfg} is not UTF-8 throughout: it is read as ISO 8859-1, as by Java`,
-    `${join(folder, 'jaas')} is not UTF-8 throughout: it is read as ISO 8859-1, as by Java`,
-  ])
+  const withComment = (text: string) => {
+    if (text === '2\n') return Buffer.from(text)
+    const comment = text === JAAS ? '/* Jörg */' : '# Jörg\n'
+    return Buffer.concat([Buffer.from(comment, 'latin1'), Buffer.from(text)])
+  }
+  const { auth, warnings } = start(withComment)
+  deepEqual([auth.sasl.users?.get('jörg')?.reveal(), warnings], ['größer', []])
+  throws(() => start(text => Buffer.from(text, 'latin1')), /zoo\.cfg: line 5: expected UTF-8/)
+  const inLatin = (text: string) => Buffer.from(text, text === JAAS ? 'latin1' : 'utf8')
+  throws(() => start(inLatin), /jaas.* line 3: expected UTF-8/)
+  throws(() => start(text => Buffer.from(text, 'utf16le')), /UTF-16 with a byte order mark/)
 })
 
 test('a file that is too large is refused before it is read', t => {

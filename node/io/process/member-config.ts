@@ -9,6 +9,7 @@ import { nameSystemError } from '../../../lib/base/io/system-errors.ts'
 import { parseLogLevel } from '../../../lib/base/line-log.ts'
 import type { LogLevel } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
+import { EXPECTED_ENCODING } from '../../config/encoding.ts'
 import type { ReadFile } from '../../config/ensemble.ts'
 import {
   checkContainerStart,
@@ -134,13 +135,13 @@ function withShellFilesFor(
 }
 
 function checked(config: Config, environment: Environment): Config {
-  return checkContainerStart(config, environment, reader(new ConfigFindings()), listFolder)
+  return checkContainerStart(config, environment, readConfigFile, listFolder)
 }
 
 function bitnamiLogLevel(environment: Environment): LogLevel | undefined {
   if (imitatedImage(environment) !== 'bitnami' || environment.get('ZK_LOG_LEVEL')) return undefined
   const findings = new ConfigFindings()
-  const variables = new BitnamiVariables(environment, reader(findings), findings)
+  const variables = new BitnamiVariables(environment, readConfigFile, findings)
   const level = parseLogLevel(variables.text('ZOO_LOG_LEVEL'))
   // Helm charts set the log level to ERROR by default. We use `warn` instead, because ERROR would
   // hide the warnings in which a member asks the administrator for a decision.
@@ -159,7 +160,7 @@ function readConfig(
     ...withStandInDefaults(environment, systemPropertiesOf(environment, findings)),
   ])
   findings.throwIfAny()
-  const readFile = reader(findings, source)
+  const readFile = reader(source)
   const config = configOf(args, { systemProperties, readFile })
   return { ...config, warnings: [...findings.listed, ...config.warnings] }
 }
@@ -178,7 +179,9 @@ function configOf(
   if (text === undefined)
     throw new ConfigError([`${path}: no such file; expected a readable zoo.cfg`])
   if (text.includes('\0'))
-    throw new ConfigError([`${path}: is not a text file; expected a zoo.cfg`])
+    throw new ConfigError([
+      `${path}: is not a text file; expected a zoo.cfg in ${EXPECTED_ENCODING}`,
+    ])
   return parseZooCfg({ ...input, text, path })
 }
 
@@ -209,7 +212,7 @@ function laptopText(dataDir: string): string {
 
 function fromEnvironment(environment: Environment, source?: FileSource): EnvironmentSetup {
   const findings = new ConfigFindings()
-  const readFile = reader(findings, source)
+  const readFile = reader(source)
   const input = { environment, javaProperties: javaProperties(), readFile }
   const { config, ...setup } = configFromEnvironment(input)
   return { ...setup, config: { ...config, warnings: [...findings.listed, ...config.warnings] } }
@@ -253,18 +256,12 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
 export const FILE_BYTES_MAX: number = 4 * CONFIG_TEXT_MAX
 
 /** Returns undefined if the file does not exist. Throws if it is unreadable or too large. */
-export const readConfigFile: ReadFile = path => reader(new ConfigFindings())(path)
+export const readConfigFile: ReadFile = reader()
 
-/** Reads files, and adds warnings about their encoding to `findings`. */
-function reader(findings: ConfigFindings, source: FileSource = readFromDisk): ReadFile {
+function reader(source: FileSource = readFromDisk): ReadFile {
   return path => {
     const bytes = bytesOf(path, source(path))
-    if (bytes === undefined) return undefined
-    const { text, isGuess } = decodeText(bytes)
-    if (isGuess && !text.includes('\0')) {
-      findings.warn(`${path} is not UTF-8 throughout: it is read as ISO 8859-1, as by Java`)
-    }
-    return text
+    return bytes && decodeText(bytes)
   }
 }
 

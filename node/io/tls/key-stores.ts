@@ -12,6 +12,7 @@ import { fileErrorKind } from '../../../lib/base/file-errors.ts'
 import { nameSystemError } from '../../../lib/base/io/system-errors.ts'
 import { explainTlsError } from '../../../lib/base/tls-failure.ts'
 import type { KeyStoreConfig } from '../../config/config.ts'
+import { encodingProblem } from '../../config/encoding.ts'
 import { quotableValue } from '../../config/secret-typos.ts'
 import { readText } from '../disk/text-file.ts'
 import { isIssuedBy, isSameCertificate, isWithinValidity } from './certificate-path.ts'
@@ -112,12 +113,16 @@ async function readStore(store: KeyStoreConfig, kind: KeyStoreKind): Promise<Con
 
 function passwordOf({ password, passwordPath }: KeyStoreConfig, keys: string): string {
   if (passwordPath === undefined) return password?.reveal() ?? ''
+  let text: string
   try {
-    return readText(passwordPath).replace(/\r?\n$/, '')
+    text = readText(passwordPath)
   } catch (error) {
     const advice = `. It must be the path of a file. The password itself belongs in ${keys}.password`
     throw unreadable(`${keys}.passwordPath`, error, advice)
   }
+  const problem = encodingProblem(text)
+  if (problem !== undefined) throw new KeyStoreError(`${keys}.passwordPath: ${problem}`)
+  return text.replace(/\r?\n$/, '')
 }
 
 /** Leaves out the system's message, because that quotes the path. */
