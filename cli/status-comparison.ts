@@ -25,7 +25,7 @@ export function comparisonGaps({
     ...(unknownLists.length === 0
       ? []
       : [
-          `which voters ${membersText(unknownLists)} ${count}, which needs zkcluster 0.8.0, or a session with that member.`,
+          `which voters ${membersText(unknownLists)} ${count}, which needs a session with that member.`,
         ]),
   ]
 }

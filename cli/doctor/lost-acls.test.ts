@@ -10,12 +10,12 @@ function textsFor(acl: readonly AclEntry[]) {
   return check.findings().map(({ text }) => text)
 }
 
-test('lost ACLs are named, and an earlier release gets a warning about its upgrade', () => {
+test('lost ACLs are named, with a warning if the server grants access to them', () => {
   match(
     textsFor([LOST_ACL_ENTRY]).join(),
     /12 znodes \(\/0, .*\/9 and 2 more\) is lost, so only the super/,
   )
-  match(textsFor([]).join(), /every client full access.*before you upgrade/)
+  match(textsFor([]).join(), /every client full access.*before you switch/)
   match(
     checkReportedAcls({ count: 1, paths: ['/a'] }, 'member 2')!.text,
     /member 2.*1 znode \(\/a\)/,

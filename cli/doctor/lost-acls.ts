@@ -42,7 +42,7 @@ export class LostAclCheck {
     return [
       finding(
         `The ACL of ${lostZnodesText(this.#lost)} is lost, and this server gives every client full access. ` +
-          'From zkcluster 0.4.0 on, only the super user has access, so repair this before you upgrade.',
+          'With zkcluster, only the super user has access, so repair this before you switch.',
       ),
     ]
   }

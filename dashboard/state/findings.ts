@@ -5,7 +5,6 @@ import { type Finding, linesOf, mergeDiagnoses } from '../../lib/verdicts/findin
 import { SLOW_FLUSH_MS } from '../../lib/verdicts/findings/members.ts'
 import type { MemberSigns, MemberState } from '../../lib/verdicts/findings/signs.ts'
 import type { Member } from '../../lib/wire/live.ts'
-import { saysNoAdminServer } from '../../lib/wire/older-sentences.ts'
 import type { ChartSample, LiveEnsembleState } from './live.ts'
 import { formatFigure } from './load.ts'
 import { stopVerdicts, wouldBeQuorum } from './quorum.ts'
@@ -80,7 +79,7 @@ function hasReason({ joinTrouble, diskTrouble }: Member): boolean {
 
 /** The reason that the member itself gives for not serving. */
 function refusalOf({ refusal, lacksAdminServer }: Member): string | undefined {
-  return refusal === null || (lacksAdminServer ?? saysNoAdminServer(refusal)) ? undefined : refusal
+  return refusal === null || lacksAdminServer === true ? undefined : refusal
 }
 
 function signsOf(member: Member, samples: readonly ChartSample[]): MemberSigns {

@@ -11,8 +11,8 @@ export interface MemberClients {
 }
 
 /**
- * The arguments of the AdminServer command `shed_connections`. Apache and zkcluster releases before
- * 0.3.0 read only the percentage.
+ * The arguments of the AdminServer command `shed_connections`. Apache reads only the
+ * percentage.
  */
 export interface ShedRequest {
   readonly percentage: number

@@ -3,10 +3,6 @@
  * words. "The other side" is the server for a client, and the client for a server.
  */
 
-/**
- * Each text names TLS or a certificate, because the tools of 0.7.0 choose their advice by these
- * words.
- */
 const TEXTS = {
   notTls: 'the other side does not speak TLS on this port',
   versions: 'the two sides have no TLS version in common',

@@ -26,12 +26,6 @@ import {
   type StayOutKind,
 } from './failure-kinds.ts'
 import type { PeerId } from './ids.ts'
-import {
-  causeInRefusal,
-  causeInSplit,
-  diskTroubleInSentence,
-  memoryShortagesInSentence,
-} from './older-sentences.ts'
 import { ALL_REFUSAL_KINDS, type RefusalSeries, readRefusalSeries } from './refusals.ts'
 import { type Crash, type RoleLoss, readCrash, readRoleLoss, SETBACKS_MAX } from './setbacks.ts'
 import { DELAY_KINDS, type DelayFinding } from './slow-members.ts'
@@ -132,22 +126,19 @@ export function readZabState(
     refusal,
     refusalKind:
       refusal === undefined ? undefined : (kindIn(STAY_OUT_KINDS, answer.refusal_kind) ?? 'other'),
-    refusalCause: refusal && (asText(answer.refusal_cause) ?? causeInRefusal(refusal)),
+    refusalCause: refusal && (asText(answer.refusal_cause) ?? refusal),
     decision: asText(answer.decision),
     split,
-    splitCause: split && (asText(answer.split_cause)?.replace(/\.$/, '') ?? causeInSplit(split)),
+    splitCause: split && (asText(answer.split_cause)?.replace(/\.$/, '') ?? split),
     setAside: asList(answer.set_aside, asText),
     diskProblem,
     diskProblemKind:
       diskProblem === undefined
         ? undefined
-        : (kindIn(DISK_TROUBLES, answer.disk_trouble_kind) ?? diskTroubleInSentence(diskProblem)),
+        : (kindIn(DISK_TROUBLES, answer.disk_trouble_kind) ?? 'other'),
     lostFiles: asText(answer.lost_files),
     memoryProblem,
-    memoryShortages:
-      memoryProblem === undefined || shortages.length > 0
-        ? shortages
-        : memoryShortagesInSentence(memoryProblem),
+    memoryShortages: memoryProblem === undefined || shortages.length > 0 ? shortages : ['other'],
     joinProblem,
     joinProblemKind:
       joinProblem === undefined

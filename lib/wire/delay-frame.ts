@@ -9,8 +9,8 @@ import { Writer } from './writer.ts'
 
 /**
  * Identifies a delay frame. The mark is at the offset where an election notification has its state.
- * Version 0.4 skips a notification with an unknown state. Apache would log a warning, so these
- * frames go only to members that have shown that they read them.
+ * Apache would log a warning about an unknown state, so these frames go only to members that have
+ * shown that they read them.
  */
 const MARK = 0x7a6b_6466
 
@@ -50,7 +50,7 @@ export interface DelayReport {
   readonly links: readonly LinkReport[]
   /**
    * Whether all members that the sender hears are in its own site. Only a leader hears the
-   * observers too. Version 0.5 doesn't send this field.
+   * observers too.
    */
   readonly areAllNear: boolean
 }
@@ -100,7 +100,7 @@ export function readDelayFrame(content: Uint8Array): DelayFrame | undefined {
         hasYielded: reader.boolean(),
         hasHeavyTraffic: reader.boolean(),
         links: reader.vector(link) ?? [],
-        areAllNear: reader.remaining > 0 && reader.boolean(),
+        areAllNear: reader.boolean(),
       },
     }
   } catch (error) {

@@ -22,7 +22,7 @@ test('a failed connection gets its kind from the code of its error', () => {
     ['ETIMEDOUT', 'timedOut'],
     ['ENOTFOUND', 'unresolved'],
     ['CERT_HAS_EXPIRED', 'tls'],
-  ]) {
+  ] as const) {
     equal(linkFailureOfError({ code }), kind, code)
   }
 })

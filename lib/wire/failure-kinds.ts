@@ -1,7 +1,7 @@
 /**
  * The stable codes that travel beside the sentences of failures (docs/reference/failure-kinds.md).
  * Decisions use these kinds, and sentences are only for people. A released kind keeps its name and
- * its meaning. `older-sentences.ts` finds the kinds for members that send none.
+ * its meaning. `apache-sentences.ts` finds the kinds for members that send none.
  */
 
 export interface Failure<Kind extends string> {

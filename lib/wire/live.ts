@@ -52,7 +52,7 @@ export interface Member extends Troubles {
   readonly ephemerals?: number | null
   /** The member's memory use, which Apache's members don't report. */
   readonly memory?: MemoryFigures
-  /** Absent for members that run Apache or a zkcluster before 0.6. */
+  /** Absent for members that run Apache. */
   readonly sizes?: ZnodeSizes
   readonly readsPerSecond: number | null
   readonly writesPerSecond: number | null

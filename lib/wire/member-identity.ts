@@ -14,7 +14,7 @@ export function identityLine({ id, list }: MemberIdentity): string {
   return `${FIELD}: ${JSON.stringify({ id, ...voterListFields(list) })}\n`
 }
 
-/** Returns undefined for a standalone server, and for releases before 0.8.0. */
+/** Returns undefined for a standalone server, and for Apache's. */
 export function readIdentity(answer: string): MemberIdentity | undefined {
   try {
     const found = readMemberList(JSON.parse(srvrField(answer, FIELD) ?? 'null'))

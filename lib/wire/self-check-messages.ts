@@ -37,7 +37,7 @@ export interface PortAnswer {
   /** Whether the connections that this member opens use TLS. */
   readonly callsWithTls: boolean
   readonly callsWithSasl: boolean
-  /** Whether its `observerMasterPort` is open and answers test connections, as it does since 0.8.0. */
+  /** Whether its `observerMasterPort` is open and answers test connections. */
   readonly isMasterPortOpen?: boolean
 }
 

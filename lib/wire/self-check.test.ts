@@ -44,10 +44,7 @@ test('the codes arrive, and decide whatever the sentences say', () => {
   assert.deepEqual(decisions(CHECK), [true, 'tls', undefined])
 })
 
-test('only a self-check without codes is judged by its sentences', () => {
-  const worded = (json: string): string => json.replaceAll('reworded', 'ENOSPC ECONNREFUSED')
-  const older = received(json => worded(json).replaceAll('_code"', '_absent"'))
-  assert.deepEqual(decisions(older), [true, 'refused', undefined])
-  const newer = received(json => worded(json).replace(/_code":"\w+/g, '_code":"invented'))
+test("a code that this release doesn't know counts as another failure", () => {
+  const newer = received(json => json.replace(/_code":"\w+/g, '_code":"invented'))
   assert.deepEqual(decisions(newer), [false, 'other', undefined])
 })

@@ -7,7 +7,6 @@ import { type AdminAnswer, asList, asNumber, asText } from './admin-answers.ts'
 import { type Membership, printMembership, tryParseMembership } from './config-string.ts'
 import { kindIn, LINK_FAILURES, type LinkFailure } from './failure-kinds.ts'
 import type { PeerId } from './ids.ts'
-import { linkFailureInSentence, saysNoSpace } from './older-sentences.ts'
 import {
   START_FAILURES,
   START_GAPS,
@@ -29,7 +28,7 @@ export type Reach = true | string | null
 export interface PortsReach {
   readonly election: Reach
   readonly quorum: Reach
-  /** Absent in the self-checks of 0.7.0, so read these two with `linkFailureOf`. */
+  /** The kinds of the failures. Read them with `linkFailureOf`. */
   readonly electionCode?: LinkFailure
   readonly quorumCode?: LinkFailure
 }
@@ -54,7 +53,7 @@ export interface FollowerCheck {
 
 /**
  * Each problem is a clause without a full stop, which also says what to do about it. Decide by the
- * code beside it, which members of 0.7.0 don't send.
+ * code beside it.
  */
 export interface SelfCheck {
   readonly id: PeerId
@@ -81,7 +80,7 @@ export interface SelfCheck {
   readonly uncheckedCode?: StartGap
   /** The oracle's present answer, if `oraclePath` is set. */
   readonly oracle?: boolean
-  /** The voters that it counts. Absent on a standalone server, and before 0.8.0. */
+  /** The voters that it counts. Absent on a standalone server. */
   readonly list?: VoterList
   /** The server list in its zoo.cfg, if a restart would replace the one in use with that. */
   readonly nextMembership?: Membership
@@ -223,10 +222,7 @@ function asBoolean(value: unknown): boolean | undefined {
 
 /** Whether the disk has no room for a new file. A restart may cure a hang, but not this. */
 export function isFullToLastByte(check: SelfCheck | undefined): boolean {
-  if (check?.createProblem === undefined) return false
-  return check.createCode === undefined
-    ? saysNoSpace(check.createProblem)
-    : check.createCode === 'full'
+  return check?.createCode === 'full'
 }
 
 /** Why the test connection to a port has failed. Undefined if it has worked or wasn't tried. */
@@ -236,5 +232,5 @@ export function linkFailureOf(
 ): LinkFailure | undefined {
   const reach = ports?.[port]
   if (typeof reach !== 'string') return undefined
-  return ports?.[`${port}Code`] ?? linkFailureInSentence(reach)
+  return ports?.[`${port}Code`] ?? 'other'
 }

@@ -1,6 +1,6 @@
 /** Parses the answer to `srvr`. Servers allow this four-letter word by default. */
 
-export { saysNotAllowed, saysNotServing } from './older-sentences.ts'
+export { saysNotAllowed, saysNotServing } from './apache-sentences.ts'
 
 /**
  * A four-letter word that only zkcluster has. Like `srvr`, it is always allowed. Its answer is a

@@ -5,7 +5,7 @@
  */
 
 import { largestItems } from '../base/largest.ts'
-import { saysUnknownCommand } from './older-sentences.ts'
+import { saysUnknownCommand } from './apache-sentences.ts'
 
 /**
  * The figures by which load is ranked. `watches` counts the watches that clients set, and `events`

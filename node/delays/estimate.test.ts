@@ -49,6 +49,5 @@ test('a delay frame is read back, and an earlier version skips it', () => {
   const bytes = encodeDelayFrame(frame)
   deepEqual(readDelayFrame(bytes), frame)
   equal(readNotification(bytes), undefined)
-  equal(readDelayFrame(bytes.subarray(0, -1))?.report.areAllNear, false, 'a frame of version 0.5')
   equal(readDelayFrame(bytes.subarray(0, -2)), undefined)
 })

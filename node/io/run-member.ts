@@ -403,7 +403,7 @@ function oracleOf({ quorum, tickTimeMs }: Config): () => Promise<boolean> {
 declare const ZKCLUSTER_BUILD: string | undefined
 
 /**
- * Returns the version in the format `3.9.6-zkcluster-0.3.0-<build>, built on yyyy-MM-dd HH:mm UTC`.
+ * Returns the version in the format `3.9.6-zkcluster-<version>-<build>, built on yyyy-MM-dd HH:mm UTC`.
  * Monitoring tools parse this format, and some allow only letters, digits, dots and hyphens before
  * the comma.
  */

@@ -206,8 +206,8 @@ export const MEMBER_ALERTS: readonly Alert[] = [
     name: 'ZkNoLeader',
     severity: 'critical',
     // During a migration, the leader is an old server that isn't scraped, so also accept followers
-    // that report having a leader. leader_uptime is still needed, because Apache and versions
-    // before 0.3.0 don't export zkcluster_has_leader.
+    // that report having a leader. leader_uptime is still needed, because Apache doesn't export
+    // zkcluster_has_leader.
     expr:
       `count by (${CLUSTER}) (up${ZK}) unless ` +
       `count by (${CLUSTER}) (leader_uptime${ZK} or zkcluster_has_leader${ZK} == 1)`,

@@ -33,7 +33,7 @@ export async function askAboutItself(
   srvr: string,
 ): Promise<SelfDescription> {
   const name = printHostPort(place)
-  const knowsWord = /-zkcluster-(?!0\.[0-5]\.)/.test(srvr)
+  const knowsWord = srvr.includes('-zkcluster-')
   if (!knowsWord && (!saysNotServing(srvr) || withoutWord.has(name))) return {}
   const { text } = await askFourLetterWord(
     { ...place, address: place.host, name },

@@ -137,7 +137,7 @@ class Comparison {
     return this.#sessions.get(server) ?? Promise.resolve(undefined)
   }
 
-  /** Apache and releases before 0.8.0 tell their id and their list only in a session. */
+  /** Apache's servers tell their id and their list only in a session. */
   async #identified(row: MemberReplies): Promise<MemberReplies> {
     if (row.identity !== undefined || srvrMode(row.srvr) === 'standalone') return row
     const { id, membership } = (await this.#inSession(row)) ?? {}

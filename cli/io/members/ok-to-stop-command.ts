@@ -49,7 +49,7 @@ export async function runOkToStop(
       return okToStopResult(undefined, id, 'the members, which are split into two ensembles')
     const why =
       gap === undefined
-        ? 'the groups and weights, which only zkcluster 0.7.0 or later reports'
+        ? 'the groups and weights, which Apache does not report'
         : `the list of members; ${gap}`
     const result = okToStopResult(stops, id, why)
     const isUnasked = result.exitCode === 2 && listed.members.every(each => each.unchecked)

@@ -16,9 +16,9 @@ import {
   readObservers,
   readZabState,
 } from '../../../lib/wire/admin-answers.ts'
+import { saysNotAuthorized, saysUnknownCommand } from '../../../lib/wire/apache-sentences.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
-import { saysNotAuthorized, saysUnknownCommand } from '../../../lib/wire/older-sentences.ts'
 import { delayFindingSummary, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
@@ -145,15 +145,15 @@ async function connectedObservers(admins: Admins): Promise<readonly ConnectedObs
 }
 
 /**
- * Returns the number of sessions with ephemeral znodes. Throws if the member is too old to report
- * that number. Such a member would ignore `--exempt-ephemeral-owners`, and disconnect those
+ * Returns the number of sessions with ephemeral znodes. Throws if the member doesn't report
+ * that number, as Apache's don't. Such a member would ignore `--exempt-ephemeral-owners`, and disconnect those
  * sessions.
  */
 function ephemeralOwners(id: number, monitor: AdminAnswer): number {
   const count = asNumber(monitor['load_ephemeral_owners'])
   if (count !== undefined) return count
   const message = `Member ${id} does not support --exempt-ephemeral-owners`
-  throw new CommandError(message, `upgrade it to zkcluster 0.3.0 or later, or ${OTHERS}`)
+  throw new CommandError(message, OTHERS)
 }
 
 async function countClients(

@@ -66,7 +66,7 @@ interface Answer {
   readonly voters: readonly PeerId[]
   /**
    * Identifies the member's current state. The member refuses a recovery if the token has changed
-   * since it was read. Members of version 0.2.0 send neither `token` nor `recoveryRefusal`.
+   * since it was read.
    */
   readonly token: string | undefined
   readonly recoveryRefusal: string | undefined
@@ -112,11 +112,7 @@ export async function runRecover(
     ...losses,
     ...newerBackupWarning(chosen.own),
     ...describeVoterChange(voters, chosen.voters, reached, disks),
-    // If the chosen member sent no `token`, it runs version 0.2.0. In that version, a recovery
-    // doesn't end any sessions, so leave out the text about the effect on clients.
-    ...(chosen.token === undefined
-      ? []
-      : describeEffectOnClients(chosen.own, disks, chosen.voters, voters)),
+    ...describeEffectOnClients(chosen.own, disks, chosen.voters, voters),
   ]
   const planned = { ...json, member, voters, losses }
   if (flags.has('dry-run')) {
@@ -242,7 +238,7 @@ function serverOf(
 
 /**
  * Sends the AdminServer command `disks` to one member. Returns undefined if the answer has no disk
- * report, as with Apache members, standalone servers and zkcluster 0.1.0.
+ * report, as with Apache members and standalone servers.
  */
 async function ask(url: string): Promise<Answer | undefined> {
   const answer = readDisks((await askAdminServer(url, 'disks', ANSWER_MS)) ?? {})

@@ -30,7 +30,7 @@ export interface MemberEvidence {
    * its role, and `silent` one that the caller couldn't reach.
    */
   readonly seen?: ServingRole | 'serving' | 'silent' | undefined
-  /** Absent for Apache's servers, for releases before 0.7.0, and if it couldn't be fetched. */
+  /** Absent for Apache's servers, and if it couldn't be fetched. */
   readonly check?: SelfCheck | undefined
   /**
    * True if the member will start with other files or on another machine than it has now, as a pod

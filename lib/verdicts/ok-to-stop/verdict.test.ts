@@ -115,7 +115,7 @@ const CASES: readonly (readonly [string, EnsembleEvidence, string])[] = [
   ],
   [
     'a restart is no cure for disks without a free byte, and would end the sessions',
-    ensemble(3, [on([1, 2, 3], { logProblem: 'full', createProblem: 'ENOSPC' })]),
+    ensemble(3, [on([1, 2, 3], { logProblem: 'full', createProblem: 'full', createCode: 'full' })]),
     'disk disk disk',
   ],
   [

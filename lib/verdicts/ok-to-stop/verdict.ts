@@ -389,23 +389,7 @@ function gapsOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
   return [
     ...(silent.length === 0 ? [] : [noSelfCheckText(silent, facts.ids.length === 1)]),
     ...startGapOf(facts, id),
-    ...olderReleaseGapOf(facts, id),
     ...(hasOracle ? ['whether the oracle would let the other voter continue'] : []),
-  ]
-}
-
-/** A member of 0.7.0 tests no observer masters, and no voter that only its zoo.cfg has. */
-function olderReleaseGapOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
-  const check = facts.check(id)
-  if (check === undefined || check.list !== undefined) return []
-  const untested = nextLeaders(facts, id).filter(next => {
-    const ports = facts.peer(id, next)?.afterRestart
-    if (ports === undefined) return facts.difference !== undefined
-    return check.role === 'observer' && ports.election === true && ports.quorum === null
-  })
-  if (untested.length === 0) return []
-  return [
-    `the connections of member ${id} to ${membersText(untested)}, which needs zkcluster 0.8.0 or later`,
   ]
 }
 
@@ -418,5 +402,5 @@ function startGapOf(facts: EnsembleFacts, id: PeerId): readonly string[] {
 function noSelfCheckText(ids: readonly PeerId[], isAlone: boolean): string {
   const list = membersText(ids.toSorted((a, b) => a - b))
   const what = isAlone ? 'files of the server' : `files and connections of ${list}`
-  return `the ${what}, which needs zkcluster 0.7.0 or later and an AdminServer that answers`
+  return `the ${what}, which needs zkcluster and an AdminServer that answers`
 }

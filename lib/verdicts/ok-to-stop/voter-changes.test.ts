@@ -223,18 +223,6 @@ test('an observer with observerMasterPort needs one follower, or else the leader
   assert.equal(answerWith(null, null, 'closed'), 'unknown')
 })
 
-test('a leader of 0.7.0 has not tested the new voter, and waiting will not change that', () => {
-  const evidence = ensemble('1234 1234 123 1234', 3, check => {
-    const { list: _list, ...older } = check
-    return check.id === 3 ? older : check
-  })
-  const stops = judgeStops({ ...evidence, lists: new Map([[3, voterListOf(membershipOf('123'))]]) })
-  assert.deepEqual(stops.members[2]?.unchecked, [
-    'the connections of member 3 to member 4, which needs zkcluster 0.8.0 or later',
-  ])
-  assert.equal(stops.isChanging, false)
-})
-
 test('the remedy names the next step, although the lists in use are the same', () => {
   const remedyOf = (lists: string): string => {
     const stops = judgeStops(ensemble(lists, 3))

@@ -92,7 +92,7 @@ class LeaderKeys {
   timeoutMs: Key<number> = zooCfgOrProperty('leader.timeoutMs', integerValue(-1, 'ms', { min: -1 }))
   /**
    * Whether the leader hands over to a faster voter when its own network is slow or its process
-   * keeps pausing. This has no effect while a voter runs Apache or a release before 0.5. Specific
+   * keeps pausing. This has no effect while a voter runs Apache. Specific
    * to zkcluster.
    */
   autoHandOver: Key<boolean> = zooCfgOrProperty('leader.autoHandOver', booleanValue(true))

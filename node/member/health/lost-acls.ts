@@ -17,8 +17,4 @@ export function recordLostAcls({ database, ports }: Pipeline, snapshots: Snapsho
     affected: lostZnodesText(lost),
     remedy: LOST_ACL_REMEDY,
   })
-  // Take a new snapshot, to protect the znodes that lost their ACL in case the member is
-  // downgraded. If a release before 0.4.0 loaded the old snapshot, it would give every client
-  // access to those znodes.
-  snapshots.require()
 }
