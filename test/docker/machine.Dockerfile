@@ -1,6 +1,6 @@
 # Debian 12 machines with a real systemd, for systemd.test.ts. They have no Node.js on the PATH.
 FROM node:26-bookworm-slim AS bare
-# The tests run without a network, so apt finds libatomic1, which version 0.3 needs, in a local folder.
+# The tests run without a network, so apt finds libatomic1 in a local folder.
 RUN rm -rf /usr/local/bin/* /usr/local/lib/node_modules /usr/sbin/policy-rc.d \
  && apt-get update -qq && apt-get purge -qq -y libatomic1 \
  && apt-get install -qq -y --no-install-recommends systemd systemd-sysv dbus sudo curl procps openssl \

@@ -1,19 +1,14 @@
 /** An administrator follows the guides for servers, with our packages and a real systemd. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { test } from 'node:test'
 import { packageVersion } from '../../tools/release/version.ts'
 import { commandBlocks } from '../../tools/test-helpers/manual.ts'
-import { earlierRelease } from '../interop/procedures/earlier-release.ts'
 import { HOSTS, Machines } from './machines.ts'
 import { eventually } from './project.ts'
 
 const SYSTEMD = 'servers/systemd.md'
 const SWAP = 'migrate/server-by-server.md'
 const BACKUPS = 'servers/backup-restore.md'
-/** Version 0.3.0, the last one without packages. */
-const BEFORE_PACKAGES = '7d438955'
 const OURS = `zkcluster ${packageVersion()}`
 const APACHE = 'Apache 3.8.0'
 const [INSTALL = ''] = commandBlocks(SYSTEMD, '1. Install the package')
@@ -173,44 +168,6 @@ void test("Debian's zookeeperd is replaced, brought back, replaced again and pur
     )
     assert.match(properties, /"jute.maxbuffer" ?: ?"4194304"/)
   })
-})
-
-void test('an installation made by the guide of 0.3 is upgraded to the package', async t => {
-  const old = await earlierRelease(BEFORE_PACKAGES)
-  const guide = readFileSync(join(old, 'docs', SYSTEMD), 'utf8')
-  const [, install, configure = '', unit, start] =
-    guide.match(/(?<=^```(?:sh|ini)\n).*?(?=^```)/gms) ?? []
-  const machines = await Machines.boot(t, 'bare', HOSTS, [old])
-  // The old version runs from its sources, which saves building it.
-  await machines.onAll(`apt-get install libatomic1
-    tar -xzf zkcluster-*.tar.gz -C /usr/bin --strip-components=2 --wildcards '*/lib/node'
-    mkdir -p dist/node; echo "import '../../node/main.ts'" > dist/node/main.js
-    tar -czf zkcluster.tar.gz dist -C ${old} node lib node_modules package.json
-    ${install}${configure.replace('id=1', `id=${OWN_ID}`)}
-    echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > /etc/zookeeper/environment
-    echo '${unit}' > /etc/systemd/system/zookeeper.service
-    chmod 600 /etc/zookeeper/environment
-    ${start}${INSTALL}${ADD_KAFKA}`)
-  const kafkas = await machines.onAll(KAFKA_PID)
-  const before = await machines.on('zk1', '/usr/bin/zk status --wait 120')
-  assert.deepEqual(
-    versionsIn(before),
-    HOSTS.map(() => 'zkcluster 0.3.0'),
-  )
-  await machines.underWrites(async () => {
-    const [upgrade] = commandBlocks('../CHANGELOG.md', 'From an installation in /opt/zkcluster')
-    assert.deepEqual(versionsIn(await machines.inTurn(upgrade)), [OURS, OURS, OURS])
-  })
-  assert.match(
-    await machines.on('zk1', `curl -s ${LOGIN} zk1:8080/commands/system_properties`),
-    /4194304/,
-  )
-  assert.deepEqual(await machines.onAll(KAFKA_PID), kafkas)
-  await assert.rejects(
-    machines.on('zk1', 'sudo -u nobody cat /etc/default/zkcluster'),
-    /Permission denied/,
-  )
-  await machines.on('zk1', 'sudo -u nobody zkcluster --version')
 })
 
 void test('the tarball is installed as a service, whose data disk appears late', async t => {

@@ -31,6 +31,18 @@ void test('a session that only Apache keeps counts, also if Apache loses more', 
   assert.deepEqual([...worse.keys()], ['session-0'])
 })
 
+void test('a known cost excuses its own session, but not a higher total', () => {
+  const lost = { goneMs: 9000 }
+  const scene = { mayExpire: ({ timeoutMs }: { timeoutMs: number }) => timeoutMs === 12_000 }
+  const known = { ...lost, timeoutMs: 12_000 }
+  const worse = (ours: Outcome, apache: Outcome) => [
+    ...compare(undefined, ours, apache, scene).keys(),
+  ]
+  assert.deepEqual(worse(outcome(known, {}), outcome({}, lost)), [])
+  assert.deepEqual(worse(outcome(lost, {}), outcome({}, lost)), ['session-0'])
+  assert.deepEqual(worse(outcome(known, {}), outcome({}, {})), ['expired sessions'])
+})
+
 void test('a client that may reconnect must still keep its session and its events', () => {
   const count = (change: Partial<Row>, mayReconnect: boolean): number =>
     compare('stays', outcome(change), outcome({}), { mayReconnect: () => mayReconnect }).size

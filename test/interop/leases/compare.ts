@@ -14,7 +14,7 @@ export function compare(
   expects: Scene['expects'],
   ours: Outcome,
   apache: Outcome,
-  { endToleranceMs = END_TOLERANCE_MS, mayReconnect }: Partial<Scene> = {},
+  { endToleranceMs = END_TOLERANCE_MS, mayExpire, mayReconnect }: Partial<Scene> = {},
 ): Map<string, string> {
   const worse = new Map<string, string>()
   const check = (what: string, our = 0, their = 0, tolerance = 0): void => {
@@ -27,6 +27,7 @@ export function compare(
   if (expects === 'told') return worse
   measure('expired sessions', rows => rows.filter(isLost).length)
   for (const [i, row] of ours.rows.entries()) {
+    if (mayExpire?.(row) === true) continue
     if (isLost(row) && !isLost(apache.rows[i]!)) worse.set(row.name, 'expired, and Apache kept it')
   }
   if (expects === 'ends') {

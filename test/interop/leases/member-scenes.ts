@@ -116,7 +116,12 @@ export const MEMBER_SCENES: readonly Scene[] = [
   timedFault('master-with-observer', 25, cut(2, 4), { observer: 'of member 2' }),
   timedFault('broken-link', 25, ({ network }) => network.split([3], [2])),
   timedFault('leader-killed', 8, ({ ensemble }) => ensemble.member(3).server.kill()),
-  timedFault('quorum-lost', 15, loseQuorum),
+  timedFault('quorum-lost', 15, loseQuorum, {
+    // Curator gives such a session up near the end of the fault. Apache's leader can still renew it
+    // after our lease has ended (docs/internals/invariants.md "What the lease costs").
+    mayExpire: ({ library, timeoutMs }) =>
+      library === 'curator' && timeoutMs >= 5000 && timeoutMs < 10_000,
+  }),
   timedFault('minority-of-five', 30, cut(4, 5), { voters: 5 }),
   timedFault('successor-vanished', 25, loseSuccessor, {
     voters: 5,

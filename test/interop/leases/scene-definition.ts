@@ -26,7 +26,7 @@ export interface Scene {
   readonly leaderTimeoutMs?: number
   /** More lines for zoo.cfg. */
   readonly settings?: readonly string[]
-  /** These members run version 0.2, and the scene is not played on Apache. */
+  /** These members run the previous release, and the scene is not played on Apache. */
   readonly previous?: readonly number[]
   /** Each session holds a lock of its own. */
   readonly sessions: (members: readonly number[], random: Random) => readonly SessionPlan[]
@@ -43,6 +43,11 @@ export interface Scene {
   readonly endToleranceMs?: number
   /** For `stays`: the clients that may end their own connection, by chance, on either server. */
   readonly mayReconnect?: (session: { library: string; timeoutMs: number }) => boolean
+  /**
+   * The clients that may lose a session which Apache keeps. Their losses still count for the total,
+   * which must not exceed Apache's.
+   */
+  readonly mayExpire?: (session: { library: string; timeoutMs: number }) => boolean
   /** The fault. When it returns, the network heals and paused members go on. */
   readonly play: (stage: Stage) => Promise<void>
 }

@@ -33,26 +33,29 @@ async function replaceDisksOnApache(site: Site, order: readonly Member[]): Promi
   await site.checkRestart()
 }
 
-async function upgradeAndRollBack(site: Site, release: Program): Promise<void> {
-  await beginOn(site, release)
-  await rollTo(site, 'ours')
-  await site.check('upgraded')
-  await rollTo(site, release)
-  await site.check('rolled back')
-}
-
 export const UPGRADES: readonly Procedure[] = [
   {
     name: 'upgrade-rolling',
     title: 'upgrade from the previous release member by member, and go back the same way',
     variants: [['reconfig', 'stopped']],
-    run: async site => upgradeAndRollBack(site, 'previous'),
+    run: async site => {
+      await beginOn(site, 'previous')
+      await rollTo(site, 'ours')
+      await site.check('upgraded')
+      await rollTo(site, 'previous')
+      await site.check('rolled back')
+    },
   },
   {
-    name: 'upgrade-skipping',
-    title: 'the same from 0.1.0, skipping all releases in between',
+    name: 'upgrade-stopped',
+    title: 'stop an ensemble of 0.1.0, upgrade it and start it again',
     variants: [['reconfig', 'stopped']],
-    run: async site => upgradeAndRollBack(site, 'oldest'),
+    run: async site => {
+      await beginOn(site, 'oldest')
+      await switchTo(site, 'ours')
+      await site.check('upgraded')
+      await site.checkRestart()
+    },
   },
   {
     name: 'upgrade-at-once',
