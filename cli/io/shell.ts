@@ -59,6 +59,7 @@ export async function runShell(
     if (historyFile !== undefined) saveLine(historyFile, line)
     const last = await executeLine(words, session, terminal, history)
     if (exitCode === 0 || !keepsFailure) exitCode = last
+    await terminal.drained()
   }
   keyboard.close()
   return exitCode

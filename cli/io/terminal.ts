@@ -2,66 +2,37 @@
  * Prints results and errors. On a terminal, control characters in other users' text are escaped.
  */
 import { isUtf8 } from 'node:buffer'
-import { once } from 'node:events'
 import { fstatSync } from 'node:fs'
-import { Writable } from 'node:stream'
 import { escapeText } from '../../lib/base/escape-text.ts'
-import { javaDate } from '../../lib/base/java-format.ts'
 import type { CommandResult } from '../command.ts'
 import { progressText } from '../progress.ts'
+
+export { dateText } from './local-dates.ts'
 
 /**
  * The lowest byte value that is expected in text. Data that contains a lower value is treated as
  * binary.
  */
 const BELL = 0x07
-const MINUTE_MS = 60_000
 /** The minimum time between two drawings of the progress bar. */
 const DRAW_MS = 100
-/**
- * The locales in which to look up a time zone's abbreviation. Several are needed, because each
- * locale knows the abbreviations of only some zones.
- */
-const LOCALES = ['en-US', 'en-GB', 'en-AU', 'en-IN']
-
-/** The short name of this machine's time zone at a date: `CET`. */
-function zoneOf(date: Date): string {
-  const zones = LOCALES.map(locale => {
-    const parts = new Intl.DateTimeFormat(locale, { timeZoneName: 'short' }).formatToParts(date)
-    return parts.find(({ type }) => type === 'timeZoneName')?.value ?? 'UTC'
-  })
-  return zones.find(zone => !/[+-]/.test(zone)) ?? zones[0] ?? 'UTC'
-}
-
-/** Java's `Date.toString` in the time zone of this machine: `Tue Dec 22 03:28:16 CET 2026`. */
-export function dateText(wallMs: number): string {
-  const date = new Date(wallMs)
-  const localMs = wallMs - date.getTimezoneOffset() * MINUTE_MS
-  return javaDate(localMs).replace('UTC', zoneOf(date))
-}
-
-const SHORT = new Intl.DateTimeFormat('en-US', { dateStyle: 'short', timeStyle: 'medium' })
-
-/** Java's `DateFormat.SHORT, DateFormat.LONG`: `11/22/26, 11:56:47 AM UTC`. */
-export function shortDateText(wallMs: number): string {
-  const date = new Date(wallMs)
-  // Newer Unicode locale data puts a narrow space before AM and PM.
-  return `${SHORT.format(date).replace('\u202f', ' ')} ${zoneOf(date)}`
-}
 
 export interface OutputStream {
   readonly isTTY?: boolean
   readonly columns?: number
   readonly fd?: number
   write(text: string | Uint8Array): unknown
+  /** Writes the text that the stream has collected. */
+  flush?(): unknown
+  drained?(): Promise<void>
 }
 
 export class Terminal {
   readonly #out: OutputStream
   readonly #err: OutputStream
   readonly #signal: AbortSignal | undefined
-  #drawnMs = 0
-  #isDrawn = false
+  /** The wrappers of a terminal share this state, so that each of them can remove the bar. */
+  #bar = { drawnMs: 0, isDrawn: false }
 
   constructor(out: OutputStream, err: OutputStream, signal?: AbortSignal) {
     this.#out = out
@@ -74,7 +45,9 @@ export class Terminal {
    * to print a result through the wrapper throws.
    */
   until(signal: AbortSignal): Terminal {
-    return new Terminal(this.#out, this.#err, signal)
+    const wrapper = new Terminal(this.#out, this.#err, signal)
+    wrapper.#bar = this.#bar
+    return wrapper
   }
 
   print(text: string): void {
@@ -95,10 +68,12 @@ export class Terminal {
     }
   }
 
-  /** Waits until a pipe's reader has caught up, because unread output stays in our memory. */
+  /**
+   * Waits for a pipe's reader that is far behind. Without this call, the next print waits instead,
+   * and blocks the process, so that its session may expire.
+   */
   async drained(): Promise<void> {
-    const out = this.#out
-    if (out instanceof Writable && out.writableNeedDrain) await once(out, 'drain')
+    await this.#out.drained?.()
   }
 
   /**
@@ -125,28 +100,31 @@ export class Terminal {
 
   printError(text: string): void {
     this.endProgress()
+    // Keep the order, in case both streams lead to the same place.
+    this.#out.flush?.()
     write(this.#err, `${text}\n`)
   }
 
   /** Draws a progress bar on a terminal, replacing the previous one. */
-  progress(what: string, done: number, total: number | undefined): void {
+  progress(what: string, done: number, total: number | undefined, unit?: string): void {
     const nowMs = performance.now()
-    if (this.#err.isTTY !== true || nowMs - this.#drawnMs < DRAW_MS) return
-    this.#drawnMs = nowMs
-    this.#isDrawn = true
+    if (this.#err.isTTY !== true || nowMs - this.#bar.drawnMs < DRAW_MS) return
+    this.#bar.drawnMs = nowMs
+    this.#bar.isDrawn = true
     // Serial consoles and some containers report the width 0.
     const columns = this.#err.columns || 80
-    this.#err.write(`\r${progressText(what, done, total, columns)}\x1b[K`)
+    this.#err.write(`\r${progressText(what, done, total, columns, unit)}\x1b[K`)
   }
 
   endProgress(): void {
-    if (this.#isDrawn) this.#err.write('\r\x1b[K')
-    this.#isDrawn = false
+    if (this.#bar.isDrawn) this.#err.write('\r\x1b[K')
+    this.#bar.isDrawn = false
   }
 }
 
-function isEmptyFile({ fd }: OutputStream): boolean {
-  const stat = fd === undefined ? undefined : fstatSync(fd)
+function isEmptyFile(out: OutputStream): boolean {
+  out.flush?.()
+  const stat = out.fd === undefined ? undefined : fstatSync(out.fd)
   return stat?.isFile() === true && stat.size === 0
 }
 

@@ -18,10 +18,11 @@ import { CommandError } from '../../errors.ts'
 import { dataResult } from '../../znode-commands.ts'
 import { decompress } from '../decompress.ts'
 import { writeNewFile } from '../files.ts'
+import { dateText } from '../local-dates.ts'
 import { findEnsemble, tlsOptionsOf } from '../members/members.ts'
 import { memoryGuardedScope } from '../memory-guard.ts'
-import { dateText } from '../terminal.ts'
 import type { ToolContext } from '../tool.ts'
+import { transactionCounter } from '../transaction-counter.ts'
 import { EarlierValues } from './earlier-values.ts'
 import { targetFromOptions } from './history-source.ts'
 import {
@@ -48,7 +49,7 @@ export async function getFromPast(given: CommandArgs, world: ToolContext): Promi
   const { path, full } = chrootedPathArgument(given, world)
   // Load the children too if the Stat is printed, because the Stat includes their number.
   const depth = given.flags.has('s') || world.wantsJson ? 'children' : 'znode'
-  const state = await stateOf(given, world, memoryGuardedScope(full, depth))
+  const state = await stateOf(given, world, memoryGuardedScope(full, depth, world.terminal))
   const id = findPastZnode(state, full)
   const data = state.database.tree.data(id)
   const stat = state.database.tree.stat(id)
@@ -60,7 +61,7 @@ export async function exportFromPast(
   world: ToolContext,
 ): Promise<CommandResult> {
   const { path, full, chroot } = chrootedPathArgument(given, world)
-  const scope = memoryGuardedScope(full)
+  const scope = memoryGuardedScope(full, 'subtree', world.terminal)
   const state = await stateOf(given, world, scope)
   findPastZnode(state, full)
   const text = printExport(path, pastZnodeBatches(state, scope, full, chroot))
@@ -92,12 +93,13 @@ export async function runBlame(given: CommandArgs, world: ToolContext): Promise<
     const isOutside = timeMs < sinceMs || zxid < sinceZxid || isAfterTarget(until, zxid, timeMs)
     return isOutside ? [] : subtreeChangesInTxn(txn, full, isExact)
   }
-  const scope = (): TreeScope => memoryGuardedScope(full, isExact ? 'znode' : 'subtree')
+  const scope = (): TreeScope => memoryGuardedScope(full, isExact ? 'znode' : 'subtree', terminal)
   const values = given.flags.has('diff')
     ? await EarlierValues.load(history, sinceMs, select, scope)
     : undefined
   let count = 0
   let stretches = 0
+  const countTransaction = transactionCounter(terminal)
   await history.read(
     {
       begin: after => {
@@ -107,6 +109,7 @@ export async function runBlame(given: CommandArgs, world: ToolContext): Promise<
         terminal.printError(`${gap} after ${hex(after)}`)
       },
       take: txn => {
+        countTransaction()
         for (const change of select(txn)) {
           const diff = values?.apply(change)
           const json = txnJson(change)

@@ -14,6 +14,7 @@ import { isUrl, openStore } from '../../../archive/io/open-store.ts'
 import { readCatalog } from '../../../archive/io/read-catalog.ts'
 import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import { newDatabase } from '../../../archive/replay.ts'
+import type { TreeScope } from '../../../archive/scope.ts'
 import { NEWEST_TARGET } from '../../../archive/target.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
@@ -48,13 +49,14 @@ export async function runRestore(
   }
   if (await hasData(dataDir)) return await keep(dataDir, given)
   const warn = (line: string): void => terminal.printError(escapeName(line))
-  const state = await stateOf(location, given, warn)
+  const state = await stateOf(location, given, warn, memoryGuardedScope('/', 'subtree', terminal))
   const wanted = archiveOwner()
   const found = state.origin?.owner
   if (wanted !== undefined && found !== undefined && wanted !== found) {
     warn(`This is a backup of ${found}, but ZK_ARCHIVE_OWNER is ${wanted}`)
   }
   const keepsSessions = flags.has('keep-sessions')
+  terminal.progress('writing', state.database.tree.nodeCount, undefined)
   const restored = await writeDataDirectory(dataDir, state, { keepsSessions, myid })
   const warning = lostAclWarning(state.database)
   if (warning !== undefined) terminal.printError(warning)
@@ -108,6 +110,7 @@ async function stateOf(
   location: string,
   given: CommandArgs,
   warn: (line: string) => void,
+  scope: TreeScope,
 ): Promise<PastState> {
   const target = targetFromOptions(given)
   const isFile = !isUrl(location) && statSync(location).isFile()
@@ -115,7 +118,7 @@ async function stateOf(
   if (snapshot !== undefined) {
     if (target !== undefined) throw new CommandError('A snapshot holds only one moment')
     const store = await openStore(isFile ? dirname(location) : location, process.env)
-    return await readSnapshotObject(store, snapshot, warn, memoryGuardedScope())
+    return await readSnapshotObject(store, snapshot, warn, scope)
   }
   const history = await openHistory(location, given, warn)
   const isNamed = target !== undefined || given.values.has('timeline')
@@ -130,5 +133,5 @@ async function stateOf(
       return { database: newDatabase(), timeMs: 0, timeline: undefined }
     }
   }
-  return await history.stateAt(target ?? NEWEST_TARGET, memoryGuardedScope())
+  return await history.stateAt(target ?? NEWEST_TARGET, scope)
 }

@@ -10,6 +10,7 @@ import { decodeLogEntry, type LogEntry, logEntries } from '../../disk/log-entrie
 import { formatLogReport, LogCheck, type LogReport } from '../../disk/log-report.ts'
 import { txnJson, txnPartInSubtree, txnText } from '../../disk/txn-text.ts'
 import type { ToolContext } from '../tool.ts'
+import { transactionCounter } from '../transaction-counter.ts'
 import {
   expandToFiles,
   fileSizeBytes,
@@ -20,13 +21,15 @@ import {
 
 export async function readLogs(given: CommandArgs, world: ToolContext): Promise<CommandResult> {
   const { words, flags, values } = given
-  if (flags.has('compare')) return await compare(requireTwoArguments(words))
+  if (flags.has('compare'))
+    return await compare(requireTwoArguments(words), transactionCounter(world.terminal))
   const print = flags.has('check') ? undefined : printing(values.get('path'), world)
+  const count = transactionCounter(world.terminal)
   const reports: LogReport[] = []
   let last: Zxid | undefined
   for (const file of await expandToFiles('transaction log', words, listLogs)) {
     const check = new LogCheck(file, last, await snapshotZxidsInSameFolder(file))
-    const report = await read(file, check, print)
+    const report = await read(file, check, print, count)
     reports.push(report)
     world.terminal.print(world.wantsJson ? escapedJson(report, 0) : formatLogReport(report))
     last = check.last
@@ -38,12 +41,14 @@ async function read(
   file: string,
   check: LogCheck,
   print: ((entry: LogEntry) => void) | undefined,
+  count: () => void,
 ): Promise<LogReport> {
   const entries = logEntries(LOCAL_DISK, file)
   for (;;) {
     const next = await entries.next()
     if (next.done === true) return check.report(next.value, fileSizeBytes(file) ?? 0)
     check.take(next.value)
+    count()
     try {
       print?.(next.value)
     } catch (error) {
@@ -76,7 +81,11 @@ function printing(
  * Yields the entries of all transaction logs at `path`. Any problem that is found in a log is added
  * to `problems`.
  */
-async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogEntry> {
+async function* entriesOf(
+  path: string,
+  problems: string[],
+  count: () => void,
+): AsyncGenerator<LogEntry> {
   let last: Zxid | undefined
   for (const file of await expandToFiles('transaction log', [path], listLogs)) {
     const check = new LogCheck(file, last, await snapshotZxidsInSameFolder(file))
@@ -84,6 +93,7 @@ async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogE
     let next = await entries.next()
     for (; next.done !== true; next = await entries.next()) {
       check.take(next.value)
+      count()
       yield next.value
     }
     problems.push(...check.report(next.value, 0).problems)
@@ -91,10 +101,16 @@ async function* entriesOf(path: string, problems: string[]): AsyncGenerator<LogE
   }
 }
 
-async function compare(places: readonly [string, string]): Promise<CommandResult> {
+async function compare(
+  places: readonly [string, string],
+  count: () => void,
+): Promise<CommandResult> {
   const problems: string[] = []
   const [left, right] = places
-  const result = await compareLogs(entriesOf(left, problems), entriesOf(right, problems))
+  const result = await compareLogs(
+    entriesOf(left, problems, count),
+    entriesOf(right, problems, count),
+  )
   const different = result.different.map(pair => pair.map(entry => txnJson(decodeLogEntry(entry))))
   const lines = different.flatMap(([a, b]) =>
     a && b ? [`< ${txnText(a)}`, `> ${txnText(b)}`] : [],

@@ -36,9 +36,18 @@ const COMPRESSION: Compression = {
 }
 
 /** Reads a snapshot, and keeps only the subtree `top`. */
-export async function readSnapshot(file: string, top: string = '/'): Promise<SnapshotRead> {
+export async function readSnapshot(
+  file: string,
+  terminal?: Terminal,
+  top: string = '/',
+): Promise<SnapshotRead> {
   if (fileSizeBytes(file) === undefined) throw new CommandError(`${file} is a folder`)
-  return await readSnapshotFile(LOCAL_DISK, COMPRESSION, file, memoryGuardedScope(top))
+  return await readSnapshotFile(
+    LOCAL_DISK,
+    COMPRESSION,
+    file,
+    memoryGuardedScope(top, 'subtree', terminal),
+  )
 }
 
 /**
@@ -56,7 +65,7 @@ export async function readNewestSnapshot(
     terminal.printError(`The newest snapshot is ${escapeName(file)}`)
     terminal.printError('  later changes are only in the transaction logs, and are left out here')
   }
-  const read = await readSnapshot(file, top)
+  const read = await readSnapshot(file, terminal, top)
   if (read.problem !== undefined) terminal.printError(snapshotReportText(snapshotReport(read)))
   return read
 }
@@ -76,7 +85,7 @@ export async function readSnapshots(
   }
   let exitCode = 0
   for (const file of files) {
-    const read = await readSnapshot(file)
+    const read = await readSnapshot(file, terminal)
     if (!flags.has('check') && !(await printZnodes(read, top, world))) exitCode = 1
     const report = snapshotReport(read)
     terminal.print(wantsJson ? escapedJson(report, 0) : snapshotReportText(report))
@@ -117,8 +126,8 @@ async function compare(
   top: string,
   { terminal, wantsJson }: ToolContext,
 ): Promise<CommandResult> {
-  const first = await readSnapshot(left)
-  const second = await readSnapshot(right)
+  const first = await readSnapshot(left, terminal)
+  const second = await readSnapshot(right, terminal)
   const isThere = [first, second].some(({ database }) => database.tree.find(top) >= 0)
   if (!isThere) throw new CommandError(`Neither snapshot has ${escapeName(top)}`)
   let count = 0

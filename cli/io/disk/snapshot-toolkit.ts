@@ -3,7 +3,8 @@ import { basename } from 'node:path'
 import { zxidOfName } from '../../../node/storage/file-names.ts'
 import { apacheSnapshotJson, apacheSnapshotLines } from '../../disk/apache-text.ts'
 import { CommandError } from '../../errors.ts'
-import { dateText, type Terminal } from '../terminal.ts'
+import { dateText } from '../local-dates.ts'
+import type { Terminal } from '../terminal.ts'
 import { readSnapshot } from './snapshot-command.ts'
 
 const USAGE = `USAGE: SnapshotFormatter [-d|-json] snapshot_file
@@ -28,9 +29,10 @@ export async function runSnapshotToolkit(
     const message = 'Cannot specify both data dump (-d) and json mode (-json) in same call'
     throw new CommandError(message, undefined, EXIT_INVALID)
   }
-  const { database, problem } = await readSnapshot(file)
-  if (isJson) terminal.write([...apacheSnapshotJson(database, Date.now())].join(''))
-  else {
+  const { database, problem } = await readSnapshot(file, terminal)
+  if (isJson) {
+    for (const part of apacheSnapshotJson(database, Date.now())) terminal.write(part)
+  } else {
     const named = zxidOfName(basename(file)) ?? -1n
     for (const line of apacheSnapshotLines(database, named, withData, dateText)) {
       terminal.print(line)

@@ -18,7 +18,8 @@ import { decodeLogEntry, type LogEntry, logEntries } from '../../disk/log-entrie
 import { CommandError } from '../../errors.ts'
 import { type CommandOptions, flagOption, valueOption } from '../../options.ts'
 import { parseWords } from '../arguments.ts'
-import { shortDateText, type Terminal } from '../terminal.ts'
+import { shortDateText } from '../local-dates.ts'
+import type { Terminal } from '../terminal.ts'
 import { fileSizeBytes, LOCAL_DISK } from './disk-files.ts'
 
 /** The long options. Each can also be given by its first letter. */
