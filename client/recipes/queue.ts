@@ -11,10 +11,10 @@ import {
 } from '../retry.ts'
 import type { Signal } from '../send-request.ts'
 import type { Data, ZnodeData } from '../znodes.ts'
+import { QueueOffers } from './queue-offers.ts'
 import {
   checkedSignalOf,
   checkRecipe,
-  createIfMissing,
   getChildrenOrEmpty,
   type RecipeOptions,
   sortedChildren,
@@ -33,7 +33,7 @@ export class Queue {
   readonly #zk: ZkClient
   readonly #path: string
   readonly #options: RecipeOptions
-  readonly #offers: WriteWitness
+  readonly #offers: QueueOffers
   /**
    * Removals have their own WriteWitness, because a WriteWitness runs its writes one after another.
    * While the servers are full, an `offer` waits until items are removed. A removal that had to
@@ -51,27 +51,17 @@ export class Queue {
     this.#zk = zk
     this.#path = path
     this.#options = options
-    this.#offers = new WriteWitness(zk, path, options)
+    this.#offers = new QueueOffers(zk, path, NAME, options)
     this.#removals = new WriteWitness(zk, path, options, true)
   }
 
-  /** Adds an item at the end. If the signal aborts the call, the item was not added. */
+  /**
+   * Adds an item at the end. If the signal aborts the call, the item was not added. You don't have
+   * to await each call: concurrent calls share round trips, and their items keep the order of the
+   * calls.
+   */
   async offer(data: Data, waiting: Waiting = {}): Promise<void> {
-    const signal = checkedSignalOf(waiting, 'offer', this.#path)
-    const zk = this.#zk
-    const options = this.#options
-    const item = op.create(childPathOf(this.#path, NAME), data, {
-      sequential: true,
-      acl: options.acl,
-    })
-    await this.#offers.inTurn(async write => {
-      for (;;) {
-        const isWritten = await ignoreErrorCode('noNode', write(item))
-        if (isWritten === true) return
-        if (isWritten === undefined)
-          await createIfMissing(zk, this.#path, null, 'container', options, signal)
-      }
-    }, signal)
+    await this.#offers.add(data, checkedSignalOf(waiting, 'offer', this.#path))
   }
 
   /** Removes and returns the first item. Returns undefined if the queue is empty. */

@@ -41,12 +41,13 @@ interface Own {
 }
 
 /**
- * Executes the operation. Returns false if it wasn't applied and can be tried again. If the
- * operation fails, rejects with its error. The error's `mayHaveHappened` is true only if it is
- * impossible to find out whether the operation was applied. That is the case if the session has
- * ended, or if the operation was a delete that had to be sent without a witness znode.
+ * Executes the operations as one transaction. Returns false if it wasn't applied and can be tried
+ * again. If an operation fails, rejects with a MultiError whose `index` counts the operations from
+ * 1. An error's `mayHaveHappened` is true only if it is impossible to find out whether the
+ * transaction was applied. That is the case if the session has ended, or if the only operation was a
+ * delete that had to be sent without a witness znode.
  */
-export type WitnessedWrite = (operation: WriteOp<unknown>) => Promise<boolean>
+export type WitnessedWrite = (...operations: readonly WriteOp<unknown>[]) => Promise<boolean>
 
 /**
  * The witness znodes that no write is currently using, grouped by their ACL. All recipe objects of
@@ -93,7 +94,7 @@ export class WriteWitness {
   ): Promise<T> {
     const earlier = this.#last
     const retry = new RetryBackoff(this.#zk, signal)
-    const write: WitnessedWrite = async operation => {
+    const write: WitnessedWrite = async (...operations) => {
       throwIfAborted(signal)
       let own: Own
       try {
@@ -103,13 +104,13 @@ export class WriteWitness {
         // without a witness, because otherwise a full queue could never be emptied to free that
         // space.
         if (isRefusal(error) && !hasErrorCode(error, 'throttledOp') && this.#isRemoving) {
-          return await this.#removeUnwitnessed(operation.path, retry)
+          return await this.#removeUnwitnessed(operations[0]!.path, retry)
         }
         if (!isRetryable(this.#zk, error)) throw error
         await retry.after(error)
         return false
       }
-      return await this.#write(own, operation, retry)
+      return await this.#write(own, operations, retry)
     }
     const result = raceWithAbort(earlier, signal).then(() => work(write))
     this.#last = Promise.allSettled([earlier, result]).then(() => {})
@@ -136,13 +137,17 @@ export class WriteWitness {
     }
   }
 
-  async #write(own: Own, operation: WriteOp<unknown>, retry: RetryBackoff): Promise<boolean> {
+  async #write(
+    own: Own,
+    operations: readonly WriteOp<unknown>[],
+    retry: RetryBackoff,
+  ): Promise<boolean> {
     // Don't use a witness znode from an earlier session. It is ephemeral, so it may disappear at
     // any moment.
     if (own.session !== this.#zk.session?.id) return false
     let isUsable = true
     try {
-      await this.#zk.multi([op.setData(own.path, DONE, own.version), operation])
+      await this.#zk.multi([op.setData(own.path, DONE, own.version), ...operations])
       own.version++
       return true
     } catch (error) {
