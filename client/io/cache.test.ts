@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import { startServer, type TestServer } from '../../node/io/dev/testing.ts'
 import { SEED } from '../../tools/test-helpers/seed.ts'
-import { Cache, connect, type ZkClient, ZkError } from './index.ts'
+import { Cache, connect, digestAcl, op, type ZkClient, ZkError } from './index.ts'
 import { changed } from './testing/client-double.ts'
 
 let server: TestServer
@@ -213,4 +213,48 @@ void test('a cache catches up on changes and deletions whose events it has misse
     [cache.size, cache.children('/missed'), cache.get('/missed/c/d')?.text],
     [3, ['c'], 'new'],
   )
+})
+
+void test('a cache of a path that the client may not read is an error, and not empty', async () => {
+  const acl = [digestAcl('ann', 'secret')]
+  await one.create('/unreadable', null, { acl })
+  await assert.rejects(Cache.open(two, '/unreadable'), { code: 'noAuth', path: '/unreadable' })
+  await assert.rejects(two.removeWatches('/unreadable', 'any'), { code: 'noWatcher' })
+
+  const early = await Cache.open(two, '/unreadable-later')
+  await one.create('/unreadable-later', null, { acl })
+  await assert.rejects(early.sync(), { code: 'noAuth' })
+
+  await one.create('/revoked', 'kept')
+  const cache = await Cache.open(two, '/revoked')
+  await one.setAcl('/revoked', acl)
+  server.disconnectClients()
+  await assert.rejects(
+    async () => {
+      for await (const { type } of cache) assert.equal(type, 'added')
+    },
+    { code: 'noAuth' },
+  )
+  assert.deepEqual([cache.isCurrent, cache.get('/revoked')?.text], [false, 'kept'])
+})
+
+void test('opening a cache and listing it take work in proportion to its size', async t => {
+  const count = 3000
+  await one.create('/wide')
+  await one.multi(Array.from({ length: count }, (_, i) => op.create(`/wide/${i}`)))
+  // A new iterator may have to skip as many deleted entries as its collection has live ones.
+  let work = 0
+  for (const { prototype } of [Map, Set]) {
+    const iterate = prototype[Symbol.iterator] as () => unknown
+    const counting = function (this: Set<unknown>) {
+      work += this.size
+      return iterate.call(this)
+    }
+    Reflect.set(prototype, Symbol.iterator, counting)
+    t.after(() => Reflect.set(prototype, Symbol.iterator, iterate))
+  }
+  await using cache = await Cache.open(two, '/wide')
+  let seen = 0
+  for await (const _ of cache) if (++seen > count) break
+  assert.ok(work < 20 * count, `${work} entries for ${count} znodes`)
 })

@@ -36,6 +36,11 @@ export class CacheChanges implements AsyncIterableIterator<CacheChange> {
   readonly #onEnd: () => void
   readonly #seen = new Map<string, ZnodeData>()
   readonly #changed: Set<string>
+  /**
+   * The position in `#changed`. It is kept between calls, because each new iterator of a Set skips
+   * all deleted entries again, which would take quadratic time.
+   */
+  #position: Iterator<string, undefined> | undefined = undefined
   readonly #waiting: (() => void)[] = []
   #end: { readonly error: unknown } | undefined = undefined
 
@@ -57,11 +62,13 @@ export class CacheChanges implements AsyncIterableIterator<CacheChange> {
 
   async next(): Promise<IteratorResult<CacheChange, undefined>> {
     for (;;) {
-      for (const path of this.#changed) {
+      while (this.#changed.size > 0) {
+        const path = (this.#position ??= this.#changed.values()).next().value!
         this.#changed.delete(path)
         const change = this.#compare(path)
         if (change !== undefined) return { done: false, value: change }
       }
+      this.#position = undefined
       if (this.#end !== undefined) {
         const { error } = this.#end
         // Clear the error, so that later calls don't throw it again.

@@ -3,6 +3,7 @@
  * and the cache reads each of them again. So a cached znode never reverts to an older value. The
  * cache reports a change only after it has read the new content.
  */
+import { RingQueue } from '../../lib/base/ring.ts'
 import { baseNameOf, parentOf } from '../../lib/wire/paths.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
@@ -46,6 +47,11 @@ export class Cache {
   readonly #names = new Map<string, Set<string>>()
   /** The znodes to read. The value is true if their children must be read too. */
   readonly #todo = new Map<string, boolean>()
+  /**
+   * The paths of `#todo` whose read can start, in order. Taking the first key of `#todo` instead
+   * would take quadratic time, because each new iterator of a Map skips all deleted entries again.
+   */
+  readonly #ready = new RingQueue<string>()
   /** The sequence number of the read in flight for each path. */
   readonly #reading = new Map<string, number>()
   #reads = 0
@@ -59,8 +65,8 @@ export class Cache {
   #error: unknown = undefined
 
   /**
-   * Creates a cache, and resolves once it has read the whole subtree. Znodes that this client may
-   * not read are left out.
+   * Creates a cache, and resolves once it has read the whole subtree. Rejects with `noAuth` if
+   * this client may not read the znode at `path`. Descendants that it may not read are left out.
    */
   static async open(zk: ZkClient, path: string, options: Waiting = {}): Promise<Cache> {
     const signal = checkedSignalOf(options, 'open', path)
@@ -115,6 +121,8 @@ export class Cache {
    */
   async sync(): Promise<void> {
     await this.#persist(() => this.#zk.sync(this.#root))
+    // Servers send no event if the root is created with an ACL that keeps this client out.
+    if (!this.#values.has(this.#root)) this.#plan(this.#root, false)
     await this.#round()
   }
 
@@ -178,16 +186,25 @@ export class Cache {
   }
 
   #plan(path: string, isDeep: boolean): void {
-    this.#todo.set(path, isDeep || this.#todo.get(path) === true)
+    this.#note(path, isDeep)
     this.#readNext()
   }
 
+  /**
+   * Notes that a znode must be read. If a read of it is in flight, that read may miss the change,
+   * so the znode becomes ready for another read when that one has ended.
+   */
+  #note(path: string, isDeep: boolean): void {
+    const wasDeep = this.#todo.get(path)
+    if (wasDeep === undefined && !this.#reading.has(path)) this.#ready.push(path)
+    this.#todo.set(path, isDeep || wasDeep === true)
+  }
+
   #readNext(): void {
-    for (const [path, isDeep] of this.#todo) {
-      if (this.#reading.size >= READS_MAX || this.#isOver) return
-      // A read of this znode is in flight, and may miss the change that the watch has just
-      // reported. Keep the path in `#todo`, so that it is read again afterwards.
-      if (this.#reading.has(path)) continue
+    while (this.#reading.size < READS_MAX && !this.#isOver) {
+      const path = this.#ready.shift()
+      if (path === undefined) return
+      const isDeep = this.#todo.get(path) === true
       this.#todo.delete(path)
       const read = ++this.#reads
       this.#reading.set(path, read)
@@ -200,6 +217,7 @@ export class Cache {
       const { value, names } = await this.#persist(() => this.#fetch(path, isDeep))
       if (this.#isOver) return
       this.#reading.delete(path)
+      if (this.#todo.has(path)) this.#ready.push(path)
       if (value === undefined) this.#drop(path)
       else this.#keep(path, value)
       const isListed = isDeep && value !== undefined
@@ -208,6 +226,7 @@ export class Cache {
       this.#readNext()
     } catch (error) {
       this.#end(error)
+      void this.#watch?.close()
     }
   }
 
@@ -226,7 +245,9 @@ export class Cache {
       const value = isSameVersion(known, { stat }) ? known : await this.#zk.getData(path)
       return { value, names: children }
     } catch (error) {
-      if (hasErrorCode(error, 'noNode', 'noAuth')) return NOTHING
+      if (hasErrorCode(error, 'noNode')) return NOTHING
+      // An unreadable root is an error, because a wrong password must not look like an empty tree.
+      if (hasErrorCode(error, 'noAuth') && path !== this.#root) return NOTHING
       throw error
     }
   }
@@ -238,7 +259,7 @@ export class Cache {
   #compare(path: string, names: readonly string[]): readonly string[] {
     const all = new Set([...names, ...(this.#names.get(path) ?? [])])
     const paths = [...all].map(name => childPathOf(path, name))
-    for (const each of paths) this.#todo.set(each, true)
+    for (const each of paths) this.#note(each, true)
     return paths
   }
 
@@ -260,7 +281,7 @@ export class Cache {
     // If a read of this znode is in flight, don't remove the znode yet, but schedule another read.
     // Otherwise the outdated result of the first read could put the znode back into the cache.
     if (this.#reading.has(path)) {
-      this.#todo.set(path, this.#todo.get(path) === true)
+      this.#note(path, false)
       return
     }
     for (const name of this.#names.get(path) ?? []) this.#drop(childPathOf(path, name))
