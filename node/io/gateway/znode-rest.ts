@@ -219,9 +219,15 @@ function versionOf(header: string | undefined): number {
   throw new Refused(400, 'If-Match: expected the ETag of an answer')
 }
 
-/** Whether a flag is set, as `?name` or `?name=true`. */
+/**
+ * Whether a flag is set, as `?name`, `?name=true` or `?name=1`. Refuses a value that could mean
+ * either.
+ */
 function isFlagSet(query: URLSearchParams, name: string): boolean {
-  return query.has(name) && query.get(name)?.toLowerCase() !== 'false'
+  const values = query.getAll(name).map(value => value.toLowerCase())
+  if (values.every(value => value === 'false' || value === '0')) return false
+  if (values.every(value => value === '' || value === 'true' || value === '1')) return true
+  throw new Refused(400, `expected ${name} once, without a value or as true, false, 1 or 0`)
 }
 
 function credentialsOf(header: string | undefined): Credentials | undefined {
