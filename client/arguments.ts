@@ -27,6 +27,8 @@ export const COUNT_RULE: Rule = value => {
   return Number.isInteger(value) && Number(value) >= 1 ? undefined : 'a whole number of at least 1'
 }
 
+export const TEXT_RULE: Rule = value => (typeof value === 'string' ? undefined : 'a string')
+
 export const LIST_RULE: Rule = value => (Array.isArray(value) ? undefined : 'a list')
 
 export const FUNCTION_RULE: Rule = value => (typeof value === 'function' ? undefined : 'a function')

@@ -21,7 +21,7 @@ import {
   updateData,
 } from './compound.ts'
 import type { SessionDriver } from './driver.ts'
-import type { ClientEvent, StateListener } from './events.ts'
+import type { ClientEvent, ErrorListener, Listener, StateListener } from './events.ts'
 import { followZnodeData } from './follow.ts'
 import { authInfoOf } from './login.ts'
 import * as multi from './multi.ts'
@@ -130,19 +130,33 @@ export class ZkClient {
     return this.#driver.guard()
   }
 
+  /**
+   * Calls `listener` if an error ends the client for good: its session has expired, or the servers
+   * have rejected its credentials. You don't have to listen for this event.
+   */
+  on(event: 'error', listener: ErrorListener): () => void
   /** Calls `listener` each time the event occurs. Returns a function that removes the listener. */
-  on(event: ClientEvent, listener: StateListener): () => void {
+  on(event: ClientEvent, listener: StateListener): () => void
+  on(event: ClientEvent | 'error', listener: Listener): () => void {
     return this.#driver.events.add(event, listener)
   }
 
   /** Like `on`, but only for the next event. */
-  once(event: ClientEvent, listener: StateListener): () => void {
+  once(event: 'error', listener: ErrorListener): () => void
+  /** Like `on`, but only for the next event. */
+  once(event: ClientEvent, listener: StateListener): () => void
+  once(event: ClientEvent | 'error', listener: Listener): () => void {
     return this.#driver.events.add(event, listener, true)
   }
 
   /** Removes a listener that was added with `on` or `once`. */
-  off(event: ClientEvent, listener: StateListener): void {
+  off(event: ClientEvent | 'error', listener: StateListener | ErrorListener): void {
     this.#driver.events.remove(event, listener)
+  }
+
+  /** The same as `off`. The functions `once` and `on` of `node:events` need this name. */
+  removeListener(event: ClientEvent | 'error', listener: StateListener | ErrorListener): void {
+    this.off(event, listener)
   }
 
   /**
@@ -164,7 +178,8 @@ export class ZkClient {
 
   /**
    * Returns a client that shares this session and uses `path` as its root. `path` is a full path on
-   * the server, even if this client already has a chroot.
+   * the server, even if this client already has a chroot. Closing either client ends the shared
+   * session, and with it the locks and ephemeral znodes of both.
    */
   withChroot(path: string): ZkClient {
     if (path !== '') this.#chroot.full('withChroot', path)
@@ -172,8 +187,10 @@ export class ZkClient {
   }
 
   /**
-   * Waits for all pending requests, and then closes the session. The server deletes the session's
-   * ephemeral znodes at once. If no server answers, the client stops waiting after three seconds.
+   * Aborts the signals of all holds, waits for all pending requests, and then closes the session.
+   * The server deletes the session's ephemeral znodes at once. If no server answers, the client
+   * stops waiting after three seconds. This also closes all clients that share the session through
+   * `withChroot`.
    */
   async close(): Promise<void> {
     const { session } = this.#driver

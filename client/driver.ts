@@ -76,6 +76,7 @@ export class SessionDriver implements SessionOutputs {
   #alarm: Alarm | undefined = undefined
   #alarmAtMs = Number.POSITIVE_INFINITY
   #isFlushPlanned = false
+  #isClosing = false
 
   constructor(options: SessionOptions, ports: ClientPorts) {
     this.#ports = ports
@@ -170,6 +171,11 @@ export class SessionDriver implements SessionOutputs {
   }
 
   close(): void {
+    if (this.#isClosing) return
+    this.#isClosing = true
+    // Holders must know before the request is sent, because the server frees their locks as soon as
+    // it arrives.
+    this.events.tell('closing', this.session.state)
     this.session.close(this.#nowMs())
     this.#arm()
   }
@@ -225,6 +231,7 @@ export class SessionDriver implements SessionOutputs {
     this.diagnostics?.changed({ state, error, server: this.server, sessionId })
     this.events.tell('state', state, error)
     this.events.tell(state, state, error)
+    if (isOver && error !== undefined) this.events.tellError(error)
   }
 
   doubted(): void {

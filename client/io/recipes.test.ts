@@ -91,7 +91,7 @@ void test('a lock goes from one to the next, with larger tokens', async () => {
   await childrenOf(one, path, 3)
   assert.deepEqual(order, [])
   await first.release()
-  assert.ok(!first.isCertain && !first.signal.aborted)
+  assert.ok(!first.isCertain && first.signal.aborted)
   const tokens = [first.token, await second, await third]
   assert.deepEqual(order, ['two', 'three'])
   assert.deepEqual(
@@ -246,6 +246,14 @@ void test('a group has the members that are up', async () => {
   await one.close()
   await successor
   assert.equal((await group.members()).get('one')?.text, 'new')
+})
+
+void test('a member cannot join under the name of a persistent znode', async () => {
+  const zk = await client()
+  await zk.create('/groups/blocked/id', 'theirs', { parents: true })
+  await assert.rejects(new Group(zk, '/groups/blocked').join('id'), /not ephemeral.*nodeExists/)
+  await assert.rejects(Ephemeral.open(zk, '/groups/blocked/id'), { code: 'nodeExists' })
+  assert.equal((await zk.getData('/groups/blocked/id')).text, 'theirs')
 })
 
 void test('a busy loop over the members notices that one has replaced another', async () => {
@@ -405,17 +413,17 @@ void test('a member whose id another session has taken can leave', async () => {
   assert.equal((await new Group(one, '/groups/taken').members()).size, 1)
 })
 
-void test('a lock can be released while its client closes, but no barrier is lifted', async () => {
+void test('a lock is lost when its client closes, and no barrier is lifted then', async () => {
   const zk = await client()
   const barrier = new Barrier(zk, '/closing/barrier')
   await barrier.set()
   const lock = new Lock(zk, '/closing/lock')
-  const result = await lock.run(async () => {
+  const result = lock.run(async () => {
     // A signal such as SIGTERM may do this at any time.
     void zk.close()
     return 'done'
   })
-  assert.equal(result, 'done')
+  await assert.rejects(result, LostHoldError)
   await zk.close()
   await assert.rejects(barrier.lift(), { code: 'closing' })
 })

@@ -1,7 +1,13 @@
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import type { Watched } from '../options.ts'
-import { hasErrorCode, raceWithAbort, retryAlsoOverQuota, type Signal } from '../retry.ts'
+import {
+  hasErrorCode,
+  raceWithAbort,
+  retryAlsoOverQuota,
+  type Signal,
+  throwIfAborted,
+} from '../retry.ts'
 import type { Hold } from './hold.ts'
 import {
   checkedSignalOf,
@@ -44,7 +50,8 @@ export class Election {
   /**
    * Takes part in the election for as long as your loop runs, and yields a `Hold` each time this
    * candidate becomes the leader. If the leadership is lost or released and the loop continues, the
-   * candidate joins the election again. Leaving the loop gives up the leadership. The loop ends
+   * candidate joins the election again. Leaving the loop gives up the leadership. So does
+   * aborting the option `signal`, after which the loop throws the signal's reason. The loop ends
    * when the client is closed. It throws if the session expires and the client's option `renew` is
    * off.
    */
@@ -54,10 +61,16 @@ export class Election {
     try {
       for (;;) {
         const hold = await retryAlsoOverQuota(this.#zk, enter, signal)
+        // This generator doesn't run while the body of the caller's loop does, so it takes a
+        // listener to end the hold at that time.
+        const stepDown = (): void => void hold.release().catch(() => {})
+        signal?.addEventListener('abort', stepDown)
         try {
+          throwIfAborted(signal)
           yield hold
-          await raceWithAbort(hold.ended, signal)
+          await hold.ended
         } finally {
+          signal?.removeEventListener('abort', stepDown)
           await hold.release()
         }
       }
@@ -71,9 +84,7 @@ export class Election {
    * take over.
    */
   async candidates(): Promise<readonly string[]> {
-    const paths = await this.#paths()
-    const found = await Promise.all(paths.map(path => getDataIfExists(this.#zk, path)))
-    return found.flatMap(each => each?.text ?? [])
+    return await this.#line.identifiers()
   }
 
   /** Returns the id of the leader, or undefined if there are no candidates. */

@@ -44,7 +44,7 @@ export class Ephemeral {
 
   /**
    * Creates the znode and missing parents. If another session owns a znode at that path, waits
-   * until that znode is gone.
+   * until that znode is gone. Rejects with `nodeExists` if the znode there isn't ephemeral.
    */
   static async open(
     zk: ZkClient,
@@ -153,6 +153,11 @@ export class Ephemeral {
     // have created it.
     const stat =
       (await ignoreErrorCode('nodeExists', request))?.stat ?? (await zk.exists(this.path))
+    if (stat?.ephemeralOwner === 0n) {
+      // Such a znode doesn't end with any session, so waiting for it could take forever.
+      const reason = 'a znode that is not ephemeral has this path; delete it, or use another name'
+      throw new ZkError('nodeExists', { operation: 'create', path: this.path }, { reason })
+    }
     if (stat === undefined || stat.ephemeralOwner !== zk.session?.id) return false
     this.#owner = stat.ephemeralOwner
     if (this.#data !== data)

@@ -32,7 +32,7 @@ export class Group {
   /**
    * Joins the group under this id. If another session is still a member under the same id, waits
    * until that session has ended. If the client has the option `renew`, the member joins again
-   * after its session has expired.
+   * after its session has expired. Rejects with `nodeExists` if a persistent znode has this name.
    */
   async join(id: string, data: Data = '', options: Waiting = {}): Promise<Membership> {
     if (typeof id !== 'string' || id === '' || id.includes('/')) {

@@ -23,7 +23,7 @@ declare global {
 
 /**
  * Means that the client has lost a lock, a lease or the leadership, or may have lost it. This error
- * is the abort reason of `Hold.signal`, and the `run` method of a lock rejects with it.
+ * is then the abort reason of `Hold.signal`, and the `run` method of a lock rejects with it.
  */
 export class LostHoldError extends Error {
   constructor(path: string, reason: string) {
@@ -34,10 +34,11 @@ export class LostHoldError extends Error {
 
 const DELETED = 'the znode was deleted'
 const IN_DOUBT = 'the session may have expired'
+const CLOSING = 'the client is closed'
 
 /**
  * A lock, a semaphore lease or a leadership that this client currently holds. Call `release` when
- * you are done. A hold can also be lost, so stop the work that depends on it when `signal` aborts.
+ * you are done. Stop the work that depends on the hold when `signal` aborts.
  */
 export class Hold {
   /** The path of the znode that represents this hold. */
@@ -52,8 +53,6 @@ export class Hold {
   readonly ended: Promise<void>
   readonly #zk: ZkClient
   readonly #aborter = new AbortController()
-  /** Aborts when the hold is lost or released. The public `signal` aborts only when it is lost. */
-  readonly #over = new AbortController()
   /** The callbacks to run when the hold ends. */
   readonly #endings: (() => void)[]
   #removal: Promise<void> | undefined = undefined
@@ -70,7 +69,7 @@ export class Hold {
     try {
       await raceWithAbort(hold.#watch(), signal)
     } catch (error) {
-      hold.#end().catch(() => {})
+      hold.release().catch(() => {})
       throw error
     }
     return hold.signal.aborted ? undefined : hold
@@ -81,9 +80,9 @@ export class Hold {
     this.path = path
     this.token = stat.czxid
     this.#endings = [
-      () => this.#over.abort(),
       zk.guardSession(),
       zk.on('doubt', () => this.#lose(IN_DOUBT)),
+      zk.on('closing', () => this.#lose(CLOSING)),
       zk.on('state', state => {
         if (state === 'expired' || state === 'closed') this.#lose(`the session is ${state}`)
       }),
@@ -92,9 +91,10 @@ export class Hold {
   }
 
   /**
-   * A signal that aborts when the hold is lost. If the client loses contact, that happens before
-   * the session can expire. It also happens if the znode was deleted. The hold then removes its
-   * znode, so that the znode doesn't block other clients.
+   * A signal that aborts whenever the hold ends. If you release the hold or close the client, it
+   * aborts before the znode is deleted. If the client loses contact, it aborts before the session
+   * can expire. It also aborts if someone else has deleted the znode. Its reason is a
+   * LostHoldError, except after a release.
    */
   get signal(): AbortSignal {
     return this.#aborter.signal
@@ -107,32 +107,32 @@ export class Hold {
    */
   get isCertain(): boolean {
     if (this.#zk.isInDoubt) this.#lose(IN_DOUBT)
-    return this.#removal === undefined
+    return !this.signal.aborted
   }
 
   /**
-   * Releases the hold, and resolves when the next client can become the owner. If the client is
-   * disconnected for so long that its session may have expired, the call resolves without waiting.
-   * The znode is then removed once a server is reachable again.
+   * Aborts `signal`, releases the hold, and resolves when the next client can become the owner. If
+   * the client is disconnected for so long that its session may have expired, the call resolves
+   * without waiting. The znode is then removed once a server is reachable again.
    */
   async release(): Promise<void> {
-    await this.#end()
+    await this.#end(Object.assign(new Error(`${this.path} was released`), { name: 'AbortError' }))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release()
   }
 
-  #end(): Promise<void> {
+  /** Tells the holder first, and only then removes the znode, which lets the next client in. */
+  #end(reason: Error): Promise<void> {
+    this.#aborter.abort(reason)
     for (const ending of this.#endings.splice(0)) ending()
     this.#removal ??= removeOwnZnode(this.#zk, this.path)
     return this.#removal
   }
 
   #lose(reason: string): void {
-    if (this.#removal !== undefined) return
-    this.#end().catch(() => {})
-    this.#aborter.abort(new LostHoldError(this.path, reason))
+    if (!this.signal.aborted) this.#end(new LostHoldError(this.path, reason)).catch(() => {})
   }
 
   /**
@@ -143,12 +143,12 @@ export class Hold {
    */
   async #watch(refusals: number = 0): Promise<void> {
     const zk = this.#zk
-    const { signal } = this.#over
+    const { signal } = this.#aborter
     const watch = ({ type }: WatchEvent): void => {
       if (type === 'deleted') this.#lose(DELETED)
       // Ignore an error here, because `#watch` has already made it the reason why the hold was
       // lost.
-      else if (this.#removal === undefined) this.#watch().catch(() => {})
+      else if (!signal.aborted) this.#watch().catch(() => {})
     }
     const poll = async (error: unknown): Promise<void> => {
       if (!isWatchRefusal(error)) throw error
@@ -170,16 +170,29 @@ export class Hold {
 
 /**
  * Runs `work` and releases the hold. Rejects with LostHoldError if the hold was lost while `work`
- * ran.
+ * ran, even if `work` has failed too. Functions that are given the signal reject with errors of
+ * their own, such as the AbortError of Node's timers.
  */
 export async function runWhileHolding<T>(hold: Hold, work: (hold: Hold) => Promise<T>): Promise<T> {
   try {
     const result = await work(hold)
-    // `isCertain` is false if the hold was lost, but also if `work` has released it. So check the
-    // signal too, which aborts only if the hold was lost.
-    if (!hold.isCertain && hold.signal.aborted) throw (hold.signal as AbortSignal & Signal).reason
+    const loss = lossOf(hold)
+    if (loss !== undefined) throw loss
     return result
+  } catch (error) {
+    const loss = lossOf(hold)
+    if (loss === undefined || loss === error) throw error
+    // Keep the work's error for the caller, unless that error only wraps the loss.
+    if ((error as Error | undefined)?.cause !== loss) loss.cause ??= error
+    throw loss
   } finally {
     await hold.release()
   }
+}
+
+/** Returns undefined if the hold is still certain, or was released. */
+function lossOf(hold: Hold): LostHoldError | undefined {
+  if (hold.isCertain) return undefined
+  const { reason } = hold.signal as AbortSignal & Signal
+  return reason instanceof LostHoldError ? reason : undefined
 }

@@ -3,7 +3,7 @@
  * server refuses it temporarily.
  */
 import { parentOf, SYSTEM_PATH } from '../../lib/wire/paths.ts'
-import { ABORTABLE_RULES, checkOptions, LIST_RULE } from '../arguments.ts'
+import { ABORTABLE_RULES, checkOptions, LIST_RULE, type OptionRules } from '../arguments.ts'
 import { Chroot, childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
 import { createProtected, retryWithParents } from '../compound.ts'
@@ -54,10 +54,18 @@ export const AbortController: new () => Aborter = (
   globalThis as unknown as { readonly AbortController: new () => Aborter }
 ).AbortController
 
-/** Throws ZkError for wrong arguments of a recipe's constructor. */
-export function checkRecipe(operation: string, path: string, options: RecipeOptions): void {
+/**
+ * Throws ZkError for wrong arguments of a recipe's constructor. `rules` describes the options that
+ * only this recipe has.
+ */
+export function checkRecipe(
+  operation: string,
+  path: string,
+  options: RecipeOptions,
+  rules: OptionRules = {},
+): void {
   new Chroot('').full(operation, path)
-  checkOptions(options, { acl: LIST_RULE }, { operation, path })
+  checkOptions(options, { acl: LIST_RULE, ...rules }, { operation, path })
 }
 
 /**

@@ -14,6 +14,7 @@ import { Hold } from './hold.ts'
 import {
   createOwnZnode,
   getChildrenOrEmpty,
+  getDataIfExists,
   type RecipeOptions,
   removeOwnZnode,
   waitForEvent,
@@ -71,6 +72,15 @@ export class WaitingLine {
       return stem !== name && this.#rules.rivals.some(isMarked)
     }
     return children.filter(isRival).sort((a, b) => numberOf(a) - numberOf(b))
+  }
+
+  /** Returns the data of the znodes in the line as text, starting at the front. */
+  async identifiers(): Promise<readonly string[]> {
+    const names = this.inOrder(await getChildrenOrEmpty(this.#zk, this.path))
+    const found = await Promise.all(
+      names.map(name => getDataIfExists(this.#zk, childPathOf(this.path, name))),
+    )
+    return found.flatMap(each => each?.text ?? [])
   }
 
   async #stand(data: Data, waits: boolean, signal: Signal | undefined): Promise<Hold | undefined> {
