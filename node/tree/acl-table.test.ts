@@ -75,7 +75,7 @@ test('the ACL section of a snapshot is read back, without unused lists', () => {
   const table = new AclTable()
   const ids = LISTS.map(list => table.acquire(list))
   const writer = new Writer()
-  writer.vector(table.beginListing(), writeAclEntry)
+  writer.vector(table.listing().entries, writeAclEntry)
   const again = new AclTable()
   again.read(new Reader(writer.copy()))
   for (const [i, list] of LISTS.entries()) assert.deepEqual(again.list(ids[i]!), list)

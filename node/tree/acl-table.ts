@@ -29,11 +29,18 @@ export interface AclTableEntry {
   readonly list: readonly Acl[]
 }
 
+/** The lists of a table at one moment. */
+export interface AclListing {
+  readonly entries: readonly AclTableEntry[]
+  /** Whether `entries` has the list that this id stands for now. */
+  covers(id: number): boolean
+}
+
 interface Entry extends AclTableEntry {
   readonly key: string
   users: number
-  /** True if a snapshot has ever listed this entry. */
-  wasListed: boolean
+  /** How many entries had been added before this one. */
+  readonly serial: number
 }
 
 /** The id that a snapshot gives an ACL. It is a bigint only if it needs more than 32 bits. */
@@ -57,9 +64,7 @@ export function writeAclEntry(writer: Writer, { id, list }: AclTableEntry): void
  * Stores each distinct ACL once, so that a znode only needs a small id. The same ACL may have a
  * different id on another member, or in another snapshot.
  *
- * New lists get consecutive ids, which begin at 1 again after the highest. Reusing a free id sooner
- * would harm older versions of Apache. When they replay the log over our snapshot, they expect the
- * lists that it lacks to have the ids after its highest one (ZOOKEEPER-3306).
+ * New lists get consecutive ids, which begin at 1 again after the highest.
  */
 export class AclTable {
   readonly #byId = new Map<number, Entry>()
@@ -74,13 +79,7 @@ export class AclTable {
    */
   #stored: Map<StoredAclId, Entry> | undefined = undefined
   #hasMissedList = false
-  /** The number of snapshots that are being written. */
-  #listings = 0
-  /**
-   * The ids of dropped lists that those snapshots may contain. If another list got such an id, a
-   * znode that is written later would be loaded with the dropped list.
-   */
-  readonly #reserved = new Set<number>()
+  #addedCount = 0
 
   constructor(idMax: number = ACL_ID_MAX) {
     this.#idMax = idMax
@@ -170,20 +169,13 @@ export class AclTable {
     return this.#byId.get(id)?.list ?? LOST_ACL
   }
 
-  /**
-   * Returns all lists with their ids, for a snapshot. No other list gets one of these ids until
-   * `endListing` is called.
-   */
-  beginListing(): readonly AclTableEntry[] {
-    this.#listings++
-    const entries = [...this.#byId.values()]
-    for (const entry of entries) entry.wasListed = true
-    return entries
-  }
-
-  endListing(): void {
-    invariant(this.#listings > 0, 'a listing of the ACLs ends only once')
-    if (--this.#listings === 0) this.#reserved.clear()
+  /** Returns all lists with their ids, for a snapshot. */
+  listing(): AclListing {
+    const count = this.#addedCount
+    return {
+      entries: [...this.#byId.values()],
+      covers: id => this.#addedCount === count || (this.#byId.get(id)?.serial ?? -1) < count,
+    }
   }
 
   /**
@@ -223,7 +215,7 @@ export class AclTable {
     const key = this.#keyOf(list)
     const known = this.#byKey.get(key)
     if (known !== undefined) return this.#byId.get(known)!
-    const entry: Entry = { id: this.#nextFreeId(), list, key, users: 0, wasListed: false }
+    const entry: Entry = { id: this.#nextFreeId(), list, key, users: 0, serial: this.#addedCount++ }
     this.#byId.set(entry.id, entry)
     this.#byKey.set(key, entry.id)
     this.#footprintBytes += footprintOf(entry)
@@ -232,9 +224,9 @@ export class AclTable {
 
   #nextFreeId(): number {
     // Each list takes a kilobyte, so the memory runs out long before the ids do.
-    invariant(this.#byId.size + this.#reserved.size < this.#idMax, 'an ACL id is free')
+    invariant(this.#byId.size < this.#idMax, 'an ACL id is free')
     do this.#lastId = this.#lastId === this.#idMax ? 1 : this.#lastId + 1
-    while (this.#byId.has(this.#lastId) || this.#reserved.has(this.#lastId))
+    while (this.#byId.has(this.#lastId))
     return this.#lastId
   }
 
@@ -242,7 +234,6 @@ export class AclTable {
     this.#byId.delete(entry.id)
     this.#byKey.delete(entry.key)
     this.#footprintBytes -= footprintOf(entry)
-    if (entry.wasListed && this.#listings > 0) this.#reserved.add(entry.id)
   }
 }
 

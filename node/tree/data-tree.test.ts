@@ -162,7 +162,7 @@ test('a read-only znode keeps its ACL in a snapshot in which /zookeeper/config h
 
 function reload(tree: DataTree): DataTree {
   const writer = new Writer()
-  writer.vector(tree.acls.beginListing(), writeAclEntry)
+  writer.vector(tree.acls.listing().entries, writeAclEntry)
   for (let id = tree.beginScan(); id !== -1; id = tree.nextInScan(id))
     writeSnapshotNode(tree, writer, id)
   tree.endScan()

@@ -27,10 +27,10 @@ export interface TreeOptions extends OwnerRules {
 }
 
 /** A listener that is notified of each change to a znode. */
-interface ChangeWitness {
+export interface ChangeWitness {
   created(id: number): void
   /** Called before a znode's value, Stat or ACL changes, and before it is deleted. */
-  before(id: number): void
+  before?(id: number): void
 }
 
 /**
@@ -46,7 +46,7 @@ export class DataTree extends Znodes {
   readonly quotas: Quotas
   readonly options: TreeOptions
   readonly digests: TreeDigest
-  #witness: ChangeWitness | undefined = undefined
+  #witnesses: readonly ChangeWitness[] = []
   /** The zxid and time of the transaction that is being applied, each as two 32-bit words. */
   #zxidHigh = 0
   #zxidLow = 0
@@ -155,7 +155,7 @@ export class DataTree extends Znodes {
   delete(id: number): void {
     invariant(this.childCount(id) === 0, 'only a znode without children is deleted')
     invariant(id !== ROOT, 'the root is never deleted')
-    this.#witness?.before(id)
+    this.#tellWitnesses(id)
     this.digests.deleted(id)
     this.#unindexOwner(id)
     this.acls.release(this.columns.get(id, Field.aclId))
@@ -189,13 +189,9 @@ export class DataTree extends Znodes {
     this.columns.set(id, Field.aversion, aversion)
   }
 
-  /**
-   * Replaces a znode's ACL without changing its aversion. This is needed when a create is replayed
-   * from the log, and the snapshot already has a later state of that znode (disk.md "Fuzzy
-   * snapshots and replay").
-   */
+  /** Replaces a znode's ACL without changing its aversion. */
   replaceAcl(id: number, acl: readonly Acl[]): void {
-    this.#witness?.before(id)
+    this.#tellWitnesses(id)
     const before = this.columns.get(id, Field.aclId)
     this.columns.set(id, Field.aclId, this.acls.acquire(acl))
     this.acls.release(before)
@@ -232,20 +228,17 @@ export class DataTree extends Znodes {
   /**
    * Begins a scan of the tree, and returns the root's id. The ids of deleted znodes aren't reused
    * until the scan ends, so the caller can keep its position as an id. `witness` is notified of
-   * changes to znodes during the scan. Only one scan at a time may have a witness.
+   * changes to znodes during the scan.
    */
   beginScan(witness?: ChangeWitness): number {
-    if (witness !== undefined) {
-      invariant(this.#witness === undefined, 'one scan at a time has a witness')
-      this.#witness = witness
-    }
+    if (witness !== undefined) this.#witnesses = [...this.#witnesses, witness]
     this.columns.beginScan()
     return ROOT
   }
 
   /** Ends a scan. Pass the same `witness` that was given to `beginScan`. */
   endScan(witness?: ChangeWitness): void {
-    if (witness !== undefined) this.#witness = undefined
+    this.#witnesses = this.#witnesses.filter(each => each !== witness)
     this.columns.endScan()
   }
 
@@ -344,7 +337,7 @@ export class DataTree extends Znodes {
     const { view, pathStart, pathLength } = znode
     const hash = this.hashOf(view, pathStart, pathLength)
     const id = this.link(hash, view, pathStart, pathLength, parent)
-    this.#witness?.created(id)
+    for (const witness of this.#witnesses) witness.created(id)
     const page = this.columns.page(id)
     const base = this.columns.base(id)
     page[base + Field.aclId] = this.acls.acquire(acl)
@@ -364,8 +357,12 @@ export class DataTree extends Znodes {
   }
 
   #beforeChange(id: number): void {
-    this.#witness?.before(id)
+    this.#tellWitnesses(id)
     this.digests.changing(id)
+  }
+
+  #tellWitnesses(id: number): void {
+    for (const witness of this.#witnesses) witness.before?.(id)
   }
 
   #storeData(id: number, data: Uint8Array | null): void {

@@ -40,6 +40,11 @@ export class Database {
   readonly watches: Watches
   lastZxid: Zxid = zxid(0n)
   /**
+   * How many znodes a closeSession has deleted without naming them. Only Apache and releases before
+   * 0.9.0 propose such transactions. A replay over a fuzzy snapshot may miss these deletions.
+   */
+  unnamedDeletions = 0
+  /**
    * The newest transaction in which a client changed a znode, or undefined if none has been
    * applied.
    */
@@ -203,7 +208,7 @@ export class Database {
       // The znode already exists, because we are replaying the log over a fuzzy snapshot that
       // contains a later state of it (ZOOKEEPER-1269). The snapshot may still contain the parent as
       // it was before this create, so update the parent.
-      tree.replaceAcl(existing, body.acl)
+      this.#createAgain(txn, body, existing)
       tree.raiseCversion(parent, cversion)
       return report(applied, body, existing, ErrorCode.nodeExists)
     }
@@ -221,6 +226,16 @@ export class Database {
       watches.created(path, acl, clientPath(this.#parentOf(path)), tree.acl(parent), txn.zxid)
     }
     return report(applied, body, node, ErrorCode.ok)
+  }
+
+  /**
+   * Takes back what the replay may have done to the znode so far. If a closeSession didn't name an
+   * earlier znode at this path, that znode's last writes have landed on this one.
+   */
+  #createAgain(txn: Txn, body: CreateTxn, node: number): void {
+    const { tree } = this
+    tree.setAcl(node, body.acl, 0)
+    if (tree.long(node, Field.mzxid) < txn.zxid) this.#setValue(node, body, 0)
   }
 
   #deleteNode(txn: Txn, path: string): ErrorCode {
@@ -260,19 +275,25 @@ export class Database {
 
   #applySetData(txn: Txn, body: SetDataRecord, applied?: OnOperationApplied): ErrorCode {
     const { tree, watches } = this
-    const { view, pathStart, pathLength, dataStart, dataLength } = body.znode
+    const { view, pathStart, pathLength } = body.znode
     const path = this.#path.ofRange(view, pathStart, pathLength)
     const node = tree.find(path)
     if (node === NOT_FOUND) {
       return report(applied, body, NOT_FOUND, ErrorCode.noNode)
     }
+    this.#setValue(node, body, body.version)
+    if (watches.size > 0) watches.dataChanged(clientPath(path), tree.acl(node), txn.zxid)
+    return report(applied, body, node, ErrorCode.ok)
+  }
+
+  #setValue(node: number, body: CreateTxn | SetDataRecord, version: number): void {
+    const { tree } = this
+    const { view, dataStart, dataLength } = body.znode
     const before = Math.max(0, tree.columns.get(node, Field.dataLength))
-    tree.setRange(node, view, dataStart, dataLength, body.version)
+    tree.setRange(node, view, dataStart, dataLength, version)
     if (!tree.quotas.isEmpty) {
       tree.quotas.dataChanged(body.path, Math.max(0, dataLength) - before)
     }
-    if (watches.size > 0) watches.dataChanged(clientPath(path), tree.acl(node), txn.zxid)
-    return report(applied, body, node, ErrorCode.ok)
   }
 
   #applySetAcl(body: SetAclTxn, applied?: OnOperationApplied): ErrorCode {
@@ -292,6 +313,7 @@ export class Database {
     // over a fuzzy snapshot may find znodes that aren't in the list.
     const rest = [...tree.ephemerals.of(txn.clientId)].map(node => tree.path(node))
     for (const path of rest) this.#deleteNode(txn, path)
+    this.unnamedDeletions += rest.length
   }
 }
 

@@ -78,6 +78,22 @@ test('a snapshot that differs from its digest may contain a part of the next tra
   deepEqual([4n, 5n].map(mismatchesWithoutLog), [0, 1])
 })
 
+test('the verdict is that of the newest comparison', () => {
+  const wrongAtSeven = { zxid: zxid(7n), treeDigest: 1n }
+  for (const [label, point, digests, expected] of [
+    ['no digest', null, [], 'unknown'],
+    ['a difference', null, [true, false], 'wrong'],
+    ['a server has continued with this tree', null, [false, true], 'right'],
+    ['the snapshot was restored without its log', wrongAtSeven, [true, true], 'right'],
+    ['snapshot and log both differ', wrongAtSeven, [true, false], 'wrong'],
+  ] as const) {
+    const { check, tell } = checked(point)
+    for (const isRight of digests) if (tell(isRight)) check.compare()
+    check.end()
+    equal(check.verdict, expected, label)
+  }
+})
+
 test('the last digest of a log is compared at its end', () => {
   const { check, tell } = checked(null)
   tell(false)

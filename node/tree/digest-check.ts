@@ -19,6 +19,9 @@ export interface ExactPoint {
   readonly treeDigest: bigint | null
 }
 
+/** `unknown`: nothing could be compared, or a difference proves no damage. */
+export type DigestVerdict = 'right' | 'wrong' | 'unknown'
+
 /** The trees are compared at least once in this many transactions. */
 const COMPARED_EVERY = 128
 
@@ -55,6 +58,14 @@ export class DigestCheck {
    * snapshot may contain a part of the transaction that follows the stated one.
    */
   #doubted: bigint | null = null
+  /** The newest digest in the log, while the exact point is awaited. */
+  #logged: bigint | null = null
+  /**
+   * True if a closeSession without a list of paths was replayed over the fuzzy tree. Undamaged
+   * files may then give a parent an outdated pzxid, because they don't say which znodes it deleted.
+   */
+  #mayLackDeletions = false
+  #wasRight: boolean | undefined = undefined
   #uncompared = 0
   #hasLoggedCharset = false
 
@@ -74,20 +85,30 @@ export class DigestCheck {
   }
 
   /**
+   * The result of the newest comparison. Earlier ones don't count, because a server that has led
+   * with a differing tree has logged the digests of that tree ever since.
+   */
+  get verdict(): DigestVerdict {
+    if (this.#wasRight === true) return 'right'
+    return this.#wasRight === undefined || this.#mayLackDeletions ? 'unknown' : 'wrong'
+  }
+
+  /**
    * Call this right after the database has applied `txn`. Returns false if the leader's tree was
    * different. A difference may be noticed later, with one of the next transactions or by
    * `compare`.
    */
   after({ zxid, body, digest }: Txn): boolean {
     if (!this.#enabled) return true
+    if (body.type === OpCode.closeSession && body.paths === null) {
+      this.#mayLackDeletions ||= this.#awaited !== null || this.#doubted !== null || this.#isFuzzy
+    }
     if (this.#awaited !== null) {
+      if (body.type !== OpCode.error) this.#logged = knownDigest(digest)
       this.#checkExactPoint(zxid)
       return true
     }
-    if (this.#doubted !== null) {
-      const isKnown = digest?.version === DIGEST_VERSION
-      return this.#endDoubt(isKnown ? BigInt.asUintN(64, digest.treeDigest) : this.#doubted)
-    }
+    if (this.#doubted !== null) return this.#endDoubt(knownDigest(digest) ?? this.#doubted)
     // An error transaction has no digest and changes nothing, so the previous transaction's digest
     // is still valid.
     if (body.type === OpCode.error) return true
@@ -130,8 +151,12 @@ export class DigestCheck {
     if (point === null || reached < point.zxid) return
     this.#awaited = null
     if (!this.#enabled || point.treeDigest === null || reached !== point.zxid) return
-    if (this.#database.tree.digests.matches(point.treeDigest)) this.#compareWith(point.treeDigest)
-    else this.#doubted = point.treeDigest
+    // If the snapshot was once restored without its log, other transactions have got these zxids.
+    // The log is then right about the tree, and the snapshot isn't.
+    const { digests } = this.#database.tree
+    const matching = [point.treeDigest, this.#logged].find(each => digests.matches(each)) ?? null
+    if (matching === null) this.#doubted = point.treeDigest
+    else this.#compareWith(matching)
   }
 
   #endDoubt(expected: bigint): boolean {
@@ -142,6 +167,7 @@ export class DigestCheck {
   #compareWith(expected: bigint): boolean {
     const { digest: actual, digests } = this.#database.tree
     this.hasCompared = true
+    this.#wasRight = true
     if (actual === expected) return true
     const charset = NARROW_CHARSETS[digests.variants.indexOf(expected) - 1]
     if (charset !== undefined) {
@@ -149,6 +175,7 @@ export class DigestCheck {
       return true
     }
     this.mismatches += 1
+    this.#wasRight = false
     // Log only the first mismatch, because once the trees differ, they differ after every
     // transaction.
     if (this.mismatches === 1) {
@@ -167,6 +194,10 @@ export class DigestCheck {
         'under a zkcluster leader, that server reports digest mismatches although its data is right',
     })
   }
+}
+
+function knownDigest(digest: TxnDigest | null): bigint | null {
+  return digest?.version === DIGEST_VERSION ? BigInt.asUintN(64, digest.treeDigest) : null
 }
 
 const EVERY = 128

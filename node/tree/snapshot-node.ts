@@ -41,7 +41,12 @@ const STAT_PERSISTED_BYTES = PERSISTED.length * 4
 export const SNAPSHOT_NODE_BYTES: number = 4 + 4 + 8 + STAT_PERSISTED_BYTES
 
 /** Appends the record of a znode. */
-export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): void {
+export function writeSnapshotNode(
+  znodes: Znodes,
+  writer: Writer,
+  id: number,
+  aclId: number = znodes.columns.get(id, Field.aclId),
+): void {
   const { columns, slabs } = znodes
   const page = columns.page(id)
   const base = columns.base(id)
@@ -54,7 +59,6 @@ export function writeSnapshotNode(znodes: Znodes, writer: Writer, id: number): v
   at = copyBlock(slabs, writer, at + 4, page[base + Field.pathRef]!, pathLength)
   view.setInt32(at, dataLength)
   at = copyBlock(slabs, writer, at + 4, page[base + Field.dataRef]!, dataLength)
-  const aclId = page[base + Field.aclId]!
   view.setInt32(at, aclId >> 31)
   view.setInt32(at + 4, aclId)
   at += 8

@@ -5,7 +5,8 @@
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { int64FromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
-import type { CloseSessionTxn, DeleteTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
+import type { CloseSessionTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
+import type { PendingNode } from '../writes/pending-nodes.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation, WritePreparation } from './operation.ts'
 
@@ -17,20 +18,19 @@ export const closeSession: WriteOperation<void, CloseSessionTxn> = {
   prepare,
 }
 
-/** Deletes one batch of an ending session's ephemeral znodes (see `session-closer.ts`). */
-export const deleteEphemerals: WritePreparation<readonly [SessionId, most: number], MultiTxn> = {
-  prepare(checks, _requester, [sessionId, most]) {
-    const txns: DeleteTxn[] = []
-    let lengthLeft = checks.config.limits.maxBufferBytes / 3
-    for (const path of candidates(checks, sessionId)) {
-      lengthLeft -= path.length + PART_BYTES
-      if (txns.length === most || (lengthLeft < 0 && txns.length > 0)) break
-      if (deleteOwned(checks, sessionId, path)) txns.push({ type: OpCode.delete, path })
-    }
-    return { type: OpCode.multi, txns }
-  },
+/** Deletes these znodes of an ending session. They come from `deletionBatches`. */
+export const deleteEphemerals: WritePreparation<
+  readonly [SessionId, paths: readonly string[]],
+  MultiTxn
+> = {
+  prepare: (checks, _requester, [sessionId, paths]) => ({
+    type: OpCode.multi,
+    txns: deleteOwned(checks, sessionId, paths).map(path => ({ type: OpCode.delete, path })),
+  }),
 }
 
+/** The bytes that precede each path in a closeSession: its length. */
+const LISTED_BYTES = 4
 /**
  * The bytes that precede each path in a multi transaction: the operation's type and two length
  * fields.
@@ -39,47 +39,85 @@ const PART_BYTES = 12
 
 /**
  * Marks the session as closing, and deletes its ephemeral znodes, including those that pending
- * writes will create.
+ * writes will create. The caller has dealt with a session for which `canListEphemerals` is false.
  */
 function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn | ErrorCode {
-  const { config, tracker } = checks
-  const session = tracker.get(sessionId)
+  const session = checks.tracker.get(sessionId)
   if (session !== undefined) session.isClosing = true
-  const paths: string[] = []
-  for (const path of candidates(checks, sessionId)) {
-    if (deleteOwned(checks, sessionId, path)) paths.push(path)
-  }
-  const isListed =
-    config.sessions.closeSessionTxn && !isTooLong(paths, config.limits.maxBufferBytes)
-  return { type: OpCode.closeSession, paths: isListed ? paths : null }
+  const paths = deleteOwned(checks, sessionId, candidates(checks, sessionId))
+  return { type: OpCode.closeSession, paths: checks.config.sessions.closeSessionTxn ? paths : null }
 }
 
 /**
- * Deletes one znode of the session. Returns false if it is already gone, or now belongs to another
- * session.
+ * Whether a closeSession can name all ephemeral znodes of the session. If not, multis must delete
+ * them first. The log has to name each deleted znode, because a fuzzy snapshot may show another
+ * znode at that path, or none, and a replay couldn't tell that the session once owned it.
  */
-function deleteOwned({ changes }: WriteChecks, sessionId: SessionId, path: string): boolean {
-  const node = changes.lookup(path)
-  if (node === undefined || int64FromWords(node.ownerHigh, node.ownerLow) !== sessionId)
-    return false
-  const parent = changes.parentOf(node)
-  if (parent === undefined) return false
-  changes.childChanged(parent, -1)
-  changes.delete(node)
+export function canListEphemerals(checks: WriteChecks, sessionId: SessionId): boolean {
+  let lengthLeft = checks.config.sessions.closeSessionTxn ? lengthMax(checks) : 0
+  for (const path of candidates(checks, sessionId)) {
+    lengthLeft -= path.length + LISTED_BYTES
+    if (lengthLeft < 0) return false
+  }
   return true
 }
 
-/**
- * Checks whether the list of a session's ephemeral paths is too long for a closeSession
- * transaction. Apache members can't read a transaction that exceeds the size limit for requests,
- * either from the leader or from a log. A list that is too long can safely be left out, because the
- * members then find and delete the session's znodes themselves. `maxBytes` is divided by three,
- * because a character takes up to three bytes.
- */
-function isTooLong(paths: readonly string[], maxBytes: number): boolean {
+/** Divides up to `most` ephemeral znodes of the session into batches that each fit into a multi. */
+export function* deletionBatches(
+  checks: WriteChecks,
+  sessionId: SessionId,
+  most: number,
+): Generator<readonly string[]> {
+  const seen = new Set<string>()
+  let batch: string[] = []
   let length = 0
-  for (const path of paths) length += path.length + 4
-  return length > maxBytes / 3
+  for (const path of candidates(checks, sessionId)) {
+    if (seen.size === most) break
+    if (seen.has(path) || ownedAt(checks, sessionId, path) === undefined) continue
+    seen.add(path)
+    if (length + path.length + PART_BYTES > lengthMax(checks) && batch.length > 0) {
+      yield batch
+      batch = []
+      length = 0
+    }
+    batch.push(path)
+    length += path.length + PART_BYTES
+  }
+  if (batch.length > 0) yield batch
+}
+
+/**
+ * The most characters that a transaction may list. Apache members can't read a transaction that
+ * exceeds the size limit for requests, either from the leader or from a log, and a character takes
+ * up to three bytes.
+ */
+function lengthMax({ config }: WriteChecks): number {
+  return config.limits.maxBufferBytes / 3
+}
+
+/** Deletes those of the znodes that the session still owns, and returns their paths. */
+function deleteOwned(checks: WriteChecks, sessionId: SessionId, paths: Iterable<string>): string[] {
+  const { changes } = checks
+  const deleted: string[] = []
+  for (const path of paths) {
+    const node = ownedAt(checks, sessionId, path)
+    const parent = node && changes.parentOf(node)
+    if (node === undefined || parent === undefined) continue
+    changes.childChanged(parent, -1)
+    changes.delete(node)
+    deleted.push(path)
+  }
+  return deleted
+}
+
+/** Returns undefined if the znode is already gone, or now belongs to another session. */
+function ownedAt(
+  { changes }: WriteChecks,
+  owner: SessionId,
+  path: string,
+): PendingNode | undefined {
+  const node = changes.lookup(path)
+  return node && int64FromWords(node.ownerHigh, node.ownerLow) === owner ? node : undefined
 }
 
 /**

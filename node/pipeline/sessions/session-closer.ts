@@ -126,9 +126,6 @@ export class SessionCloser implements SessionCloserPort {
   }
 
   #deleteSome(closing: Closing): Closing {
-    // Record that the session is ending before deleting any of its znodes. Otherwise, after a
-    // leader change, the client could resume the session although some of its ephemeral znodes are
-    // gone.
     if (!closing.isRecorded) proposeSessionEnding(this.#pipeline, closing.id)
     closing.isRecorded = true
     // Use only half of the limit, so that small sessions can be closed at the same time.

@@ -69,11 +69,7 @@ test('the ephemerals of a session are listed unless there are too many', () => {
     member.settle()
     const { body, digest } = member.log.entries.at(-1)!.txn
     assert.ok(body.type === OpCode.closeSession)
-    // Apache reads what follows the header as the list, so nothing may follow the header.
-    assert.deepEqual(
-      [body.paths?.length, digest === null],
-      count === 10 ? [10, false] : [undefined, true],
-    )
+    assert.deepEqual([body.paths?.length, digest === null], [count === 10 ? 10 : 0, false])
     assert.equal(watcher.events.length, count === 10 ? 1 : 2)
     assert.equal(member.database.tree.nodeCount, 4)
   }

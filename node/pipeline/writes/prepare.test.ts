@@ -24,21 +24,33 @@ function errorOf(client: TestClient, xid: number): number | undefined {
   return client.replies.find(reply => reply.xid === xid)?.err
 }
 
-test('a closeSession has a digest unless Apache would read it as the list of ephemerals', () => {
-  for (const [isListed, length, ...expected] of [
-    [true, 9, 1, true],
-    [true, 2000, undefined, false],
-    [false, 9, undefined, true],
+test('the log names each ephemeral znode that ends with its session', () => {
+  const { closeSession, createSession, multi } = OpCode
+  for (const [label, isListed, lengths, expected] of [
+    ['short paths', true, [9, 10], [closeSession]],
+    ['long paths', true, [600, 601, 2000], [createSession, multi, multi, closeSession]],
+    ['no list', false, [9, 10], [createSession, multi, closeSession]],
+    ['no list and no znodes', false, [], [closeSession]],
   ] as const) {
     const member = new TestMember({
       config: { 'closeSessionTxn.enabled': isListed, 'jute.maxbuffer': 4096 },
     })
     const client = member.connect()
-    client.create('/'.padEnd(length, 'x'), null, CreateMode.ephemeral)
-    client.ask(OpCode.closeSession)
-    const { body, digest } = member.log.entries.at(-1)!.txn
-    assert.ok(body.type === OpCode.closeSession)
-    assert.deepEqual([body.paths?.length, digest !== null], expected)
+    for (const length of lengths) client.create('/'.padEnd(length, 'x'), null, CreateMode.ephemeral)
+    const before = member.log.entries.length
+    assert.equal(errorOf(client, client.ask(closeSession)), ErrorCode.ok, label)
+    const txns = member.log.entries.slice(before).map(({ txn }) => txn)
+    assert.deepEqual(
+      txns.map(({ body }) => body.type),
+      expected,
+      label,
+    )
+    const { sessions, unnamedDeletions, znodeCount } = member.database
+    assert.deepEqual([sessions.size, unnamedDeletions, znodeCount], [0, 0, 0], label)
+    // Apache would misread the transaction if it had a list that it doesn't expect, or lacked one.
+    const { body, digest } = txns.at(-1)!
+    assert.ok(body.type === closeSession)
+    assert.deepEqual([body.paths !== null, digest !== null], [isListed, true], label)
   }
 })
 

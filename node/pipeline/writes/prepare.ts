@@ -19,7 +19,12 @@ import { RecordWriter } from '../../../lib/wire/writer.ts'
 import { ENDING_TIMEOUT_MS, LOCAL_OWNER, type Session } from '../../sessions/tracker.ts'
 import type { Connection } from '../connections/connection.ts'
 import { isHugeMulti, txnWeight } from '../limits/lanes.ts'
-import { closeSession, deleteEphemerals } from '../ops/close-session.ts'
+import {
+  canListEphemerals,
+  closeSession,
+  deleteEphemerals,
+  deletionBatches,
+} from '../ops/close-session.ts'
 import { deleteContainer } from '../ops/delete.ts'
 import { firstErrorOf, NoTransaction, refusedGrowthTxn } from '../ops/multi.ts'
 import type { WriteOperation, WritePreparation } from '../ops/operation.ts'
@@ -134,6 +139,9 @@ function proposeClose(
   frame?: Uint8Array,
 ): void {
   const close = (): void => {
+    if (!canListEphemerals(pipeline.checks, requester.sessionId)) {
+      proposeAllDeletions(pipeline, requester.sessionId)
+    }
     const open = connection?.isOpen === true ? connection : undefined
     const type = OpCode.closeSession
     const request = propose(pipeline, open, requester, xid, type, closeSession, undefined)
@@ -149,14 +157,27 @@ function proposeClose(
 /**
  * Proposes a transaction that marks a session as being closed. The transaction is a createSession
  * with the special timeout `ENDING_TIMEOUT_MS`. Later transactions delete the session's ephemeral
- * znodes in batches.
+ * znodes in batches. Without the mark, a client could resume the session after a leader change,
+ * although some of its ephemeral znodes are gone.
  */
 export function proposeSessionEnding(pipeline: Pipeline, sessionId: SessionId): void {
   proposeInternal(pipeline, sessionId, OpCode.createSession, createSession, ENDING_TIMEOUT_MS)
 }
 
+/** Proposes one multi that deletes up to `most` ephemeral znodes of an ending session. */
 export function proposeEphemeralDeletion(pipeline: Pipeline, owner: SessionId, most: number): void {
-  proposeInternal(pipeline, 0n as SessionId, OpCode.multi, deleteEphemerals, [owner, most])
+  const [paths = []] = deletionBatches(pipeline.checks, owner, most)
+  proposeDeletion(pipeline, owner, paths)
+}
+
+function proposeAllDeletions(pipeline: Pipeline, owner: SessionId): void {
+  const batches = [...deletionBatches(pipeline.checks, owner, Number.POSITIVE_INFINITY)]
+  if (batches.length > 0) proposeSessionEnding(pipeline, owner)
+  for (const paths of batches) proposeDeletion(pipeline, owner, paths)
+}
+
+function proposeDeletion(pipeline: Pipeline, owner: SessionId, paths: readonly string[]): void {
+  proposeInternal(pipeline, 0n as SessionId, OpCode.multi, deleteEphemerals, [owner, paths])
 }
 
 /** Proposes the deletion of an empty container or an expired TTL znode. */
@@ -238,7 +259,7 @@ function propose<Request>(
   operation: WritePreparation<Request>,
   record: Request,
 ): WriteRequest {
-  const { checks, config } = pipeline
+  const { checks } = pipeline
   const { changes } = checks
   const zxid = asZxid(pipeline.lastProposed + 1n)
   pipeline.lastProposed = zxid
@@ -256,8 +277,9 @@ function propose<Request>(
     // disk, because every client library knows that code.
     body = refusedGrowthTxn(body, ErrorCode.notReadOnly)
   }
+  // As in Apache, an error transaction has no digest, because it changes nothing.
   const digest =
-    checks.tree.options.digestEnabled && mayHaveDigest(body, config.sessions.closeSessionTxn)
+    checks.tree.options.digestEnabled && body.type !== OpCode.error
       ? { version: DIGEST_VERSION, treeDigest: changes.digest }
       : null
   const txn = { clientId: requester.sessionId, cxid: xid, zxid, timeMs, body, digest }
@@ -275,17 +297,6 @@ function propose<Request>(
   pipeline.stats.proposal.observe(sizeBytes)
   pipeline.metrics.proposal_count.value++
   return request
-}
-
-/**
- * Checks whether a transaction may carry a digest. As in Apache, an error transaction has none,
- * because it changes nothing. `isListExpected` says whether Apache, with the same settings, would
- * expect a closeSession to end with a list of paths. If it would and the list is absent, the digest
- * must be left out too. Otherwise Apache would read the digest as the list.
- */
-function mayHaveDigest(body: TxnBody, isListExpected: boolean): boolean {
-  if (body.type === OpCode.closeSession) return body.paths !== null || !isListExpected
-  return body.type !== OpCode.error
 }
 
 /**

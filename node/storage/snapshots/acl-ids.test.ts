@@ -111,30 +111,37 @@ test('an id that differs from a listed one only in its high word is lost', () =>
   assert.deepEqual(aclAt(database, '/7'), LOST_ACL)
 })
 
-test('lists that a snapshot lacks have the ids after its highest, as Apache expects', () => {
-  const database = newDatabase()
-  for (const path of ['/a', '/gone', '/b']) createLock(database, path)
-  const { tree } = database
-  tree.delete(tree.find('/gone'))
-  const late = ['/a', '/b']
-  const { listed, used } = idsIn(
-    serialise(database, () => {
-      for (const path of late.splice(0)) tree.replaceAcl(tree.find(path), aclOf(`late${path}`))
-    }),
-  )
-  const highest = listed.reduce((a, b) => (a > b ? a : b))
-  assert.deepEqual([used.get('/a'), used.get('/b')], [highest + 1n, highest + 2n])
-})
+for (const hasLostAcl of [false, true]) {
+  test(`a list that appears too late is replaced by one that grants nothing (in use: ${hasLostAcl})`, () => {
+    const database = newDatabase()
+    const { tree } = database
+    for (const path of ['/a', '/b']) createLock(database, path)
+    if (hasLostAcl) tree.replaceAcl(tree.find('/b'), LOST_ACL)
+    const late = ['/a']
+    const bytes = serialise(database, () => {
+      for (const path of late.splice(0)) tree.replaceAcl(tree.find(path), aclOf('late'))
+    })
+    const { listed, used } = idsIn(bytes)
+    assert.ok([...used.values()].every(id => id === -1n || listed.includes(id)))
+    assert.deepEqual(aclAt(load(bytes), '/a'), LOST_ACL)
+    assert.equal(load(bytes).tree.acls.size, listed.length - 1, 'only the old list of /a is unused')
+  })
+}
 
 test('a snapshot has the lists that appear while its file is being opened', () => {
   const database = newDatabase()
   createLock(database, '/changed')
   const writer = new TreeWriter(database)
   database.tree.replaceAcl(database.tree.find('/changed'), aclOf('late'))
-  createLock(database, '/created')
   const loaded = load(writer.next()!)
   assert.deepEqual(aclAt(loaded, '/changed'), aclOf('late'))
-  assert.deepEqual(aclAt(loaded, '/created'), aclOf('/created'))
+})
+
+test('a new znode is left to the log, because Apache before 3.9.7 would keep its placeholder', () => {
+  const database = newDatabase()
+  const writer = new TreeWriter(database)
+  createLock(database, '/created')
+  assert.equal(load(writer.next()!).tree.find('/created'), NOT_FOUND)
 })
 
 test('a snapshot of one moment has the lists that are dropped after that moment', () => {

@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { counterOf } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
+import { createRecord } from '../../../lib/wire/records/create.ts'
+import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
+import { setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import type { Database } from '../../tree/database.ts'
 import { dataDirs, listSnapshots } from '../file-names.ts'
 import { MemoryDisk } from '../memory-disk.ts'
@@ -215,19 +218,45 @@ test('no snapshot has more newer values than a start has spare memory', async ()
   ] as const) {
     const [disk, database] = [new MemoryDisk(), newDatabase()]
     await disk.makeDir()
+    for (let i = 1; i <= 10; i++) database.apply(createTxn(i, `/n${i}`))
     const keeper = keeperOver(disk, database, { txnsReplayed: 1, spareBytes: () => spareBytes })
     for (let counter = 0; keeper.last === null; ) {
       assert.ok(counter < 10, 'the second attempt completes')
       keeper.appended(ENTRY_BYTES)
       for (let i = 0; i < 5; i++) {
-        database.apply(createTxn(++counter, `/n${counter}`, new Uint8Array(100_000)))
+        const body = setDataRecord(OpCode.setData, `/n${++counter}`, new Uint8Array(100_000), 1)
+        database.apply({ ...createTxn(10 + counter, body.path), body })
       }
       while (keeper.isWriting) await settle()
     }
     const loaded = newDatabase()
     await readSnapshot(snapshotSource(disk, noCompression, keeper.last), loaded)
-    const created = loaded.tree.nodeCount - newDatabase().tree.nodeCount
-    assert.equal(created - counterOf(keeper.last.zxid), expected)
+    const largeValues = Math.floor(loaded.tree.approximateBytes / 100_000)
+    assert.equal(10 + largeValues - counterOf(keeper.last.zxid), expected)
+  }
+})
+
+test("a snapshot begins again if another server's closeSession doesn't name its znodes", async () => {
+  for (const [paths, expected] of [
+    [['/e'], 1],
+    [null, 2],
+  ] as const) {
+    const [disk, database] = [new MemoryDisk(), newDatabase()]
+    await disk.makeDir()
+    const fields = { path: '/e', data: null, acl: OPEN_ACL, ephemeral: true, parentCVersion: 1 }
+    const body = createRecord({ type: OpCode.create, ttlMs: 0, ...fields })
+    database.apply({ ...createTxn(1, '/e'), body })
+    const keeper = keeperOver(disk, database, { txnsReplayed: 1 })
+    keeper.appended(ENTRY_BYTES)
+    database.apply({ ...createTxn(2, '/e'), body: { type: OpCode.closeSession, paths } })
+    while (keeper.isWriting) await settle()
+    keeper.startIfNeeded()
+    while (keeper.isWriting) await settle()
+    const written = await listSnapshots(disk, DIR)
+    assert.deepEqual(
+      written.map(({ zxid }) => counterOf(zxid)),
+      [expected],
+    )
   }
 })
 

@@ -401,6 +401,7 @@ export class SnapshotKeeper {
       database,
       exact: this.#options.isExact(),
       isStill,
+      canBeRepeated: true,
     })
     this.#running = write
     log.info('snapshot started', { zxid: hex(write.zxid), znodes: database.tree.nodeCount })

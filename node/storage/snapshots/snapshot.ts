@@ -70,6 +70,8 @@ export interface SnapshotOptions {
    * out, the snapshot's memory use isn't limited.
    */
   readonly spareBytes?: (() => number) | undefined
+  /** Whether the caller tries again with `isStill` if a fuzzy snapshot can't be replayed exactly. */
+  readonly canBeRepeated?: boolean
   /**
    * How many bytes are serialised between two turns of the event loop. The default takes a few
    * milliseconds.
@@ -94,6 +96,8 @@ export class SnapshotCancelled extends Error {
  *   writes the snapshot.
  * - Without it, the snapshot is fuzzy, and contains some values that are newer than its zxid. These
  *   values need extra memory at the member's next start, while it replays the log.
+ *
+ * With `canBeRepeated`, it is also thrown if a fuzzy snapshot has missed deletions.
  */
 export class TooManyChanges extends SnapshotCancelled {
   override readonly message =
@@ -221,6 +225,7 @@ async function writeStream(
     if (chunk === null) break
     spareBytes = Math.min(spareBytes, options.spareBytes?.() ?? spareBytes)
     if (tree.newerBytes > spareBytes || tree.hasOverflowed) throw new TooManyChanges()
+    if (tree.hasMissedDeletions && options.canBeRepeated === true) throw new TooManyChanges()
     sum = adler32(sum, chunk, 0, chunk.length)
     // Build the snapshot's trailer right after its last chunk, without an `await` in between. No
     // transaction can then be applied between the two. This ensures that the digest in the trailer

@@ -6,6 +6,7 @@
  */
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
 import { counterOf, epochOf, type SessionId, sessionId } from '../../../lib/wire/ids.ts'
+import { LOST_ACL } from '../../../lib/wire/lost-acl.ts'
 import {
   DEFAULT_MAX_FIELD_BYTES,
   JuteError,
@@ -13,12 +14,16 @@ import {
   unreasonableLength,
 } from '../../../lib/wire/reader.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
-import { type AclTableEntry, writeAclEntry } from '../../tree/acl-table.ts'
-import { Field } from '../../tree/columns.ts'
-import { ROOT } from '../../tree/data-tree.ts'
+import { type AclListing, type AclTableEntry, writeAclEntry } from '../../tree/acl-table.ts'
+import { Field, ZnodeMarks } from '../../tree/columns.ts'
+import { type ChangeWitness, ROOT } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
 import { PointInTimeScan } from '../../tree/point-in-time-scan.ts'
-import { readSnapshotNode, writeSnapshotNode } from '../../tree/snapshot-node.ts'
+import {
+  readSnapshotNode,
+  SNAPSHOT_NODE_BYTES,
+  writeSnapshotNode,
+} from '../../tree/snapshot-node.ts'
 
 /**
  * The size of a chunk. One chunk is produced per turn of the event loop, which takes a few
@@ -32,6 +37,8 @@ const NODE_TAIL_BYTES = 68
  */
 const BUFFER_SPARE_BYTES: number = 16 << 10
 const SLASH = 0x2f
+/** The id under which a snapshot lists `LOST_ACL` if the tree has no id for it. No list has it. */
+const PLACEHOLDER_ACL_ID = 0
 
 interface TreeWriterOptions {
   readonly chunkBytes?: number | undefined
@@ -48,15 +55,16 @@ interface TreeWriterOptions {
 }
 
 /**
- * Serialises a database while it keeps changing. The sessions are captured in the constructor.
- * Unless `isStill` is set, the ACL lists are captured when their section begins, and each znode is
- * written in the state that it has when its chunk is produced. Call `close` when you are done or
- * give up. Until then, the tree doesn't reuse the ids of deleted znodes and ACL lists.
+ * Serialises a database while it keeps changing. The sessions are captured in the constructor, and
+ * znodes that are created afterwards are left to the log. Unless `isStill` is set, the ACL lists are
+ * captured when their section begins, and each znode is written in the state that it has when its
+ * chunk is produced. Call `close` when you are done or give up. Until then, the tree doesn't reuse
+ * the ids of deleted znodes.
  */
 export class TreeWriter {
   /**
-   * A znode may be created or get a new value after this writer has started, and may then be
-   * written in that newer state. This is the total memory that such znodes use.
+   * A znode may get a new value after this writer has started, and may then be written in that
+   * newer state. This is the total memory that such znodes use.
    */
   newerBytes = 0
   readonly #epoch: number
@@ -67,7 +75,14 @@ export class TreeWriter {
   /** The buffer starts small, because most trees are much smaller than a chunk. */
   readonly #writer: Writer = new Writer(4096)
   readonly #chunks: Iterator<undefined>
-  #lists: readonly AclTableEntry[] | undefined = undefined
+  /**
+   * Without `isStill`, the znodes that are newer than the snapshot. A replay would apply the writes
+   * of an earlier znode with the same path to them, and Apache doesn't always repair that.
+   */
+  readonly #created = new ZnodeMarks()
+  readonly #witness: ChangeWitness
+  readonly #unnamedDeletions: number
+  #listing: AclListing | undefined = undefined
   #isOpen = true
 
   constructor(database: Database, options: TreeWriterOptions = {}) {
@@ -77,13 +92,15 @@ export class TreeWriter {
     this.#counter = counterOf(database.lastZxid)
     this.#chunkBytes = options.chunkBytes ?? TREE_CHUNK_BYTES
     const sessions = database.sessions
-    if (options.isStill === true) this.#lists = database.tree.acls.beginListing()
+    if (options.isStill === true) this.#listing = database.tree.acls.listing()
     this.#chunks = this.#write([...sessions.keys()], [...sessions.values()])
     this.#still =
       options.isStill === true
         ? new PointInTimeScan(database.tree, options.savedMaxBytes)
         : undefined
-    database.tree.beginScan(this.#still)
+    this.#witness = this.#still ?? { created: id => this.#created.add(id) }
+    this.#unnamedDeletions = database.unnamedDeletions
+    database.tree.beginScan(this.#witness)
   }
 
   /** True once the last chunk has been made, or the writer was closed. */
@@ -100,6 +117,14 @@ export class TreeWriter {
   }
 
   /**
+   * True if the log can't complete these chunks, because a closeSession has deleted znodes without
+   * naming them. Their parents may have been written before that, with an outdated pzxid.
+   */
+  get hasMissedDeletions(): boolean {
+    return this.#still === undefined && this.#database.unnamedDeletions > this.#unnamedDeletions
+  }
+
+  /**
    * Returns the next chunk, or null after the last one. The bytes are valid until the next call.
    */
   next(): Uint8Array | null {
@@ -112,8 +137,7 @@ export class TreeWriter {
   close(): void {
     if (!this.#isOpen) return
     this.#isOpen = false
-    this.#database.tree.endScan(this.#still)
-    if (this.#lists !== undefined) this.#database.tree.acls.endListing()
+    this.#database.tree.endScan(this.#witness)
   }
 
   /** Yields whenever a chunk is full. */
@@ -125,22 +149,23 @@ export class TreeWriter {
       writer.long(sessions[i]!).int(timeoutsMs[i]!)
       if (writer.length >= this.#chunkBytes) yield
     }
-    // Capture the lists as late as possible. The snapshot lacks any list that appears afterwards,
-    // and Apache may then be unable to start from it (disk.md "Lost ACLs").
-    this.#lists ??= tree.acls.beginListing()
-    writer.int(this.#lists.length)
-    for (const entry of this.#lists) {
+    const listing = this.#listing ?? tree.acls.listing()
+    const placeholder = {
+      id: tree.acls.usageOf(LOST_ACL)?.id ?? PLACEHOLDER_ACL_ID,
+      list: LOST_ACL,
+    }
+    const isAdded = placeholder.id === PLACEHOLDER_ACL_ID && this.#mayMeetNewAcls()
+    const entries = isAdded ? [placeholder, ...listing.entries] : listing.entries
+    writer.int(entries.length)
+    for (const entry of entries) {
       writeAclEntry(writer, entry)
       if (writer.length >= this.#chunkBytes) yield
     }
     const still = this.#still
     still?.takeSaved(writer)
     for (let id = ROOT; id !== -1; ) {
-      if (still === undefined) this.#writeAsItIs(id)
+      if (still === undefined) this.#writeAsItIs(id, listing, placeholder)
       else still.visit(writer, id)
-      // Choose the next znode before yielding. While this generator is paused, the current znode
-      // may get a new first child. That child must be skipped, because the current znode has
-      // already been written with a Stat that doesn't count the child.
       id = tree.nextInScan(id)
       if (writer.length < this.#chunkBytes) continue
       yield
@@ -150,9 +175,22 @@ export class TreeWriter {
     writer.string('/')
   }
 
-  #writeAsItIs(id: number): void {
+  /** Nothing can change if the rest of the tree fits into the present chunk. */
+  #mayMeetNewAcls(): boolean {
+    const { acls, approximateBytes, nodeCount } = this.#database.tree
+    const mostBytes = 4 + acls.footprintBytes + approximateBytes + nodeCount * SNAPSHOT_NODE_BYTES
+    return this.#still === undefined && this.#writer.length + mostBytes >= this.#chunkBytes
+  }
+
+  /**
+   * Apache can't start if a znode refers to an ACL that isn't listed. Such a znode gets the
+   * placeholder, until the replay reaches the setACL that gave it the list (disk.md "Lost ACLs").
+   */
+  #writeAsItIs(id: number, listing: AclListing, placeholder: AclTableEntry): void {
+    if (this.#created.has(id)) return
     const { tree } = this.#database
-    writeSnapshotNode(tree, this.#writer, id)
+    const aclId = tree.columns.get(id, Field.aclId)
+    writeSnapshotNode(tree, this.#writer, id, listing.covers(aclId) ? aclId : placeholder.id)
     const epochs = tree.columns.get(id, Field.mzxid) - this.#epoch
     const counts = (tree.columns.get(id, Field.mzxid + 1) >>> 0) - this.#counter
     if ((epochs || counts) > 0) this.newerBytes += tree.footprintOf(id)
