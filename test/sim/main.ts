@@ -9,13 +9,17 @@ import { setImmediate } from 'node:timers'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { readOptions } from '../../lib/base/io/options.ts'
 import type { Ensemble } from './ensemble.ts'
-import { livenessPlanOf } from './liveness/plan.ts'
-import { type Pause, runLiveness } from './liveness/run.ts'
-import { judgeRemedies } from './remedies/judge.ts'
-import { pairedPlanFor } from './remedies/named-pairs.ts'
-import { planOf, playScene, runSeed } from './run.ts'
-import { SCENES } from './scenes/table.ts'
-import { THEMES } from './themes.ts'
+import { allowSmallLimits } from './io/adjustable-limits.ts'
+import type { Pause } from './liveness/run.ts'
+
+allowSmallLimits()
+const { livenessPlanOf } = await import('./liveness/plan.ts')
+const { runLiveness } = await import('./liveness/run.ts')
+const { judgeRemedies } = await import('./remedies/judge.ts')
+const { pairedPlanFor } = await import('./remedies/named-pairs.ts')
+const { planOf, playScene, runSeed, withSmallLimits } = await import('./run.ts')
+const { SCENES } = await import('./scenes/table.ts')
+const { THEMES } = await import('./themes.ts')
 
 const HELP = `npm run sim -- [options]
   --seed N       the first seed (1)
@@ -23,6 +27,7 @@ const HELP = `npm run sim -- [options]
   --scene NAME   a named scene instead of random faults
   --theme NAME   random faults with this theme in every seed
   --every-point  tries every crash point instead of a sample
+  --small-limits lowers the member's limits in every seed instead of every fifth
   --liveness     lasting faults of a minority instead of random faults
   --remedies     plays scenes with the automatic remedies and without them, and compares
   --keep-going   doesn't stop at the first seed that fails
@@ -45,6 +50,7 @@ interface Job {
   readonly scene: string
   readonly theme: string
   readonly triesEveryPoint: boolean
+  readonly hasSmallLimits: boolean
   readonly isLiveness: boolean
   readonly isPaired: boolean
   readonly keepsGoing: boolean
@@ -92,13 +98,15 @@ async function play(
 
 function playFaults(
   seed: number,
-  { scene, theme, triesEveryPoint }: Job,
+  { hasSmallLimits, scene, theme, triesEveryPoint }: Job,
   isTracing: boolean,
   see?: (ensemble: Ensemble) => void,
 ): Promise<Ensemble> {
   const points = triesEveryPoint ? { crashPointShare: 1 } : {}
-  if (scene === '')
-    return runSeed({ ...planOf(seed, isTracing, theme), ...points }, setImmediate, see)
+  if (scene === '') {
+    const plan = { ...planOf(seed, isTracing, theme), ...points }
+    return runSeed(hasSmallLimits ? withSmallLimits(plan) : plan, setImmediate, see)
+  }
   const known = SCENES.find(({ name }) => name === scene)
   if (known !== undefined)
     return playScene({ ...known, ...points }, seed, isTracing, setImmediate, see)
@@ -153,6 +161,7 @@ async function main(): Promise<void> {
     scene: '',
     theme: '',
     'every-point': false,
+    'small-limits': false,
     liveness: false,
     remedies: false,
     'keep-going': false,
@@ -170,6 +179,7 @@ async function main(): Promise<void> {
     scene,
     theme: options.theme,
     triesEveryPoint: options['every-point'],
+    hasSmallLimits: options['small-limits'],
     isLiveness: options.liveness,
     isPaired: options.remedies,
     keepsGoing,

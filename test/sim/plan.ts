@@ -2,6 +2,7 @@
 import type { Procedure } from './administrator/procedures.ts'
 import type { EnsembleOptions } from './ensemble.ts'
 import type { Fault } from './faults/fault.ts'
+import type { SmallLimits } from './limits/small-limits.ts'
 
 export interface Plan extends EnsembleOptions {
   readonly faults: readonly Fault[]
@@ -20,6 +21,10 @@ export interface Plan extends EnsembleOptions {
   /** These members send a snapshot to every learner, while other leaders send DIFF or TRUNC. */
   readonly snapshotSenders?: readonly number[]
   readonly theme?: string
+  /** The system property `jute.maxbuffer`. */
+  readonly maxBufferBytes?: number | undefined
+  /** With these, more clients churn the tree, and a power loss tears writes in any order. */
+  readonly smallLimits?: SmallLimits | undefined
   /** See `CrashPoints.share`. */
   readonly crashPointShare: number
 }

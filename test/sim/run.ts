@@ -4,6 +4,7 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { COMMIT_PIECE_MS } from '../../node/pipeline/writes/commit-backlog.ts'
 import { administer } from './administrator/administer.ts'
 import { PROCEDURES } from './administrator/procedures.ts'
+import { CHURN_SETTINGS, startChurn } from './clients/churn.ts'
 import { TIMEOUT_MS } from './clients/client.ts'
 import { Crowd, smallMemory } from './clients/crowd.ts'
 import { Ensemble, type Soon } from './ensemble.ts'
@@ -11,6 +12,7 @@ import { SeededRandom } from './event-scheduler.ts'
 import { strikeFor } from './faults/strike.ts'
 import { FAULTS } from './faults/table.ts'
 import { WRONG_DISKS } from './faults/wrong-disks.ts'
+import { drawSmallLimits, withLimits } from './limits/small-limits.ts'
 import type { Volume } from './machine/volume.ts'
 import type { Plan } from './plan.ts'
 import type { Scene } from './scenes/scene-definition.ts'
@@ -19,9 +21,19 @@ import { Violation } from './violation.ts'
 
 const ROUNDS = 2
 const ROUND_MS = 6000
+/** One seed in this many has small limits. It has no divisor in common with the themes' period. */
+const SMALL_LIMITS_EVERY = 5
+/** Like a real snapshot, a simulated one then lasts for many writes. */
+const SLOW_CHUNK_MS = 8
 
 /** `themeName` chooses a theme. Otherwise the even seeds take the themes in turn. */
 export function planOf(seed: number, isTracing: boolean, themeName: string = ''): Plan {
+  const plan = usualPlanOf(seed, isTracing, themeName)
+  return seed % SMALL_LIMITS_EVERY === 2 ? withSmallLimits(plan) : plan
+}
+
+/** Like `planOf`, but with the limits that real members have. */
+export function usualPlanOf(seed: number, isTracing: boolean, themeName: string = ''): Plan {
   const theme =
     themeName === ''
       ? THEMES[(seed / 2) % THEMES.length]
@@ -29,6 +41,20 @@ export function planOf(seed: number, isTracing: boolean, themeName: string = '')
   invariant(theme !== undefined || themeName === '', 'the theme is in the table')
   const mixed = mixedPlanOf(seed, isTracing)
   return theme === undefined ? mixed : withTheme(mixed, theme)
+}
+
+export function withSmallLimits(plan: Plan): Plan {
+  if (plan.smallLimits !== undefined) return plan
+  const random = new SeededRandom(plan.seed ^ 0x5a11)
+  const settings = [
+    ...CHURN_SETTINGS,
+    `snapCount=${random.pick([20, 60])}`,
+    `closeSessionTxn.enabled=${random.chance(70)}`,
+  ]
+  // The crowd writes large values.
+  const maxBufferBytes = random.chance(70) && !plan.hasCrowd ? 1024 : undefined
+  const smallLimits = drawSmallLimits(random)
+  return { ...plan, smallLimits, maxBufferBytes, settings: [...plan.settings, ...settings] }
 }
 
 function withTheme(mixed: Plan, { name, draw }: Theme): Plan {
@@ -105,10 +131,18 @@ async function foreignDisk(soon: Soon): Promise<Volume> {
 }
 
 /** Rejects with Violation or InvariantError. `see` gets the ensemble before the run. */
-export async function runSeed(
+export function runSeed(
   plan: Plan,
   soon: Soon,
   see: (ensemble: Ensemble) => void = () => undefined,
+): Promise<Ensemble> {
+  return withLimits(plan.smallLimits ?? new Map(), () => playPlan(plan, soon, see))
+}
+
+async function playPlan(
+  plan: Plan,
+  soon: Soon,
+  see: (ensemble: Ensemble) => void,
 ): Promise<Ensemble> {
   const ensemble = new Ensemble(plan, soon)
   see(ensemble)
@@ -123,6 +157,9 @@ export async function runSeed(
   if (plan.hasOracle === true)
     for (const machine of ensemble.machines) machine.mayLeadAlone = () => machine.id === 1
   for (const { id, config } of ensemble.machines) {
+    if (plan.maxBufferBytes !== undefined) {
+      config.systemProperties.set('jute.maxbuffer', String(plan.maxBufferBytes))
+    }
     if (plan.snapshotSenders?.includes(id) === true) config.add('forceSnapshotSync=true')
   }
   workload.everyMs = plan.askEveryMs
@@ -132,6 +169,10 @@ export async function runSeed(
   ensemble.crashPoints.share = plan.crashPointShare
   if (plan.procedure !== undefined) await administer(ensemble, plan, plan.procedure)
   const crowd = plan.hasCrowd ? await gatherCrowd(ensemble, plan) : undefined
+  if (plan.smallLimits !== undefined) {
+    for (const { device } of ensemble.machines) device.chunkMs = SLOW_CHUNK_MS
+    startChurn(world, ensemble.machines, () => workload.isOn && !workload.isCalm)
+  }
   for (let round = 0; round < ROUNDS; round++) {
     workload.isOn = true
     await strikeFor(ensemble, plan.faults, ROUND_MS)

@@ -7,6 +7,7 @@
 import { SeededRandom, World } from '../event-scheduler.ts'
 import type { FileChange } from '../machine/disk.ts'
 import type { Machine } from '../machine/machine.ts'
+import { DIGEST_ALARM } from '../properties/own-alarms.ts'
 import { SimNet } from '../sim-net.ts'
 import { Violation } from '../violation.ts'
 import type { Claim } from './restarted-member.ts'
@@ -99,7 +100,9 @@ export class CrashPoints {
     const copy = machine.copyAfterCrash(world, net, isPowerLost)
     let claim: Claim | undefined
     let loss: string | undefined
+    let isTreeWrong = false
     copy.onLog = (event, { epoch, reason, zxid }) => {
+      if (event === DIGEST_ALARM && !machine.isHarmed) isTreeWrong = true
       if (event === 'vote') claim ??= { epoch: Number(epoch), last: readZxid(String(zxid)) }
       if (event.startsWith('the disk has lost transactions')) loss = String(reason)
     }
@@ -108,6 +111,7 @@ export class CrashPoints {
     } catch (error) {
       return `does not start: ${String(error)}`
     }
+    if (isTreeWrong) return 'starts with a tree that fails its digest'
     // A write that the power loss has torn can't be told from damage (disk.md "Damaged
     // directories").
     const isTorn = isPowerLost && loss?.includes('the member continues from') === true

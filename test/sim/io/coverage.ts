@@ -1,7 +1,7 @@
 /**
  * Shows what the simulator never reaches, with `npm run sim:coverage`. It plays every scene and
- * some random seeds, and counts the code blocks of consensus and storage that haven't run. Exits
- * with 1 if a branch of the safety or lease argument is among them.
+ * some random seeds, and counts the code blocks of consensus, storage, the tree and writes that
+ * haven't run. Exits with 1 if a branch of the safety or lease argument is among them.
  */
 import { readFileSync } from 'node:fs'
 import type { Profiler } from 'node:inspector'
@@ -10,6 +10,7 @@ import { relative } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { readOptions } from '../../../lib/base/io/options.ts'
 import { BRANCHES } from '../argument/branches.ts'
+import { allowSmallLimits } from './adjustable-limits.ts'
 
 const HELP = `npm run sim:coverage -- [options]
 
@@ -18,7 +19,14 @@ const HELP = `npm run sim:coverage -- [options]
   --blocks    lists every block that hasn't run
 `
 
-const FOLDERS = ['node/zab/', 'node/storage/']
+const FOLDERS = [
+  'node/zab/',
+  'node/storage/',
+  'node/tree/',
+  'node/pipeline/writes/',
+  'node/pipeline/ops/',
+  'node/pipeline/sessions/',
+]
 
 const options = readOptions(HELP, { seed: 1, seeds: 300, blocks: false })
 const session = new Session()
@@ -26,6 +34,7 @@ session.connect()
 await session.post('Profiler.enable')
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true })
 
+allowSmallLimits()
 // V8 counts blocks only in code that is loaded after the profiler has started.
 const { planOf, playScene, runSeed } = await import('../run.ts')
 const { SCENES } = await import('../scenes/table.ts')

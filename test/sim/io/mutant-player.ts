@@ -7,6 +7,7 @@ import process from 'node:process'
 import { setImmediate } from 'node:timers'
 import { parentPort, workerData } from 'node:worker_threads'
 import { type Mutant, withMistake } from '../mutants/mutant.ts'
+import { allowSmallLimits } from './adjustable-limits.ts'
 
 export interface MutantJob {
   readonly mutant: Mutant
@@ -36,8 +37,9 @@ function report(seed: number, violation: string | undefined): void {
   parentPort?.postMessage({ seed, violation } satisfies Played, [])
 }
 
+allowSmallLimits()
 // Only now is the production code loaded.
-const { planOf, playScene, runSeed } = await import('../run.ts')
+const { planOf, playScene, runSeed, withSmallLimits } = await import('../run.ts')
 const { SCENES } = await import('../scenes/table.ts')
 const { livenessPlanOf } = await import('../liveness/plan.ts')
 const { runLiveness } = await import('../liveness/run.ts')
@@ -46,6 +48,9 @@ async function play(seed: number): Promise<unknown> {
   if (mutant.isOfLiveness === true) return runLiveness(livenessPlanOf(seed, false), setImmediate)
   if (mutant.needsCrowd === true && only === '') {
     return runSeed({ ...planOf(seed, false), hasCrowd: true }, setImmediate)
+  }
+  if (mutant.needsSmallLimits === true && only === '') {
+    return runSeed(withSmallLimits(planOf(seed, false)), setImmediate)
   }
   if (mutant.theme !== undefined && only === '') {
     return runSeed(planOf(seed, false, mutant.theme), setImmediate)

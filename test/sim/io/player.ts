@@ -3,12 +3,15 @@ import { setImmediate } from 'node:timers'
 import { parentPort } from 'node:worker_threads'
 import { invariant } from '../../../lib/base/invariant.ts'
 import type { Ensemble } from '../ensemble.ts'
-import { livenessPlanOf } from '../liveness/plan.ts'
-import { runLiveness } from '../liveness/run.ts'
-import { judgeRemedies } from '../remedies/judge.ts'
-import { pairedPlanFor } from '../remedies/named-pairs.ts'
-import { planOf, playScene, runSeed } from '../run.ts'
-import { SCENES } from '../scenes/table.ts'
+import { allowSmallLimits } from './adjustable-limits.ts'
+
+allowSmallLimits()
+const { livenessPlanOf } = await import('../liveness/plan.ts')
+const { runLiveness } = await import('../liveness/run.ts')
+const { judgeRemedies } = await import('../remedies/judge.ts')
+const { pairedPlanFor } = await import('../remedies/named-pairs.ts')
+const { planOf, playScene, runSeed } = await import('../run.ts')
+const { SCENES } = await import('../scenes/table.ts')
 
 export interface Job {
   readonly seed: number

@@ -11,8 +11,11 @@ import { setImmediate } from 'node:timers'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { readOptions } from '../../../lib/base/io/options.ts'
 import type { Ensemble } from '../ensemble.ts'
-import { planOf, runSeed } from '../run.ts'
 import { addOutcome, EMPTY_SUMMARY, type Outcome, printSummary, type Summary } from '../summary.ts'
+import { allowSmallLimits } from './adjustable-limits.ts'
+
+allowSmallLimits()
+const { planOf, runSeed } = await import('../run.ts')
 
 const HELP = `npm run sim:soak -- [options]
   --jobs N       threads (1)

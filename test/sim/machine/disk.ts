@@ -28,6 +28,8 @@ export class Device {
   slowestMs = 1
   slowestLogMs = 1
   quickestLogMs = 0
+  /** The longest extra time for a chunk of a snapshot. `heal` doesn't change it. */
+  chunkMs = 0
   sizeBytes: number = 64 << 20
   /** The share of operations that fail with EIO. */
   errorPercent = 0
@@ -260,8 +262,12 @@ export class SimulatedDisk implements Disk {
   async openForWrite(path: string): Promise<ByteSink> {
     const file = await this.#write('create', path, 0, () => this.#volume.create(path))
     return {
-      write: bytes =>
-        this.#write('write', path, bytes.length, () => file.write(bytes, file.length)),
+      write: bytes => {
+        const write = (): Promise<void> =>
+          this.#write('write', path, bytes.length, () => file.write(bytes, file.length))
+        const { chunkMs } = this.#device
+        return chunkMs === 0 ? write() : this.#late(() => undefined, chunkMs).then(write)
+      },
       close: () => this.#change('sync', path, () => file.sync()),
       abort: () => this.remove(path).catch(() => undefined),
     }
@@ -316,9 +322,9 @@ export class SimulatedDisk implements Disk {
   }
 
   /** Does the work after some time, unless the process has ended. */
-  #late<T>(work: () => T): Promise<T> {
+  #late<T>(work: () => T, slowestMs = this.#device.slowestMs): Promise<T> {
     return new Promise((resolve, reject) => {
-      this.#after(this.#device.slowestMs, () => {
+      this.#after(slowestMs, () => {
         if (this.#process.isGone) return
         try {
           const result = work()

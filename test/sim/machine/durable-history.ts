@@ -84,3 +84,10 @@ function indexOf(file: File): LogIndex {
 export function zxidsIn(file: File): Iterable<bigint> {
   return indexOf(file).records.keys()
 }
+
+/** The entries of a log whose zxids are above `after`, and at most `upTo`. */
+export function* entriesIn(file: File, after: Zxid, upTo: Zxid): Generator<Uint8Array> {
+  for (const [id, { at, next }] of indexOf(file).records) {
+    if (id > after && id <= upTo) yield file.content.subarray(at + RECORD_HEAD_BYTES, next - 1)
+  }
+}

@@ -12,6 +12,8 @@ export interface Mutant {
   readonly theme?: string
   /** Seeds play only random faults, all with a crowd of slow readers. */
   readonly needsCrowd?: boolean
+  /** Seeds play only random faults, all with small limits. */
+  readonly needsSmallLimits?: boolean
   /** Seeds play the liveness check instead of random faults and scenes. */
   readonly isOfLiveness?: boolean
 }

@@ -40,4 +40,18 @@ export const STORAGE: readonly Mutant[] = [
     replace: 'void (`the log ends with',
     scene: 'lost disk',
   },
+  {
+    name: 'a closeSession deletes znodes that the log does not name',
+    file: 'node/pipeline/writes/prepare.ts',
+    find: 'proposeAllDeletions(pipeline, requester.sessionId)',
+    replace: '',
+    needsSmallLimits: true,
+  },
+  {
+    name: 'a snapshot refers to an ACL that it does not list',
+    file: 'node/storage/snapshots/tree-stream.ts',
+    find: 'listing.covers(aclId) ? aclId : placeholder.id',
+    replace: 'aclId',
+    needsSmallLimits: true,
+  },
 ]

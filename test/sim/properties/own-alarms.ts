@@ -6,20 +6,20 @@ import type { Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { Property } from './property.ts'
 
+export const DIGEST_ALARM = 'tree digest differs'
+
 export class OwnAlarms implements Property {
   readonly name = 'no member finds its tree wrong'
   checks = 0
-  #hadWrongDisk = false
+  #alarmed: Machine | undefined = undefined
 
-  afterEvent(machines: readonly Machine[]): void {
-    if (this.#hadWrongDisk) return
-    for (const { hasRot, id, isHarmed, server } of machines) {
-      if (isHarmed || hasRot) this.#hadWrongDisk = true
-      else if (server !== undefined) {
-        this.checks++
-        if (server.metrics.digest_mismatches_count.value === 0) continue
-        throw new Violation(this.name, `member ${id} does`)
-      }
-    }
+  onLog(machine: Machine, event: string): void {
+    if (event === DIGEST_ALARM && !machine.isHarmed && !machine.hasRot) this.#alarmed ??= machine
+  }
+
+  afterEvent(): void {
+    this.checks++
+    if (this.#alarmed === undefined) return
+    throw new Violation(this.name, `member ${this.#alarmed.id} does`)
   }
 }

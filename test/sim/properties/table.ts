@@ -20,6 +20,7 @@ import { Refusals } from './refusals.ts'
 import { Registers } from './registers.ts'
 import { Numbered } from './sequence-order.ts'
 import { SessionOrder } from './session-order.ts'
+import { Snapshots } from './snapshots.ts'
 import { TimeOuts } from './time-outs.ts'
 import { ToldFirst } from './told-first.ts'
 import { Versions } from './versions.ts'
@@ -31,6 +32,7 @@ export function allProperties(clients: () => readonly Client[]): Property[] {
     new EqualTrees(),
     new OneLeader(),
     new OwnAlarms(),
+    new Snapshots(),
     new Linearizable(),
     new SessionOrder(),
     new WatchesFirst(),

@@ -16,7 +16,7 @@ import { seeds } from '../../../tools/test-helpers/seed.ts'
 import type { Ensemble } from '../ensemble.ts'
 import { LINK_FAULTS } from '../faults/links.ts'
 import { PROCESS_FAULTS } from '../faults/processes.ts'
-import { planOf, runSeed } from '../run.ts'
+import { runSeed, usualPlanOf } from '../run.ts'
 import { Holders } from './holders.ts'
 import { Program, programFaults } from './program.ts'
 
@@ -147,7 +147,7 @@ async function play(seed: number): Promise<void> {
     const { programs } = users.holders.lock
     return programs.length > 0 ? programs : users.programs
   }
-  const plan = planOf(seed, false)
+  const plan = usualPlanOf(seed, false)
   // The promises of recipes need members that keep their data.
   const names = [...PROCESS_FAULTS, ...LINK_FAULTS].map(({ name }) => name)
   const faults = [
