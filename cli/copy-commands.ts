@@ -6,6 +6,7 @@ import {
   printExport,
   toFullPath,
   toRelativePath,
+  withPath,
 } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import { type ReadZnode, readZnodes } from '../client/subtree/read.ts'
@@ -14,7 +15,7 @@ import { invalidPathReason, isWithin } from '../lib/wire/paths.ts'
 import { parseIntegerArgument } from './argument-values.ts'
 import type { Command, CommandArgs, CommandContext, CommandResult } from './command.ts'
 import { CommandError, errorWithOutcome } from './errors.ts'
-import { readExport } from './import-file.ts'
+import { readExport, type ValueCheck } from './import-file.ts'
 import { flagOption, valueOption } from './options.ts'
 import { atRate, RATE_OPTION, RATE_USAGE } from './rate-option.ts'
 import type { WritingJob } from './request-size.ts'
@@ -123,10 +124,7 @@ function moved(
 ): ZnodeSource {
   return function* () {
     for (const batch of batches) {
-      yield batch.map(znode => ({
-        ...znode,
-        path: toFullPath(to, toRelativePath(znode.path, from)),
-      }))
+      yield batch.map(znode => withPath(znode, toFullPath(to, toRelativePath(znode.path, from))))
     }
   }
 }
@@ -182,13 +180,15 @@ async function move(given: CommandArgs, world: CommandContext): Promise<CommandR
   const batches: (readonly ReadZnode[])[] = []
   for await (const batch of readZnodes({ ...world, skip }, from, onEphemeral)) batches.push(batch)
   const znodes = batches.flat()
-  const result = await write(world, moved(batches, from, to), given).catch((error: unknown) => {
-    throw errorWithOutcome(
-      error,
-      `${escapeName(from)} is unchanged`,
-      'add --overwrite if a part is written',
-    )
-  })
+  const result = await write({ ...world, skip }, moved(batches, from, to), given).catch(
+    (error: unknown) => {
+      throw errorWithOutcome(
+        error,
+        `${escapeName(from)} is unchanged`,
+        'add --overwrite if a part is written',
+      )
+    },
+  )
   const json = { from, to, moved: znodes.length }
   if (given.flags.has('dry-run')) {
     return { text: `${result.text}\n${znodes.length} would be moved`, json }
@@ -210,6 +210,17 @@ async function deleteOriginals(
     'repeat the command with --overwrite to move the rest',
   )
   for (const { path, quota } of znodes) if (quota !== undefined) await job.zk.deleteQuota(path)
+}
+
+/** Each size is checked only once, although an import reads its file several times. */
+function valueChecker({ zk, checkSize, checkMemory }: WritingJob): ValueCheck {
+  let acceptedBytes = 0
+  return async (path, bytes) => {
+    checkMemory?.()
+    if (bytes <= acceptedBytes) return
+    await checkSize(zk, { path, bytes, isLowerBound: true })
+    acceptedBytes = bytes
+  }
 }
 
 const USAGE = `[--dry-run] [--overwrite] [--counters steps] ${RATE_USAGE}`
@@ -242,7 +253,8 @@ export const COPY_COMMANDS: Readonly<Record<string, Command>> = {
       const to = path === undefined ? undefined : checked(path)
       const job = atRate(world, given)
       const text = await world.openText(file)
-      return await write(job, () => readExport(text, to), given)
+      const checkValue = valueChecker(world)
+      return await write(job, () => readExport(text, to, checkValue), given)
     },
   },
   cp: {

@@ -1,6 +1,7 @@
 /** One znode of a file that `export` has written. */
 import type { ExportedZnode, ZnodeJson } from '../client/subtree/export-file.ts'
-import type { AclJson } from '../client/subtree/znode-json.ts'
+import { type AclJson, isSameAclList } from '../client/subtree/znode-json.ts'
+import type { AclEntry } from '../client/znodes.ts'
 import { orLostAcl } from '../lib/wire/lost-acl.ts'
 import { invalidPathReason } from '../lib/wire/paths.ts'
 import { parsePerms } from './acl-text.ts'
@@ -15,32 +16,41 @@ export function parseZnode(entry: unknown): ExportedZnode {
   const given = (entry ?? {}) as Partial<ZnodeJson>
   const { path, data, base64, acl, mode, ttlMs, sequence, quota } = given
   if (typeof path !== 'string') throw new CommandError('it has no path')
-  const isText = base64 === undefined && (data === null || typeof data === 'string')
-  const isAcl = (each: AclJson): boolean => {
-    return [each?.scheme, each?.id, each?.perms].every(text => typeof text === 'string')
-  }
-  const checks = [
-    [isText || typeof base64 === 'string', 'neither "data" nor "base64" is text'],
-    [mode === undefined || mode === 'container', '"mode" is not "container"'],
-    [Number.isSafeInteger(ttlMs ?? 0), '"ttlMs" is no number'],
-    [Number.isSafeInteger(sequence ?? 0), '"sequence" is no number'],
-    [quota === undefined || isQuota(quota), '"quota" is no object with numbers'],
-    [Array.isArray(acl) && acl.every(isAcl), '"acl" is no list of scheme, id and perms'],
-  ] as const
-  const fault = invalidPathReason(path) ?? checks.find(([isGood]) => !isGood)?.[1]
+  const fault = invalidPathReason(path) ?? faultOf(given)
   if (fault !== undefined) throw new CommandError(fault)
-  const entries = (acl ?? []).map(({ scheme, id, perms }) => {
-    return { scheme, id, perms: parsePerms(perms) }
-  })
-  return {
-    path,
-    data: decodeData({ data, base64 }),
-    acl: orLostAcl(entries),
-    mode,
-    ttlMs,
-    sequence,
-    quota,
+  const entries = parseAclList(acl ?? [])
+  return { path, data: decodeData({ data, base64 }), acl: entries, mode, ttlMs, sequence, quota }
+}
+
+function faultOf(given: Partial<ZnodeJson>): string | undefined {
+  const { data, base64, acl, mode, ttlMs, sequence, quota } = given
+  const isText = base64 === undefined && (data === null || typeof data === 'string')
+  if (!isText && typeof base64 !== 'string') return 'neither "data" nor "base64" is text'
+  if (mode !== undefined && mode !== 'container') return '"mode" is not "container"'
+  if (!Number.isSafeInteger(ttlMs ?? 0)) return '"ttlMs" is no number'
+  if (!Number.isSafeInteger(sequence ?? 0)) return '"sequence" is no number'
+  if (quota !== undefined && !isQuota(quota)) return '"quota" is no object with numbers'
+  if (Array.isArray(acl) && acl.every(isAclEntry)) return undefined
+  return '"acl" is no list of scheme, id and perms'
+}
+
+function isAclEntry(each: Partial<AclJson> | null): boolean {
+  return (
+    typeof each?.scheme === 'string' &&
+    typeof each.id === 'string' &&
+    typeof each.perms === 'string'
+  )
+}
+
+/** The ACL of the previous entry. Most entries repeat it, and then share the parsed list. */
+let last: { readonly json: readonly AclJson[]; readonly acl: readonly AclEntry[] } | undefined
+
+function parseAclList(json: readonly AclJson[]): readonly AclEntry[] {
+  if (last === undefined || !isSameAclList(json, last.json)) {
+    const acl = json.map(({ scheme, id, perms }) => ({ scheme, id, perms: parsePerms(perms) }))
+    last = { json, acl: orLostAcl(acl) }
   }
+  return last.acl
 }
 
 function isQuota(quota: unknown): boolean {

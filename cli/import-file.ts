@@ -5,6 +5,7 @@ import {
   type ExportedZnode,
   toFullPath,
   toRelativePath,
+  withPath,
 } from '../client/subtree/export-file.ts'
 import { isDigestHidden, isIncludedInCopy } from '../client/subtree/read.ts'
 import { aclJson } from '../client/subtree/znode-json.ts'
@@ -14,26 +15,40 @@ import { isWithin } from '../lib/wire/paths.ts'
 import type { FileText } from './command.ts'
 import { CommandError, commandError } from './errors.ts'
 import { parseZnode } from './import-entry.ts'
-import { type JsonKeyPath, type JsonPiece, JsonPieces } from './json-pieces.ts'
+import { type JsonKeyPath, type JsonPiece, JsonPieces, type OpenPiece } from './json-pieces.ts'
 
 /**
  * Converts a piece of the file to a znode, or returns undefined if the piece isn't one to import.
  */
 type Convert = (piece: JsonPiece) => ExportedZnode | undefined
 
+/** Rejects if a znode can't have a value of at least this many bytes. */
+export type ValueCheck = (path: string, bytes: number) => Promise<void>
+
+interface Format {
+  readonly convert: Convert
+  /** The znode to which the paths in the file are relative. */
+  readonly top: string
+}
+
+/** A value of a znode takes at most this many characters per byte, as in `\u0001`. */
+const CHARACTERS_PER_BYTE_MAX = 6
+
 const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothing was changed'
 
 /**
  * Yields the znodes of an export file. If the user has named a destination `to`, their paths are
- * moved there. Throws CommandError if the file is invalid.
+ * moved there. Throws CommandError if the file is invalid. A very long value is passed to
+ * `checkValue` before it has been read to its end.
  */
 export async function* readExport(
   text: FileText,
   to: string | undefined,
+  checkValue?: ValueCheck,
 ): AsyncGenerator<readonly ExportedZnode[]> {
-  const convert = await converterOf(text, to)
+  const { convert, top } = await formatOf(text, to, checkValue)
   let count = 0
-  for await (const pieces of piecesOf(text)) {
+  for await (const pieces of piecesOf(text, top, checkValue)) {
     const znodes: ExportedZnode[] = []
     for (const piece of pieces) {
       try {
@@ -51,15 +66,37 @@ export async function* readExport(
   if (count === 0) throw new CommandError('The file holds no znodes', ADVICE)
 }
 
-async function* piecesOf(text: FileText): AsyncGenerator<readonly JsonPiece[]> {
+async function* piecesOf(
+  text: FileText,
+  top: string,
+  checkValue: ValueCheck | undefined,
+): AsyncGenerator<readonly JsonPiece[]> {
   const json = new JsonPieces(isEntered)
   try {
-    for await (const part of text()) yield json.add(part)
-    json.end()
+    for await (const part of text()) {
+      yield json.add(part)
+      if (json.open === undefined) continue
+      const bytes = Math.floor(json.open.stringLength / CHARACTERS_PER_BYTE_MAX)
+      await checkValue?.(nameOf(json.open, top), bytes)
+    }
+    yield json.end()
   } catch (error) {
+    if (error instanceof RangeError) {
+      const name = json.open === undefined ? 'An entry' : escapeName(nameOf(json.open, top))
+      throw new CommandError(`${name} takes ${error.message} in the file`, 'nothing was changed')
+    }
     if (!(error instanceof SyntaxError)) throw error
     throw new CommandError(`The file is not valid JSON: ${escapeName(error.message)}`, ADVICE)
   }
+}
+
+/** Names the znode of an unfinished piece: by its path if that came first, or else by its position. */
+function nameOf({ keys, head }: OpenPiece, top: string): string {
+  const [key] = keys
+  if (typeof key === 'string' && key.startsWith('/')) return key
+  const quoted = /"path"\s*:\s*("[^"\\]*(?:\\.[^"\\]*)*")/.exec(head)?.[1]
+  if (quoted !== undefined) return toFullPath(top, JSON.parse(quoted) as string)
+  return `The entry at ${keys.join('.')}`
 }
 
 /**
@@ -71,17 +108,27 @@ function isEntered(keys: JsonKeyPath): boolean {
   return keys.length === 0 || (keys.length === 1 && keys[0] === 'znodes')
 }
 
-/** Reads just enough of the file to detect its format, and returns the converter for it. */
-async function converterOf(text: FileText, to: string | undefined): Promise<Convert> {
+/** Reads just enough of the file to detect its format. */
+async function formatOf(
+  text: FileText,
+  to: string | undefined,
+  checkValue: ValueCheck | undefined,
+): Promise<Format> {
   let [format, path]: unknown[] = []
-  for await (const pieces of piecesOf(text)) {
+  for await (const pieces of piecesOf(text, to ?? '/', checkValue)) {
     for (const { keys, value } of pieces) {
       const [key] = keys
-      if (typeof key === 'number' && keys[1] === 'h') return fromZooNavigator(to ?? '/')
-      if (typeof key === 'string' && key.startsWith('/')) return fromZkShell(key, to)
+      if (typeof key === 'number' && keys[1] === 'h') {
+        return { convert: fromZooNavigator(to ?? '/'), top: to ?? '/' }
+      }
+      if (typeof key === 'string' && key.startsWith('/')) {
+        return { convert: fromZkShell(key, to), top: '/' }
+      }
       if (key === 'format') format = value
       if (key === 'path') path = value
-      if (format === EXPORT_FORMAT && typeof path === 'string') return fromZk(to ?? path)
+      if (format === EXPORT_FORMAT && typeof path === 'string') {
+        return { convert: fromZk(to ?? path), top: to ?? path }
+      }
     }
   }
   throw new CommandError(
@@ -102,7 +149,7 @@ function fromZk(top: string): Convert {
       throw new CommandError(`${parent} must come before ${path}`)
     }
     known.add(path)
-    return { ...znode, path: toFullPath(top, path) }
+    return withPath(znode, toFullPath(top, path))
   }
 }
 
@@ -137,7 +184,7 @@ function fromZkShell(top: string, to: string | undefined): Convert {
     const acl = aclJson(entries.length === 0 ? OPEN : entries)
     const znode = foreignZnode(path, content, acl, top)
     if (znode === undefined || to === undefined) return znode
-    if (isWithin(path, top)) return { ...znode, path: toFullPath(to, toRelativePath(path, top)) }
+    if (isWithin(path, top)) return withPath(znode, toFullPath(to, toRelativePath(path, top)))
     throw new CommandError(`${path} is not below ${top}: import several subtrees without a path`)
   }
 }
@@ -166,7 +213,7 @@ function fromZooNavigator(parent: string): Convert {
       return { scheme, id, perms: permissions?.map(name => name[0]).join('') }
     })
     const znode = foreignZnode(path, data, entries, '/')
-    return znode && { ...znode, path: toFullPath(parent, znode.path) }
+    return znode && withPath(znode, toFullPath(parent, znode.path))
   }
 }
 

@@ -11,6 +11,8 @@ export const DEFAULT_MAX_BUFFER = 0xfffff
 export interface SizedWrite {
   readonly path: string
   readonly bytes: number
+  /** True if only the beginning of the value has been read. */
+  readonly isLowerBound?: boolean
 }
 
 export interface WritingJob extends SubtreeJob {

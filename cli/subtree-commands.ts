@@ -3,7 +3,7 @@
 import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { ignoreSkippedZnode } from '../client/subtree/job.ts'
 import { readSubtree, type SubtreeBranch, subtreePaths } from '../client/subtree/paths.ts'
-import { mapConcurrently, valueBatches } from '../client/subtree/requests.ts'
+import { mapConcurrently, readValues } from '../client/subtree/requests.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
 import { isLostAcl } from '../lib/wire/lost-acl.ts'
 import { decodeUtf8 } from '../lib/wire/utf8.ts'
@@ -55,19 +55,17 @@ async function containing(
   text: string,
 ): Promise<readonly string[]> {
   const found: string[] = []
-  let done = 0
-  for await (const batch of valueBatches(world.zk, paths)) {
-    await mapConcurrently(batch, async path => {
-      const value = await ignoreSkippedZnode(world, path, world.zk.getData(path))
-      if (value === undefined || value.data === null) return
-      const { bytes, fault } = world.decompress(value.data)
-      if (fault !== undefined)
-        world.note(
-          `Warning: the value of ${escapeName(path)} ${fault}, so only its stored bytes were searched`,
-        )
-      if (decodeUtf8(bytes, 0, bytes.length).includes(text)) found.push(path)
-    })
-    done += batch.length
+  const search = async (path: string): Promise<void> => {
+    const value = await ignoreSkippedZnode(world, path, world.zk.getData(path))
+    if (value === undefined || value.data === null) return
+    const { bytes, fault } = world.decompress(value.data)
+    if (fault !== undefined)
+      world.note(
+        `Warning: the value of ${escapeName(path)} ${fault}, so only its stored bytes were searched`,
+      )
+    if (decodeUtf8(bytes, 0, bytes.length).includes(text)) found.push(path)
+  }
+  for await (const done of readValues(world.zk, paths, search)) {
     world.progress('reading', done, paths.length)
   }
   return found

@@ -7,22 +7,18 @@ import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
 import type { ExportedZnode } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import { isDigestHidden } from '../client/subtree/read.ts'
-import { ignoreDeletedZnode, mapConcurrently, valueBatches } from '../client/subtree/requests.ts'
+import { type Batch, ignoreDeletedZnode, mapAll, rebatched } from '../client/subtree/requests.ts'
 import { lowestCounterAfter, sequenceCounterOf } from '../client/subtree/sequence.ts'
+import { pipelined } from '../client/subtree/window.ts'
+import { isSameAclList } from '../client/subtree/znode-json.ts'
 import { type AclEntry, grantsToEveryone } from '../client/znodes.ts'
 import { isSameBytes } from '../lib/base/bytes.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
 import { isLostAcl, LOST_ACL_REMEDY, lostAclsText } from '../lib/wire/lost-acl.ts'
 import { Perms } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'
-import { CommandError, EXIT_STOPPED } from './errors.ts'
-import {
-  createBytes,
-  MULTI_OVERHEAD_BYTES,
-  type SizedWrite,
-  setDataBytes,
-  type WritingJob,
-} from './request-size.ts'
+import { CommandError } from './errors.ts'
+import { createBytes, MULTI_OVERHEAD_BYTES, type SizedWrite, setDataBytes } from './request-size.ts'
 
 /**
  * The znodes to copy. Each call yields all of them again, parents first, so they needn't fit into
@@ -36,6 +32,7 @@ export type ZnodeSource = () =>
  * How a znode that is to be copied compares with the one at the same path in the ensemble.
  * `unfinished` means that an earlier run has written the znode, but hasn't set its final ACL.
  * `ephemeral` means that the ensemble has an ephemeral znode at this path or above it.
+ * `unreadable` means that the znode exists, and is protected from this user as in the source.
  */
 export type ZnodeCopyState =
   | 'missing'
@@ -45,6 +42,7 @@ export type ZnodeCopyState =
   | 'otherAcl'
   | 'otherBoth'
   | 'ephemeral'
+  | 'unreadable'
 
 export interface SequenceCounter {
   wanted: number
@@ -58,6 +56,8 @@ export interface SequenceCounter {
    * children.
    */
   readonly isKnown: boolean
+  /** Whether any of the znode's children is missing. */
+  getsChildren?: boolean
 }
 
 export interface TransferPlan {
@@ -68,6 +68,8 @@ export interface TransferPlan {
   readonly counters: ReadonlyMap<string, SequenceCounter>
   /** The largest request that creates a missing znode, and the largest that overwrites data. */
   readonly largest: Readonly<Partial<Record<'create' | 'setData', SizedWrite>>>
+  /** Whether a znode that is missing or differs has an ACL that doesn't allow everyone everything. */
+  readonly writesProtectedZnodes: boolean
 }
 
 /**
@@ -87,58 +89,166 @@ const TEMPORARY_ACL_BYTES = 80
 /**
  * Compares the source with the ensemble. Rejects with CommandError if a znode can't be compared.
  */
-export async function planTransfer(
-  { zk, note, progress }: SubtreeJob,
-  source: ZnodeSource,
-): Promise<TransferPlan> {
-  const lost: string[] = []
-  const states = new Map<string, ZnodeCopyState>()
-  const parents = new Set<string>()
-  const counters = new Map<string, SequenceCounter>()
+export async function planTransfer(job: SubtreeJob, source: ZnodeSource): Promise<TransferPlan> {
+  const planner = new Planner(job)
+  // A value is read only if it is as long as the source's, so the source's sizes limit the window.
+  const batches = rebatched(source(), ({ path, data }) => path.length + (data?.length ?? 0))
+  job.progress('comparing', 0, undefined)
+  for await (const comparisons of pipelined(batches, batch => planner.compare(batch))) {
+    await planner.record(comparisons)
+  }
+  return planner.finish()
+}
+
+interface Comparison {
+  readonly znode: ExportedZnode
+  /** The znode's parent, if the source has it. */
+  readonly parent: string | undefined
+  state: ZnodeCopyState
+  /** The current value of the znode's sequence counter. */
+  reached: number
+}
+
+class Planner {
+  readonly #job: SubtreeJob
+  readonly #states = new Map<string, ZnodeCopyState>()
+  readonly #parents = new Set<string>()
+  /** The parents outside the source that have been looked for. */
+  readonly #sought = new Set<string>()
+  readonly #counters = new Map<string, SequenceCounter>()
   /** The current sequence counters of the existing znodes, except those that are 0. */
-  const present = new Map<string, number>()
-  const largest: Partial<Record<'create' | 'setData', SizedWrite>> = {}
-  for await (const batch of source()) {
-    progress('comparing', states.size, undefined)
-    const found = await compareAll(
-      zk,
-      batch.filter(({ path }) => states.get(parentOrRoot(path)) !== 'missing'),
-    )
-    for (const znode of batch) {
-      const { acl, path, sequence } = znode
-      if (isLostAcl(acl)) lost.push(path)
-      if (states.has(path) || parents.has(path)) {
-        const fault = states.has(path) ? 'occurs twice' : 'must come before its children'
-        throw new CommandError(`${escapeName(path)} ${fault}`, 'nothing was changed')
-      }
-      const [state, reached] = found.get(path) ?? MISSING
-      if (state === 'ephemeral' || states.get(parentOrRoot(path)) === 'ephemeral') {
-        states.set(path, 'ephemeral')
-        continue
-      }
-      if (reached > 0) present.set(path, reached)
-      if (sequence !== undefined) counters.set(path, { wanted: sequence, reached, isKnown: true })
+  readonly #present = new Map<string, number>()
+  readonly #largest: Partial<Record<'create' | 'setData', SizedWrite>> = {}
+  readonly #lost: string[] = []
+  /** The unreadable znodes whose parents are readable. */
+  readonly #unreadable: Comparison[] = []
+  #hasChanges = false
+  #writesProtectedZnodes = false
+
+  constructor(job: SubtreeJob) {
+    this.#job = job
+  }
+
+  /** Asks the ensemble about each znode, unless its parent is already known to be missing. */
+  async compare({ items }: Batch<ExportedZnode>): Promise<readonly Comparison[]> {
+    const states = this.#states
+    const comparisons = items.map((znode): Comparison => {
+      const { path } = znode
       const parent = parentOrRoot(path)
-      if (states.has(parent)) {
-        const first = { wanted: 0, reached: present.get(parent) ?? 0, isKnown: false }
-        const counter = counters.get(parent) ?? first
-        if (state === 'missing') counter.reached++
-        if (!counter.isKnown) counter.wanted = Math.max(counter.wanted, lowestCounterAfter(path))
-        counters.set(parent, counter)
-      } else if (state === 'missing') {
-        for (const each of await missingParents(zk, path)) parents.add(each)
+      const above = states.get(parent)
+      // Any other state is provisional, until `record` replaces it.
+      const state = above === 'missing' ? above : 'same'
+      const { size } = states
+      if (states.set(path, state).size === size) {
+        throw new CommandError(`${escapeName(path)} occurs twice`, 'nothing was changed')
       }
-      states.set(path, state)
-      if (state !== 'missing' && state !== 'otherData' && state !== 'otherBoth') continue
-      const kind = state === 'missing' ? 'create' : 'setData'
-      const bytes = requestBytes(zk.chroot, znode, kind)
-      if (bytes > (largest[kind]?.bytes ?? 0)) largest[kind] = { path, bytes }
+      return { znode, parent: above === undefined ? undefined : parent, state, reached: 0 }
+    })
+    const open = comparisons.filter(({ state }) => state !== 'missing')
+    await mapAll(open, each => compare(this.#job.zk, each))
+    for (const { znode, state } of open) states.set(znode.path, state)
+    return comparisons
+  }
+
+  /** Adds the results to the plan. They must come in the order of the source. */
+  async record(comparisons: readonly Comparison[]): Promise<void> {
+    const { zk, progress, checkMemory } = this.#job
+    for (const each of comparisons) {
+      const { path } = each.znode
+      if (this.#parents.size > 0 && this.#parents.has(path)) {
+        const fault = `${escapeName(path)} must come before its children`
+        throw new CommandError(fault, 'nothing was changed')
+      }
+      this.#add(each)
+      if (each.parent !== undefined || each.state !== 'missing') continue
+      if (this.#sought.has(parentOf(path))) continue
+      this.#sought.add(parentOf(path))
+      for (const parent of await missingParents(zk, path)) this.#parents.add(parent)
+    }
+    checkMemory?.()
+    progress('comparing', this.#states.size, undefined)
+  }
+
+  #add(comparison: Comparison): void {
+    const { znode, parent, reached, state } = comparison
+    const { acl, path, sequence } = znode
+    const above = parent === undefined ? undefined : this.#states.get(parent)
+    if (isLostAcl(acl)) this.#lost.push(path)
+    if (state === 'ephemeral' || above === 'ephemeral') {
+      this.#states.set(path, 'ephemeral')
+      return
+    }
+    // A copy protects a znode only when all its children exist, so this parent is someone else's.
+    if (above === 'unreadable' && state === 'missing') throw unreadableError(parentOrRoot(path))
+    if (state === 'unreadable' && above !== 'unreadable') this.#unreadable.push(comparison)
+    if (reached > 0) this.#present.set(path, reached)
+    if (sequence !== undefined && state !== 'unreadable') {
+      this.#counters.set(path, { wanted: sequence, reached, isKnown: true, getsChildren: false })
+    }
+    if (parent !== undefined && above !== 'unreadable') this.#countChild(parent, comparison)
+    if (state === 'same' || state === 'unreadable') return
+    this.#hasChanges = true
+    this.#writesProtectedZnodes ||= !grantsToEveryone(acl, Perms.all)
+    if (state === 'unfinished' || state === 'otherAcl') return
+    const kind = state === 'missing' ? 'create' : 'setData'
+    const bytes = requestBytes(this.#job.zk.chroot, znode, kind)
+    if (bytes > (this.#largest[kind]?.bytes ?? 0)) this.#largest[kind] = { path, bytes }
+  }
+
+  #countChild(parent: string, { znode, state }: Comparison): void {
+    let counter = this.#counters.get(parent)
+    if (counter === undefined) {
+      const reached = this.#present.get(parent) ?? 0
+      counter = { wanted: 0, reached, isKnown: false, getsChildren: false }
+      this.#counters.set(parent, counter)
+    }
+    if (state === 'missing') {
+      counter.reached++
+      counter.getsChildren = true
+    }
+    if (!counter.isKnown) counter.wanted = Math.max(counter.wanted, lowestCounterAfter(znode.path))
+  }
+
+  finish(): TransferPlan {
+    this.#reportUnreadable()
+    const lost = this.#lost
+    if (lost.length > 0) {
+      const text = lostAclsText({ count: lost.length, paths: lost.sort() })
+      this.#job.note(`Warning: ${text} ${LOST_ACL_REMEDY}`)
+    }
+    return {
+      states: this.#states,
+      parents: [...this.#parents],
+      counters: this.#counters,
+      largest: this.#largest,
+      writesProtectedZnodes: this.#writesProtectedZnodes,
     }
   }
-  if (lost.length > 0) {
-    note(`Warning: ${lostAclsText({ count: lost.length, paths: lost.sort() })} ${LOST_ACL_REMEDY}`)
+
+  /**
+   * An interrupted run may have created znodes that its user can't read. They must not keep the next
+   * run from doing the rest. If there is no rest, the user has probably forgotten to log in.
+   */
+  #reportUnreadable(): void {
+    const [first] = this.#unreadable
+    if (first === undefined) return
+    const raisesCounter = [...this.#counters.values()].some(each => each.wanted > each.reached)
+    if (!this.#hasChanges && !raisesCounter) throw unreadableError(first.znode.path)
+    let ours = 0
+    for (const { znode, parent } of this.#unreadable) {
+      if (this.#states.get(parent ?? '') === 'unfinished') ours++
+      else this.#job.skip(znode.path, 'it exists, and you may not read and compare it')
+    }
+    if (ours === 0) return
+    this.#job.note(`${ours} znodes that the interrupted run has protected are not compared again`)
   }
-  return { states, parents: [...parents], counters, largest }
+}
+
+function unreadableError(path: string): CommandError {
+  return new CommandError(
+    `${escapeName(path)} is there, but its ACL does not let you read and compare it`,
+    'log in as a user with the permission `r`, or as super: ZK_AUTH=digest:user:password',
+  )
 }
 
 function requestBytes(chroot: string, znode: ExportedZnode, kind: 'create' | 'setData'): number {
@@ -147,24 +257,6 @@ function requestBytes(chroot: string, znode: ExportedZnode, kind: 'create' | 'se
   const mayGetTemporaryAcl = sequence !== undefined && !grantsToEveryone(acl, Perms.all)
   const extraBytes = MULTI_OVERHEAD_BYTES + (mayGetTemporaryAcl ? TEMPORARY_ACL_BYTES : 0)
   return createBytes(chroot, path, data?.length ?? 0, znode) + extraBytes
-}
-
-/**
- * Rejects with CommandError if a znode of the plan is too large to be written. Call this before the
- * first write, so that a copy doesn't stop halfway. A dry run only warns.
- */
-export async function checkSizes(
-  { zk, checkSize, note }: WritingJob,
-  { largest: { create, setData } }: TransferPlan,
-  { overwrites, isDry }: { readonly overwrites: boolean; readonly isDry: boolean },
-): Promise<void> {
-  const write = overwrites && (setData?.bytes ?? 0) > (create?.bytes ?? 0) ? setData : create
-  try {
-    if (write !== undefined) await checkSize(zk, write)
-  } catch (error) {
-    if (!isDry || !(error instanceof CommandError) || error.exitCode === EXIT_STOPPED) throw error
-    note(`A real run would change nothing: ${error.message}.`)
-  }
 }
 
 /** The paths that have one of these states, parents first. */
@@ -181,51 +273,36 @@ export function parentOrRoot(path: string): string {
   return parentOf(path) || '/'
 }
 
-/** A znode's state in the ensemble, and the current value of its sequence counter. */
-type Found = readonly [ZnodeCopyState, number]
-
-const MISSING: Found = ['missing', 0]
-
-/**
- * Compares `znodes` with the znodes at the same paths in the ensemble. It reads those in batches to
- * limit memory use, because their values may be much larger than the values in `znodes`.
- */
-async function compareAll(
-  zk: ZkClient,
-  znodes: readonly ExportedZnode[],
-): Promise<ReadonlyMap<string, Found>> {
-  const wanted = new Map(znodes.map(znode => [znode.path, znode]))
-  const found = new Map<string, Found>()
-  for await (const paths of valueBatches(zk, [...wanted.keys()])) {
-    await mapConcurrently(paths, async path =>
-      found.set(path, await compare(zk, wanted.get(path)!)),
-    )
-  }
-  return found
-}
-
-async function compare(zk: ZkClient, wanted: ExportedZnode): Promise<Found> {
+/** Compares a znode with the one at the same path in the ensemble, and fills in the result. */
+async function compare(zk: ZkClient, comparison: Comparison): Promise<void> {
+  const wanted = comparison.znode
   const { path } = wanted
-  const request = Promise.all([zk.getData(path), zk.getAcl(path)])
-  const found = await ignoreDeletedZnode(request).catch((error: unknown) => {
-    if (!hasErrorCode(error, 'noAuth')) throw error
-    throw new CommandError(
-      `${escapeName(path)} is there, but its ACL does not let you read and compare it`,
-      'log in as a user with the permission `r`, or as super: ZK_AUTH=digest:user:password',
-    )
-  })
-  if (found === undefined) return MISSING
-  const [{ data, stat }, { acl }] = found
-  if (stat.ephemeralOwner !== 0n) return ['ephemeral', 0]
-  // The server hides the digest hashes in an ACL from users who may not change that ACL. If the
-  // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
-  // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
-  // may already have set that ACL.
-  const hasAcl = isSameAcl(acl, acl.some(isDigestHidden) ? wanted.acl.map(hidden) : wanted.acl)
-  const sequence = sequenceCounterOf(stat)
-  if (!isSameBytes(data, wanted.data)) return [hasAcl ? 'otherData' : 'otherBoth', sequence]
-  if (hasAcl) return ['same', sequence]
-  return [isUnfinished(acl) ? 'unfinished' : 'otherAcl', sequence]
+  try {
+    const stat = await zk.exists(path)
+    if (stat === undefined || stat.ephemeralOwner !== 0n) {
+      comparison.state = stat === undefined ? 'missing' : 'ephemeral'
+      return
+    }
+    const mayBeSame = stat.dataLength === (wanted.data?.length ?? 0)
+    const [value, { acl }] = await Promise.all([
+      mayBeSame ? zk.getData(path) : undefined,
+      zk.getAcl(path),
+    ])
+    // The server hides the digest hashes in an ACL from users who may not change that ACL. If the
+    // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
+    // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
+    // may already have set that ACL.
+    const hasAcl = isSameAcl(acl, acl.some(isDigestHidden) ? wanted.acl.map(hidden) : wanted.acl)
+    comparison.reached = sequenceCounterOf(stat)
+    if (value === undefined || !isSameBytes(value.data, wanted.data)) {
+      comparison.state = hasAcl ? 'otherData' : 'otherBoth'
+    } else if (!hasAcl) comparison.state = isUnfinished(acl) ? 'unfinished' : 'otherAcl'
+  } catch (error) {
+    if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
+    if (error.code === 'noAuth' && grantsToEveryone(wanted.acl, Perms.read))
+      throw unreadableError(path)
+    comparison.state = error.code === 'noNode' ? 'missing' : 'unreadable'
+  }
 }
 
 function isUnfinished(acl: readonly AclEntry[]): boolean {
@@ -247,7 +324,7 @@ function isSameAcl(a: readonly AclEntry[], b: readonly AclEntry[]): boolean {
       .sort()
       .join()
   }
-  return text(a) === text(b)
+  return isSameAclList(a, b) || text(a) === text(b)
 }
 
 /** The missing parents of a znode, highest first. */

@@ -68,7 +68,7 @@ test('a copy continues after a lost connection, whether or not the write was exe
     const { created } = await writeZnodes(jobFor(server, seen), SOURCE, OPTIONS)
     assert.deepEqual(created, ['/top', '/top/a', '/top/b'])
     assert.deepEqual([...server.znodes], created)
-    assert.deepEqual(seen.slice(1), ['writing 0/3', 'writing 3/3'])
+    assert.deepEqual(seen.slice(-2), ['writing 0/3', 'writing 3/3'])
   }
 })
 

@@ -2,31 +2,32 @@
  * Writes copied znodes to their destination. It writes their data first. Then it sets the quotas
  * and the counters that number sequential children, and finally the ACLs.
  */
-import type { ZkClient } from '../client/client.ts'
 import { op } from '../client/multi.ts'
 import type { QuotaLimits } from '../client/quota.ts'
-import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
+import { hasErrorCode, ignoreErrorCode, type Signal } from '../client/retry.ts'
 import type { ExportedZnode } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
 import {
+  BATCH_COUNT,
+  type Batch,
+  batchesOf,
   ignoreDeletedZnode,
+  mapAll,
   mapConcurrently,
-  splitIntoBatches,
 } from '../client/subtree/requests.ts'
-import { raiseSequenceCounter } from '../client/subtree/sequence.ts'
+import { raiseSequenceCounters } from '../client/subtree/sequence.ts'
+import { OrderedWrites } from '../client/subtree/window.ts'
 import type { AclEntry } from '../client/znodes.ts'
-import { grantsToEveryone } from '../client/znodes.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
 import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from './errors.ts'
 import { refuseNestedQuota } from './quotas.ts'
 import type { WritingJob } from './request-size.ts'
+import { checkAcls, isLoggedIn, permsAtRisk, temporaryAcl } from './transfer-acls.ts'
 import {
-  checkSizes,
   parentOrRoot,
   pathsInStates,
   planTransfer,
   type TransferPlan,
-  UNFINISHED_ACL_ENTRY,
   type ZnodeCopyState,
   type ZnodeSource,
   znodeExists,
@@ -87,7 +88,7 @@ export async function writeZnodes(
       `nothing was changed; --overwrite replaces ${replaced.join(', and ')}; --dry-run lists the changes`,
     )
   }
-  await checkSizes(job, plan, options)
+  await checkWritable(job, plan, source, options)
   if (otherAcl.length > 0) {
     const verb = options.isDry ? 'would be' : 'is'
     job.note(
@@ -99,6 +100,30 @@ export async function writeZnodes(
   const total = missing.length + changed.length
   if (!options.isDry) await new Transfer(job, plan, options, total).run(source)
   return { created: plan.parents.concat(missing), changed, same: plan.states.size - total }
+}
+
+/**
+ * Rejects with CommandError if a znode is too large, or if an ACL would lock the user out. Call this
+ * before the first write, so that a copy doesn't stop halfway. A dry run only warns.
+ */
+export async function checkWritable(
+  job: WritingJob,
+  plan: TransferPlan,
+  source: ZnodeSource,
+  { overwrites, isDry }: Pick<WriteOptions, 'overwrites' | 'isDry'>,
+): Promise<void> {
+  const { create, setData } = plan.largest
+  const write = overwrites && (setData?.bytes ?? 0) > (create?.bytes ?? 0) ? setData : create
+  try {
+    if (write !== undefined) await job.checkSize(job.zk, write)
+    await checkAcls(job, plan, source, overwrites)
+  } catch (error) {
+    const { message, exitCode } = commandError(error)
+    const isRefusal =
+      error instanceof CommandError || hasErrorCode(error, 'invalidAcl', 'notReadOnly')
+    if (!isDry || !isRefusal || exitCode === EXIT_STOPPED) throw error
+    job.note(`A real run would change nothing: ${message}.`)
+  }
 }
 
 function someOf([first = '', ...others]: readonly string[]): string {
@@ -124,11 +149,10 @@ export async function writeBesideClients(
 
 /** Whether the name may be that of a sequential znode. */
 export function hasSequenceSuffix(path: string): boolean {
-  return /\d{10}$/.test(path)
+  return /^\d{10}$/.test(path.slice(-10))
 }
 
 const CREATES_AT_ONCE = 500
-const ALL_PERMS = 31
 
 class Transfer {
   readonly #job: SubtreeJob
@@ -140,16 +164,14 @@ class Transfer {
    * field is undefined, such a conflict is an error.
    */
   readonly #taken: Set<string> | undefined
-  /**
-   * The paths for which `#raiseCounter` has already run. That method raises the counter that
-   * numbers a znode's sequential children.
-   */
+  readonly #writes = new OrderedWrites()
+  /** The znodes whose sequence counters have been dealt with. */
   readonly #raised = new Set<string>()
   #done = 0
   /** The ACLs that are still to be set, parents first. */
   readonly #finalAcls = new Map<string, readonly AclEntry[]>()
   readonly #quotas = new Map<string, QuotaLimits>()
-  #ownEntry: Promise<AclEntry> | undefined = undefined
+  #usesTemporaryAcls = false
 
   constructor(
     job: SubtreeJob,
@@ -168,16 +190,20 @@ class Transfer {
   async run(source: ZnodeSource): Promise<void> {
     const { zk } = this.#job
     try {
+      this.#usesTemporaryAcls = this.#plan.writesProtectedZnodes && (await isLoggedIn(zk))
       for (const path of this.#plan.parents) {
         await again(() => ignoreErrorCode('nodeExists', zk.create(path)))
       }
+      this.#showProgress()
       for await (const batch of source()) await this.#write(batch)
-      for (const [path, { wanted, reached }] of this.#plan.counters) {
-        if (wanted > reached) await this.#raiseCounter(path)
-      }
+      await this.#writes.finish()
+      this.#showProgress()
+      const behind = [...this.#plan.counters].filter(([, each]) => each.wanted > each.reached)
+      await this.#raiseCounters(behind.map(([path]) => path))
       for (const [path, limits] of this.#quotas) await this.#setQuota(path, limits)
       await this.#setFinalAcls()
     } catch (error) {
+      await this.#writes.settled()
       const open = this.#finalAcls.size
       const acls = open === 0 ? '' : `, up to ${open} with a temporary ACL`
       const outcome = `${this.#done} of ${this.#total} znodes are written${acls}`
@@ -195,28 +221,28 @@ class Transfer {
       if (state === 'ephemeral') continue
       if (quota !== undefined) this.#quotas.set(path, quota)
       if (state === 'unfinished') this.#finalAcls.set(path, znode.acl)
-      if (state === 'missing') missing.push(await this.#writable(znode, false))
-      else if (state === 'unfinished') existing.push(znode)
-      else if (state !== 'same' && this.#options.overwrites) existing.push(znode)
+      if (state === 'missing') missing.push(this.#writable(znode))
+      else if (state === 'unfinished') this.#done++
+      else if (state !== 'same' && state !== 'unreadable' && this.#options.overwrites)
+        existing.push(znode)
     }
-    this.#advance(0)
     const { pace } = this.#job
     // Update existing znodes first, because a parent's old ACL may forbid the creates.
-    await mapConcurrently(
-      existing,
-      znode => this.#change(znode),
-      () => this.#advance(0),
-      pace,
-    )
-    const batchSize = pace?.batchSize(CREATES_AT_ONCE) ?? CREATES_AT_ONCE
-    for (const batch of splitIntoBatches(missing, batchSize, sizeOf)) {
-      await pace?.wait(batch.length)
-      await this.#create(batch)
+    for (const batch of batchesOf(existing, pace?.batchSize(BATCH_COUNT) ?? BATCH_COUNT, sizeOf)) {
+      await pace?.wait(batch.count)
+      await this.#change(batch)
+      this.#showProgress()
     }
+    const batchSize = pace?.batchSize(CREATES_AT_ONCE) ?? CREATES_AT_ONCE
+    for (const batch of batchesOf(missing, batchSize, sizeOf)) {
+      await pace?.wait(batch.count)
+      await this.#create(batch)
+      this.#showProgress()
+    }
+    if (existing.length + missing.length === 0) this.#showProgress()
   }
 
-  #advance(count: number): void {
-    this.#done += count
+  #showProgress(): void {
     this.#job.progress('writing', this.#done, this.#total)
   }
 
@@ -224,89 +250,112 @@ class Transfer {
    * Returns the znode with the ACL that it should get first. That is a temporary ACL if the final
    * ACL could forbid the remaining work, such as writing the znode's data or creating its children.
    */
-  async #writable(znode: ExportedZnode, getsData: boolean): Promise<ExportedZnode> {
-    const { path, acl } = znode
-    const hasWork = getsData || this.#plan.counters.has(path)
-    if (!hasWork || grantsToEveryone(acl, ALL_PERMS)) return znode
-    this.#finalAcls.set(path, acl)
-    this.#ownEntry ??= ownEntryOf(this.#job.zk)
-    return { ...znode, acl: [...acl, await this.#ownEntry, UNFINISHED_ACL_ENTRY] }
+  #writable(znode: ExportedZnode): ExportedZnode {
+    if (!this.#usesTemporaryAcls || permsAtRisk(this.#plan, znode) === 0) return znode
+    this.#finalAcls.set(znode.path, znode.acl)
+    return { ...znode, acl: temporaryAcl(znode.acl) }
   }
 
-  async #change(znode: ExportedZnode): Promise<void> {
+  async #change({ items, count, bytes }: Batch<ExportedZnode>): Promise<void> {
     const { zk } = this.#job
-    const { path, data } = znode
-    const state = this.#plan.states.get(path)
-    if (state === 'otherAcl' || state === 'otherBoth') {
-      const { acl } = await this.#writable(znode, state === 'otherBoth')
-      await again(() => zk.setAcl(path, acl))
-    }
-    if (state === 'otherData' || state === 'otherBoth') await again(() => zk.setData(path, data))
-    this.#done++
+    const { states } = this.#plan
+    const rest = new Set(items)
+    const lackingAcl = new Set(items.filter(({ path }) => states.get(path) !== 'otherData'))
+    const send = (signal?: Signal): Promise<unknown> =>
+      mapAll([...rest], async znode => {
+        const { path, data } = znode
+        // The data waits for the ACL, so that it never appears in a znode that is still open.
+        if (lackingAcl.has(znode)) await zk.setAcl(path, this.#writable(znode).acl, { signal })
+        lackingAcl.delete(znode)
+        if (states.get(path) !== 'otherAcl') await zk.setData(path, data, { signal })
+        rest.delete(znode)
+        this.#done++
+      })
+    const recover = (error: unknown): Promise<void> => again(() => send(), error)
+    await this.#writes.add({ count, bytes, send, recover })
   }
 
-  async #create(batch: readonly ExportedZnode[]): Promise<void> {
+  async #create({ items, count, bytes }: Batch<ExportedZnode>): Promise<void> {
+    const taken = this.#taken
+    const queues = taken === undefined ? [] : parentsOfSequentialZnodes(items)
+    if (queues.length > 0) {
+      // Raise the sequence counters of the parents first. Otherwise another client that creates
+      // sequential znodes could get the same names as the znodes that we are about to create. The
+      // earlier writes must have ended, because they show which parents that client has created.
+      await this.#writes.finish()
+      const { states } = this.#plan
+      await this.#raiseCounters(
+        queues.filter(path => states.get(path) !== 'missing' || taken?.has(path)),
+      )
+    }
+    const send = async (signal: Signal): Promise<void> => {
+      await this.#createAll(items, signal)
+      this.#done += count
+    }
+    const recover = async (error: unknown): Promise<void> => {
+      // Beside other clients, a batch also fails if they have disturbed the batch with its parents.
+      const isDisturbed = taken !== undefined && hasErrorCode(error, 'nodeExists', 'noNode')
+      await again(
+        isRepeated => this.#createRest(items, isRepeated),
+        isDisturbed ? undefined : error,
+      )
+      this.#done += count
+    }
+    await this.#writes.add({ count, bytes, send, recover })
+  }
+
+  async #createAll(znodes: readonly ExportedZnode[], signal?: Signal): Promise<unknown> {
+    const creates = znodes.map(({ path, data, acl, mode, ttlMs }) =>
+      op.create(path, data, { acl, mode, ttlMs }),
+    )
+    return await this.#job.zk.multi(creates, { signal })
+  }
+
+  async #createRest(batch: readonly ExportedZnode[], isRepeated: boolean): Promise<void> {
     const { zk } = this.#job
     const taken = this.#taken
-    const create = (znodes: readonly ExportedZnode[]): Promise<unknown> =>
-      zk.multi(
-        znodes.map(({ path, data, acl, mode, ttlMs }) =>
-          op.create(path, data, { acl, mode, ttlMs }),
-        ),
-      )
-    // Raise the sequence counters of the parents first. Otherwise another client that creates
-    // sequential znodes could get the same names as the znodes that we are about to create.
-    const queues = new Set(
-      batch.flatMap(({ path }) => (hasSequenceSuffix(path) ? [parentOrRoot(path)] : [])),
-    )
-    for (const path of taken === undefined ? [] : queues) {
-      if (this.#plan.states.get(path) !== 'missing') await this.#raiseCounter(path)
+    // On a retry, skip the znodes that the earlier attempt has created. `znodeExists` finds a znode
+    // even if its ACL doesn't let the user read it.
+    const areThere = isRepeated
+      ? await mapConcurrently(batch, ({ path }) => znodeExists(zk, path))
+      : []
+    const rest = batch.filter((_, i) => areThere[i] !== true)
+    try {
+      if (rest.length > 0) await this.#createAll(rest)
+    } catch (error) {
+      if (taken === undefined || !hasErrorCode(error, 'nodeExists')) throw error
+      const queues = parentsOfSequentialZnodes(batch)
+      const exist = await mapConcurrently(queues, path => znodeExists(zk, path))
+      await this.#raiseCounters(queues.filter((_, i) => exist[i]))
+      await mapConcurrently(rest, async znode => {
+        if ((await ignoreErrorCode('nodeExists', this.#createAll([znode]))) !== undefined) return
+        taken.add(znode.path)
+        this.#finalAcls.delete(znode.path)
+      })
     }
-    await again(async isRepeated => {
-      // On a retry, skip the znodes that the earlier attempt has created. `znodeExists` finds a
-      // znode even if its ACL doesn't let the user read it.
-      const areThere = isRepeated
-        ? await mapConcurrently(batch, ({ path }) => znodeExists(zk, path))
-        : []
-      const rest = batch.filter((_, i) => areThere[i] !== true)
-      try {
-        if (rest.length > 0) await create(rest)
-      } catch (error) {
-        if (taken === undefined || !hasErrorCode(error, 'nodeExists')) throw error
-        for (const path of queues) if (await znodeExists(zk, path)) await this.#raiseCounter(path)
-        await mapConcurrently(rest, async znode => {
-          if ((await ignoreErrorCode('nodeExists', create([znode]))) !== undefined) return
-          taken.add(znode.path)
-          this.#finalAcls.delete(znode.path)
-        })
-      }
-    })
-    this.#advance(batch.length)
   }
 
-  async #raiseCounter(path: string): Promise<void> {
-    const { zk, note, pace, progress } = this.#job
-    const counter = this.#plan.counters.get(path)
-    if (counter === undefined || this.#raised.has(path)) return
-    this.#raised.add(path)
-    const { wanted, reached } = counter
-    const steps = wanted - reached
-    const leftOut = `The sequence counter of ${escapeName(path)} is left out: it is ${reached}, not ${wanted}`
-    if (steps > this.#options.stepsMax) {
-      note(`${leftOut}; --counters ${steps} raises it`)
-      return
+  async #raiseCounters(paths: readonly string[]): Promise<void> {
+    const { counters } = this.#plan
+    const noteLeftOut = (path: string, reason: string): void => {
+      const { wanted, reached } = counters.get(path)!
+      if (wanted <= reached) return
+      this.#job.note(
+        `The sequence counter of ${escapeName(path)} is left out: it is ${reached}, not ${wanted}; ${reason}`,
+      )
     }
-    try {
-      let most = 0
-      const onRest = (rest: number): void => {
-        most = Math.max(most, rest)
-        progress('counting', most - rest, most)
-      }
-      await again(() => raiseSequenceCounter(zk, path, wanted, onRest, pace))
-    } catch (error) {
-      if (!hasErrorCode(error, 'noAuth', 'quotaExceeded')) throw error
-      if (steps > 0) note(`${leftOut}; ${error.reason}`)
+    const wanted = new Map<string, number>()
+    for (const path of paths) {
+      const counter = counters.get(path)
+      if (counter === undefined || this.#raised.has(path)) continue
+      this.#raised.add(path)
+      const steps = counter.wanted - counter.reached
+      if (steps > this.#options.stepsMax) noteLeftOut(path, `--counters ${steps} raises it`)
+      else wanted.set(path, counter.wanted)
     }
+    if (wanted.size === 0) return
+    for (const [path, { reason }] of await raiseSequenceCounters(this.#job, wanted))
+      noteLeftOut(path, reason)
   }
 
   async #setQuota(path: string, limits: QuotaLimits): Promise<void> {
@@ -345,38 +394,35 @@ class Transfer {
   }
 }
 
+/** An upper bound for the size of a znode in a request. */
 function sizeOf({ path, data, acl }: ExportedZnode): number {
-  return 3 * path.length + (data?.length ?? 0) + 3 * JSON.stringify(acl).length
+  let characters = path.length
+  for (const { scheme, id } of acl) characters += 4 + scheme.length + id.length
+  return 40 + 3 * characters + (data?.length ?? 0)
 }
 
-/**
- * Returns an ACL entry that grants all permissions to the users that this client is logged in as.
- * If it isn't logged in, the entry grants them to its IP address.
- */
-async function ownEntryOf(zk: ZkClient): Promise<AclEntry> {
-  // Servers before 3.7 do not support whoAmI.
-  const identities = await zk.whoAmI().catch(() => [])
-  const address = identities.find(({ user }) => /^[\d.]+$/.test(user))?.user
-  if (identities.some(({ scheme }) => ['digest', 'sasl', 'x509'].includes(scheme))) {
-    return { scheme: 'auth', id: '', perms: ALL_PERMS }
-  }
-  if (address !== undefined) return { scheme: 'ip', id: address, perms: ALL_PERMS }
-  return { scheme: 'world', id: 'anyone', perms: ALL_PERMS }
+function parentsOfSequentialZnodes(znodes: readonly ExportedZnode[]): readonly string[] {
+  const sequential = znodes.filter(({ path }) => hasSequenceSuffix(path))
+  return [...new Set(sequential.map(({ path }) => parentOrRoot(path)))]
 }
 
 const ATTEMPTS = 5
 
 /**
  * Repeats a write after a lost connection, because it is unknown whether it was applied. The client
- * already repeats reads by itself.
+ * already repeats reads by itself. `failure` is the error of an attempt that was already made.
  */
-async function again(write: (isRepeated: boolean) => Promise<unknown>): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
+async function again(
+  write: (isRepeated: boolean) => Promise<unknown>,
+  failure?: unknown,
+): Promise<void> {
+  for (let attempt = failure === undefined ? 1 : 2, error = failure; ; attempt++) {
+    if (attempt > 1 && (!hasErrorCode(error, 'connectionLoss') || attempt > ATTEMPTS)) throw error
     try {
       await write(attempt > 1)
       return
-    } catch (error) {
-      if (!hasErrorCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
+    } catch (thrown) {
+      error = thrown
     }
   }
 }

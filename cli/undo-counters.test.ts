@@ -19,7 +19,13 @@ function changesOf(numbers: number[], stepsMax: number) {
     ['/same', counter(3, 3)],
   ])
   return counterChanges(
-    { states: new Map(paths.map(path => [path, 'missing'])), parents: [], counters, largest: {} },
+    {
+      states: new Map(paths.map(path => [path, 'missing'])),
+      parents: [],
+      counters,
+      largest: {},
+      writesProtectedZnodes: false,
+    },
     '',
     stepsMax,
   )

@@ -12,9 +12,8 @@ import { parentOf } from '../lib/wire/paths.ts'
 import type { CommandContext, CommandResult } from './command.ts'
 import { CommandError } from './errors.ts'
 import type { WritingJob } from './request-size.ts'
-import { hasSequenceSuffix, writeBesideClients } from './transfer.ts'
+import { checkWritable, hasSequenceSuffix, writeBesideClients } from './transfer.ts'
 import {
-  checkSizes,
   parentOrRoot,
   pathsInStates,
   planTransfer,
@@ -124,7 +123,7 @@ export async function restorePastSubtree(
     hints,
   }
   show(planText(past, plan, isDry ? Number.POSITIVE_INFINITY : LISTED_MAX))
-  await checkSizes(world, found, { overwrites, isDry })
+  await checkWritable(world, found, znodes, { overwrites, isDry })
   if (!isDry) {
     if (!restartsCounters) refuseBrokenOrder(plan.counters)
     await confirmPlan(world, plan)

@@ -190,6 +190,7 @@ export async function fillInMissingStats(
   results: readonly MultiResult[],
   statOf: (path: string) => Promise<Stat | undefined>,
 ): Promise<readonly MultiResult[]> {
+  if (results.every(({ type }) => type !== OpCode.create)) return results
   const complete = async (result: MultiResult): Promise<MultiResult> => {
     if (result.type !== OpCode.create) return result
     const stat = await statOf(result.path ?? '').catch(() => undefined)

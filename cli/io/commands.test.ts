@@ -204,7 +204,7 @@ test('export neither replaces a file nor leaves a partial one, and import unpack
   await zk.create('/é/live', '', { mode: 'ephemeral' })
   await run(`export /é ${file}`)
   await refused(`export /é/ü ${file}`, /exist/i)
-  writeFileSync(file, gzipSync(Buffer.from(readFileSync(file, 'utf8'), 'utf16le')))
+  writeFileSync(file, gzipSync(Buffer.from(`\ufeff${readFileSync(file, 'utf8')}`, 'utf16le')))
   for (const steps of [0, 1]) {
     await run(`import --counters ${steps} ${file} /i${steps}`)
     deepEqual(await dataOf(`/i${steps}/ü`, `/i${steps}/live`), ['/é/ü', undefined])
@@ -416,11 +416,8 @@ test('an import keeps modes and the order of a queue, and ignores the order of a
     )
   write({}, { path: '/n0000000007', mode: 'container' }, { path: '/n0000000003' })
   const { mock } = t.mock.method(op, 'create')
-  await run(`import ${file}`)
-  match(
-    JSON.stringify(mock.calls.map(call => call.arguments)),
-    /"127\.0\.0\.1","perms":31.*"container"/,
-  )
+  await run(`import ${file}`, ADA)
+  match(JSON.stringify(mock.calls.map(call => call.arguments)), /"zk-copy:unfinished".*"container"/)
   acl.reverse()
   write({})
   await prints({
@@ -429,7 +426,7 @@ test('an import keeps modes and the order of a queue, and ignores the order of a
   })
   write({ data: 'new' })
   await prints({
-    [`import --overwrite ${file}; get /im/p/q; set /im/p/q x`]:
+    [`addauth digest ada:secret; import --overwrite ${file}; get /im/p/q; set /im/p/q x`]:
       /1 changed.*\nnew\nThe ACL of \/im\/p\/q is replaced.*\nInsufficient/,
   })
   write({ ttlMs: 987_654 })
@@ -619,7 +616,6 @@ test('undo finishes the ACLs of an interrupted run, and notices other permission
 })
 
 test('a temporary ACL is for the login, and a refusal to replace it is an error', async t => {
-  const whoAmI = t.mock.method(zk, 'whoAmI').mock
   const setAcl = t.mock.method(zk, 'setAcl').mock
   const copy = (path: string, ...codes: ZkError['code'][]) => {
     setAcl.mockImplementation(() =>
@@ -627,14 +623,8 @@ test('a temporary ACL is for the login, and a refusal to replace it is an error'
     )
     return undone({ [path]: { acl: PRIVATE }, [`${path}/a`]: {} })
   }
-  for (const scheme of ['sasl', 'x509']) {
-    whoAmI.mockImplementation(async () => [
-      { scheme: 'ip', user: '127.0.0.1' },
-      { scheme, user: 'ada' },
-    ])
-    await rejects(copy(`/${scheme}`, 'noAuth'), /temporary ACL/)
-    await refused(`get /${scheme}`, /Insufficient/)
-  }
+  await rejects(copy('/denied', 'noAuth'), /temporary ACL/)
+  await refused('get /denied', /Insufficient/)
   // The first attempt may have succeeded, and a container may be gone.
   await copy('/repeated', 'connectionLoss', 'noAuth')
   await copy('/reaped', 'noNode')

@@ -40,9 +40,10 @@ export interface ProbedEnsemble {
 /** Rejects with CommandError if a write is too large for the user's limit or for any member. */
 export async function checkSize(
   ensemble: ProbedEnsemble,
-  { path, bytes }: SizedWrite,
+  { path, bytes, isLowerBound }: SizedWrite,
 ): Promise<void> {
-  const need = `${escapeName(path)} needs a request of ${formatCount(bytes)} bytes`
+  const size = `${isLowerBound === true ? 'at least ' : ''}${formatCount(bytes)}`
+  const need = `${escapeName(path)} needs a request of ${size} bytes`
   const own = ensemble.options.requestMaxBytes
   if (bytes > (own ?? REQUEST_MAX_BYTES)) {
     throw new CommandError(
@@ -61,7 +62,8 @@ export async function checkSize(
   }
   throw new CommandError(
     `${need}, which is more than jute.maxbuffer allows on ${refusing.join(', ')}`,
-    'nothing was changed; raise jute.maxbuffer on all members (maxBufferBytes in a ZkCluster), and repeat the command',
+    'nothing was changed; raise jute.maxbuffer on all members (maxBufferBytes in a ZkCluster), and repeat the command. ' +
+      `Its default is ${formatCount(DEFAULT_MAX_BUFFER)} bytes`,
   )
 }
 

@@ -14,7 +14,7 @@ import { printExport } from '../subtree/export-file.ts'
 import { listedPaths, readSubtree, subtreePaths } from '../subtree/paths.ts'
 import { readZnodes } from '../subtree/read.ts'
 import { BATCH_BYTES, mapConcurrently, splitIntoBatches } from '../subtree/requests.ts'
-import { lowestCounterAfter, raiseSequenceCounter } from '../subtree/sequence.ts'
+import { lowestCounterAfter, raiseSequenceCounters } from '../subtree/sequence.ts'
 import { connect, digestAcl, OPEN, op, Perms, ZkError } from './index.ts'
 
 const server = await startServer()
@@ -146,7 +146,7 @@ test('an export has data, ACLs, counters and quotas, and reports what it leaves 
 
 test('a sequence counter is raised exactly, never lowered, and leaves no child', async () => {
   const zk = await tree('/a')
-  for (const wanted of [5, 2]) await raiseSequenceCounter(zk, '/', wanted, () => {})
+  for (const wanted of [5, 2]) await raiseSequenceCounters({ zk }, new Map([['/', wanted]]))
   await zk.create('/n', null, { sequential: true })
   deepEqual((await zk.getChildren('/')).children.toSorted(), ['a', 'n0000000005'])
   deepEqual(['/n0000000005', '/1700000000', '/n5'].map(lowestCounterAfter), [6, 0, 0])

@@ -34,6 +34,14 @@ export function toFullPath(top: string, path: string): string {
   return top === '/' ? path : top + path
 }
 
+/** Returns the znode with another path. Spread syntax would take several times as long. */
+export function withPath(
+  { data, acl, mode, ttlMs, sequence, quota }: ExportedZnode,
+  path: string,
+): ExportedZnode {
+  return { path, data, acl, mode, ttlMs, sequence, quota }
+}
+
 type Batches = AsyncIterable<readonly ExportedZnode[]> | Iterable<readonly ExportedZnode[]>
 
 /**
@@ -55,6 +63,7 @@ function jsonOf(
   { path, data, acl, mode, ttlMs, sequence, quota }: ExportedZnode,
   top: string,
 ): ZnodeJson {
-  const kept = { ...dataJson(data), acl: aclJson(acl), mode, ttlMs, sequence, quota }
-  return { path: toRelativePath(path, top), ...kept }
+  const { data: text, base64 } = dataJson(data)
+  const relative = toRelativePath(path, top)
+  return { path: relative, data: text, base64, acl: aclJson(acl), mode, ttlMs, sequence, quota }
 }

@@ -26,6 +26,11 @@ export interface SubtreeJob {
   readonly skip: (path: string, reason?: string) => void
   /** Limits the rate of the job's writes. */
   readonly pace?: WritePace
+  /**
+   * Throws if memory is running out, or would with `moreBytes`. An operation calls it while it
+   * collects something for every znode.
+   */
+  readonly checkMemory?: (moreBytes?: number) => void
 }
 
 /**
@@ -33,7 +38,7 @@ export interface SubtreeJob {
  * it reaches a znode that the user may not read.
  */
 export type SubtreeWalkOptions = Pick<SubtreeJob, 'zk'> &
-  Partial<Pick<SubtreeJob, 'pace' | 'progress' | 'skip'>>
+  Partial<Pick<SubtreeJob, 'checkMemory' | 'pace' | 'progress' | 'skip'>>
 
 /**
  * Waits for a request. Returns undefined if the znode was deleted, or is skipped because the user

@@ -11,6 +11,9 @@ export interface SubtreeBranch {
   readonly children: readonly SubtreeBranch[]
 }
 
+/** A caller that prints the paths needs them again as lines, as one text and as bytes. */
+const LIST_COPIES = 3
+
 interface Reading {
   /** A watch to set on every znode. */
   readonly watch?: Watcher | undefined
@@ -31,19 +34,25 @@ export async function readSubtree(
     readonly children: Growing[]
   }
   const top: Growing = { path, name: baseNameOf(path), level: 0, children: [] }
+  let characters = 0
   await walkSubtree<Growing>(path, {
     enter: async (path, parent) => {
       const state = parent
         ? { path, name: baseNameOf(path), level: parent.level + 1, children: [] }
         : top
+      characters += path.length
       parent?.children.push(state)
       if (state.level >= depth) return undefined
       const request = walk.zk.getChildren(path, { watch })
       const found = await (state === top ? request : ignoreSkippedZnode(walk, path, request))
       return { state, children: found?.children.toSorted() }
     },
-    progress: count => walk.progress?.('listing', count, undefined),
+    progress: count => {
+      walk.checkMemory?.()
+      walk.progress?.('listing', count, undefined)
+    },
   })
+  walk.checkMemory?.(LIST_COPIES * characters)
   return top
 }
 

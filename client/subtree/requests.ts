@@ -7,14 +7,20 @@ import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
 import { ignoreErrorCode } from '../retry.ts'
+import { type BatchSize, pipelined } from './window.ts'
 import type { WritePace } from './write-pace.ts'
 
-const AT_ONCE = 200
+/** The number of znodes in a batch of single requests. Several batches fit into the window. */
+export const BATCH_COUNT = 200
 const PROBE_PATH = '/zk-probe'
 
+export interface Batch<T> extends BatchSize {
+  readonly items: readonly T[]
+}
+
 /**
- * Maps the items in parallel, AT_ONCE at a time. The results keep the order of the items. With
- * `pace`, each item counts as one change.
+ * Maps the items with a window of requests. The results keep the order of the items. With `pace`,
+ * each item counts as one change.
  */
 export async function mapConcurrently<T, R>(
   items: readonly T[],
@@ -23,31 +29,67 @@ export async function mapConcurrently<T, R>(
   pace?: WritePace,
 ): Promise<readonly R[]> {
   const results: R[] = []
-  const size = pace?.batchSize(AT_ONCE) ?? AT_ONCE
-  for (let at = 0; at < items.length; at += size) {
-    const batch = items.slice(at, at + size)
-    if (pace !== undefined) await pace.wait(batch.length)
-    results.push(...(await Promise.all(batch.map(work))))
+  const batches = batchesOf(items, pace?.batchSize(BATCH_COUNT) ?? BATCH_COUNT, pathLengthOf)
+  for await (const some of pipelined(paced(batches, pace), batch => mapAll(batch.items, work))) {
+    results.push(...some)
     progress?.(results.length)
   }
   return results
 }
 
+function pathLengthOf(item: unknown): number {
+  return typeof item === 'string' ? item.length : 0
+}
+
+/** Like `Promise.all`, but even after a failure it waits until no request is in flight. */
+export async function mapAll<T, R>(
+  items: readonly T[],
+  work: (item: T) => Promise<R>,
+): Promise<R[]> {
+  const results = items.map(item => work(item))
+  try {
+    return await Promise.all(results)
+  } catch (error) {
+    await Promise.allSettled(results)
+    throw error
+  }
+}
+
+/** Yields each batch when `pace` allows its changes. */
+export async function* paced<B extends BatchSize>(
+  batches: Iterable<B>,
+  pace: WritePace | undefined,
+  changesPerItem: number = 1,
+): AsyncGenerator<B> {
+  for (const batch of batches) {
+    await pace?.wait(changesPerItem * batch.count)
+    yield batch
+  }
+}
+
 /**
- * Splits the paths into batches, keeping their order. Each batch is small enough that reading the
- * data of all its znodes at once takes little memory.
+ * Calls `read` for each path, and yields the number of finished paths after each batch. It asks for
+ * the sizes first, so that the values in flight take little memory.
  */
-export async function* valueBatches(
+export async function* readValues(
   zk: ZkClient,
   paths: readonly string[],
-): AsyncGenerator<readonly string[]> {
-  for (let at = 0; at < paths.length; at += AT_ONCE) {
-    const sized = await mapConcurrently(paths.slice(at, at + AT_ONCE), async path => {
-      const stat = await ignoreErrorCode('noAuth', zk.exists(path))
-      return { path, bytes: path.length + (stat?.dataLength ?? 0) }
-    })
-    for (const batch of splitIntoBatches(sized, AT_ONCE, ({ bytes }) => bytes))
-      yield batch.map(({ path }) => path)
+  read: (path: string) => Promise<void>,
+): AsyncGenerator<number> {
+  const measure = async (path: string): Promise<{ path: string; bytes: number }> => {
+    const stat = await ignoreErrorCode('noAuth', zk.exists(path))
+    return { path, bytes: path.length + (stat?.dataLength ?? 0) }
+  }
+  const sized = pipelined(batchesOf(paths, BATCH_COUNT, pathLengthOf), ({ items }) =>
+    mapAll(items, measure),
+  )
+  const batches = rebatched(sized, ({ bytes }) => bytes)
+  let done = 0
+  for await (const some of pipelined(batches, ({ items }) =>
+    mapAll(items, ({ path }) => read(path)),
+  )) {
+    done += some.length
+    yield done
   }
 }
 
@@ -57,40 +99,59 @@ export async function ignoreDeletedZnode<T>(request: Promise<T>): Promise<T | un
 }
 
 /**
- * Tests a write without applying it. Returns the error code with which the server would refuse the
- * write, or undefined if it would succeed. To keep the write from being applied, it is sent in a
- * multi that also deletes one znode twice, and therefore always fails.
+ * Tests writes without applying them. Returns the error code with which the server would refuse the
+ * first of them that fails, or undefined if all would succeed. To keep them from being applied, they
+ * are sent in a multi that also deletes one znode twice, and therefore always fails.
  */
 export async function probeWrite(
   zk: ZkClient,
-  write: WriteOp<unknown>,
+  ...writes: readonly WriteOp<unknown>[]
 ): Promise<ZkErrorCode | undefined> {
   try {
-    await zk.multi([write, op.delete(PROBE_PATH), op.delete(PROBE_PATH)])
+    await zk.multi([...writes, op.delete(PROBE_PATH), op.delete(PROBE_PATH)])
     return undefined
   } catch (error) {
     if (!(error instanceof MultiError)) throw error
-    return error.index === 0 ? error.code : undefined
+    return error.index < writes.length ? error.code : undefined
   }
 }
 
-/** Splits items into groups that fit into one request. */
+/** Splits items into batches that fit into one request. */
+export function* batchesOf<T>(
+  all: Iterable<T>,
+  countMax: number,
+  sizeOf: (item: T) => number,
+): Generator<Batch<T>> {
+  let items: T[] = []
+  let bytes = 0
+  for (const item of all) {
+    const size = sizeOf(item)
+    if (items.length >= countMax || (items.length > 0 && bytes + size > BATCH_BYTES)) {
+      yield { items, count: items.length, bytes }
+      items = []
+      bytes = 0
+    }
+    items.push(item)
+    bytes += size
+  }
+  if (items.length > 0) yield { items, count: items.length, bytes }
+}
+
+/** Like `batchesOf`, but returns only the items of each batch. */
 export function splitIntoBatches<T>(
   items: readonly T[],
   countMax: number,
   sizeOf: (item: T) => number,
 ): readonly (readonly T[])[] {
-  const batches: T[][] = []
-  let size = Number.POSITIVE_INFINITY
-  for (const item of items) {
-    size += sizeOf(item)
-    if (size > BATCH_BYTES || batches.at(-1)!.length >= countMax) {
-      batches.push([])
-      size = sizeOf(item)
-    }
-    batches.at(-1)!.push(item)
-  }
-  return batches
+  return Array.from(batchesOf(items, countMax, sizeOf), batch => batch.items)
+}
+
+/** Splits each list into batches of single requests. */
+export async function* rebatched<T>(
+  lists: AsyncIterable<readonly T[]> | Iterable<readonly T[]>,
+  sizeOf: (item: T) => number,
+): AsyncGenerator<Batch<T>> {
+  for await (const list of lists) yield* batchesOf(list, BATCH_COUNT, sizeOf)
 }
 
 /** About half of the largest request that servers accept by default. */

@@ -2,9 +2,19 @@
 
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { childPathOf } from '../chroot.ts'
-import type { ZkClient } from '../client.ts'
+import type { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
-import type { WritePace } from './write-pace.ts'
+import { hasErrorCode } from '../retry.ts'
+import type { SubtreeWalkOptions } from './job.ts'
+import {
+  BATCH_BYTES,
+  type Batch,
+  ignoreDeletedZnode,
+  mapAll,
+  mapConcurrently,
+  paced,
+} from './requests.ts'
+import { pipelined } from './window.ts'
 
 /**
  * Computes a znode's sequence counter from its stat. The counter is the number of children ever
@@ -26,40 +36,96 @@ export function lowestCounterAfter(path: string): number {
 }
 
 /**
- * Returns how many bytes one step of `raiseSequenceCounter` adds to the transaction log: two
+ * Returns how many bytes one step of `raiseSequenceCounters` adds to the transaction log: two
  * records, each with the path of the temporary child.
  */
 export function logBytesPerStep(path: string): number {
   return 60 + 2 * `${path}/zk-12345678`.length
 }
 
-const STEPS_AT_ONCE = 1000
-const REQUEST_BYTES = 400_000
+const STEPS_AT_ONCE = 500
+/** The connection may be lost this many times in a row before a counter has moved. */
+const ATTEMPTS = 5
+
+/** A number of steps for the counter of one znode. */
+interface Raise {
+  readonly path: string
+  readonly steps: number
+}
 
 /**
- * Raises the sequence counter of a znode to `wanted`. No request can set that counter, so this
- * function repeatedly creates and deletes a child. Each create is in the same transaction as its
- * delete. The function can safely be called again after a failure.
+ * Raises the sequence counters of znodes to the `wanted` values. No request can set a counter, so
+ * each step creates and deletes a child, both in the same transaction. Returns the znodes for which
+ * an ACL or a quota forbids that. The function can safely be called again after a failure.
  */
-export async function raiseSequenceCounter(
-  zk: ZkClient,
-  path: string,
-  wanted: number,
-  onRest: (rest: number) => void,
-  pace?: WritePace,
-): Promise<void> {
-  const child = childPathOf(path, `zk-${zk.uuid().slice(0, 8)}`)
-  const step = [op.create(child), op.delete(child)]
-  const stepBytes = 6 * (zk.chroot + child).length + 80
-  const fitting = Math.min(STEPS_AT_ONCE, Math.ceil(REQUEST_BYTES / stepBytes))
-  const maxSteps = Math.ceil((pace?.batchSize(2 * fitting) ?? 2 * fitting) / 2)
-  for (;;) {
-    const stat = await zk.exists(path)
-    const rest = stat === undefined ? 0 : wanted - sequenceCounterOf(stat)
-    if (rest <= 0) return
-    onRest(rest)
-    const changes = Array.from({ length: Math.min(rest, maxSteps) }, () => step).flat()
-    await pace?.wait(changes.length)
-    await zk.multi(changes)
+export async function raiseSequenceCounters(
+  job: SubtreeWalkOptions,
+  wanted: ReadonlyMap<string, number>,
+): Promise<ReadonlyMap<string, ZkError>> {
+  const { zk, pace, progress } = job
+  const refusals = new Map<string, ZkError>()
+  const noteRefusal = (path: string, error: unknown): undefined => {
+    if (!hasErrorCode(error, 'noAuth', 'quotaExceeded')) throw error
+    refusals.set(path, error)
   }
+  const measure = async (path: string): Promise<Raise> => {
+    const stat = await zk.exists(path).catch((error: unknown) => noteRefusal(path, error))
+    return { path, steps: stat === undefined ? 0 : wanted.get(path)! - sequenceCounterOf(stat) }
+  }
+  const name = `zk-${zk.uuid().slice(0, 8)}`
+  // Each znode gets its own multi, so that a refusal doesn't affect the others.
+  const raise = async ({ path, steps }: Raise): Promise<void> => {
+    const child = childPathOf(path, name)
+    const [create, remove] = [op.create(child), op.delete(child)]
+    const changes = Array.from({ length: 2 * steps }, (_, i) => (i % 2 === 0 ? create : remove))
+    await ignoreDeletedZnode(zk.multi(changes)).catch((error: unknown) => noteRefusal(path, error))
+  }
+  const send = ({ items, count }: Batch<Raise>): Promise<number> =>
+    mapAll(items, raise).then(() => count)
+  let lastTotal = Number.POSITIVE_INFINITY
+  for (let attempt = 1; ; attempt++) {
+    const onMeasured = (done: number): void => progress?.('comparing', done, wanted.size)
+    const raises = await mapConcurrently([...wanted.keys()], measure, onMeasured)
+    const total = raises.reduce((sum, { steps }) => sum + Math.max(0, steps), 0)
+    if (total < lastTotal) attempt = 1
+    lastTotal = total
+    try {
+      let done = 0
+      for await (const count of pipelined(
+        paced(batchesOfSteps(job, raises, refusals), pace, 2),
+        send,
+      )) {
+        done += count
+        progress?.('counting', done, total)
+      }
+      return refusals
+    } catch (error) {
+      if (!hasErrorCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
+    }
+  }
+}
+
+/** Splits long raises and joins short ones. It leaves out the rest of a raise that was refused. */
+function* batchesOfSteps(
+  { zk, pace }: SubtreeWalkOptions,
+  raises: readonly Raise[],
+  refusals: ReadonlyMap<string, ZkError>,
+): Generator<Batch<Raise>> {
+  const stepsMax = Math.ceil((pace?.batchSize(2 * STEPS_AT_ONCE) ?? 2 * STEPS_AT_ONCE) / 2)
+  let batch = { items: [] as Raise[], count: 0, bytes: 0 }
+  for (const { path, steps: all } of raises) {
+    const stepBytes = 6 * (zk.chroot.length + path.length) + 150
+    for (let rest = all; rest > 0 && !refusals.has(path); ) {
+      const fitting = Math.ceil((BATCH_BYTES - batch.bytes) / stepBytes)
+      const steps = Math.min(rest, stepsMax - batch.count, fitting)
+      batch.items.push({ path, steps })
+      batch.count += steps
+      batch.bytes += steps * stepBytes
+      rest -= steps
+      if (batch.count < stepsMax && batch.bytes < BATCH_BYTES) continue
+      yield batch
+      batch = { items: [], count: 0, bytes: 0 }
+    }
+  }
+  if (batch.count > 0) yield batch
 }

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../../archive/io/testing/archiver-setup.ts'
 import { op } from '../../../client/multi.ts'
-import { raiseSequenceCounter } from '../../../client/subtree/sequence.ts'
+import { raiseSequenceCounters } from '../../../client/subtree/sequence.ts'
 import { UNFINISHED_ACL_ENTRY } from '../../transfer-plan.ts'
 import { PACE_CLOCK } from '../pace-clock.ts'
 import { typed } from '../testing/run.ts'
@@ -184,8 +184,9 @@ test('parents return with their data, ACLs, counters and quotas', async () => {
   await asAda('create /vault/other')
   const before = (await asAda('export /vault')).out.replace(/,\n.*"\/other".*/, '')
   await asAda('deleteall /vault', 'delquota /vault')
+  match((await past('undo /vault/app')).err, /\/vault would keep you .* aren't logged in/)
   match(
-    (await past('undo /vault/app')).out,
+    (await live('addauth digest bob:other', `undo /vault/app --from ${stage.folder}`)).out,
     /\/vault was deleted too.*: undo .* \/vault\n2 created/,
   )
   equal((await asAda('export /vault')).out, before)
@@ -272,7 +273,7 @@ test('the plan announces the cost of a counter, and a broken order needs consent
   await using stage = new Stage()
   const { client, live, past } = await scene(stage)
   await client.create('/queue')
-  await raiseSequenceCounter(client, '/queue', 2000, () => {})
+  await raiseSequenceCounters({ zk: client }, new Map([['/queue', 2000]]))
   await live('create -s /queue/job-')
   const undo = `undo /queue --at 0x${(await client.setData('/queue', '')).mzxid.toString(16)}`
   await live('deleteall /queue')

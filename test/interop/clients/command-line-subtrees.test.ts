@@ -68,7 +68,7 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
   item('ACLs are set last, also by the run after an interruption', async ({ server }) => {
     const at = server.connectString
     await typed(at, ['create -p /ro/a/b', 'setAcl -R /ro world:anyone:r'])
-    const zk = await connect(at)
+    const zk = await connect(at, { auth: [{ scheme: 'digest', auth: ANN.split(' ')[2]! }] })
     const progress = (what: string, done: number): void => {
       if (what === 'writing' && done > 0) throw new Error('interrupted')
     }
@@ -81,10 +81,16 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
       isDry: false,
       stepsMax: 0,
     })
-    await assert.rejects(writing, /1 of 3 znodes are written, up to 1 with a temporary ACL/)
+    await assert.rejects(writing, /3 of 3 znodes are written, up to 2 with a temporary ACL/)
     await zk.close()
+    assert.match((await typed(at, ['cp /ro /ro2'])).err, /you aren't logged in/)
     for (const top of ['/ro2', '/half/ro']) {
-      const { out, err } = await typed(at, [`cp /ro ${top}`, `getAcl ${top}`, `getAcl ${top}/a`])
+      const { out, err } = await typed(at, [
+        ANN,
+        `cp /ro ${top}`,
+        `getAcl ${top}`,
+        `getAcl ${top}/a`,
+      ])
       assert.match(out, /as they are\n('world,'anyone\n: r\n){2}$/, err)
     }
   })
