@@ -91,7 +91,7 @@ async function runCommand(
   streams: StandardStreams,
 ): Promise<number> {
   session.confirm = async (question, signal) => {
-    if (!isTerminal(streams)) return true
+    if (!isTerminal(streams)) return undefined
     const keyboard = new Keyboard(streams, stop)
     return await keyboard.confirm(question, signal).finally(() => keyboard.close())
   }

@@ -101,8 +101,9 @@ export class CliSession {
    * Called after a message was printed between two commands. The user may be typing at that moment.
    */
   onNote: () => void = () => {}
-  /** Asks the user to confirm an action. In a script, it returns true without asking. */
-  confirm: (question: string, signal: AbortSignal) => Promise<boolean> = async () => true
+  /** Asks the user to confirm an action. Returns undefined in a script, where nobody can answer. */
+  confirm: (question: string, signal: AbortSignal) => Promise<boolean | undefined> = async () =>
+    undefined
 
   constructor(options: SessionOptions) {
     this.#options = options
@@ -250,6 +251,7 @@ export class CliSession {
         wantsJson,
         isShell: this.isShell,
         confirm: this.#asker(run),
+        demandConsent: this.#asker(run, { refusesScripts: true }),
         job,
       }
       try {
@@ -335,12 +337,21 @@ export class CliSession {
     }
   }
 
-  #asker({ signal, terminal }: CommandRun): CommandContext['confirm'] {
+  #asker(
+    { signal, terminal }: CommandRun,
+    { refusesScripts = false } = {},
+  ): CommandContext['confirm'] {
     return async question => {
       terminal.endProgress()
       const isConfirmed = await this.confirm(question, signal)
       signal.throwIfAborted()
-      if (!isConfirmed) throw new CommandError('Nothing was changed')
+      if (isConfirmed === false) throw new CommandError('Nothing was changed')
+      if (isConfirmed === undefined && refusesScripts) {
+        throw new CommandError(
+          'Nothing was changed: this command needs a confirmation, and there is no terminal to ask on',
+          'check the plan, and then add --yes',
+        )
+      }
     }
   }
 

@@ -16,6 +16,11 @@ export interface ToolContext {
   /** Asks on a terminal, and throws unless the user agrees. Scripts are not asked. */
   readonly confirm: (question: string) => Promise<void>
   /**
+   * Like `confirm`, but also throws in a script. Use it where the loss depends on a plan that only
+   * the command has worked out, and offer `--yes` to skip it.
+   */
+  readonly demandConsent: (question: string) => Promise<void>
+  /**
    * Returns a `SubtreeJob`, which holds a client and the callbacks for messages and progress. The
    * client normally uses the user's session. If `addresses` is given, the client gets a new session
    * instead, which ends with the command.

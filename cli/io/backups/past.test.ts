@@ -68,7 +68,7 @@ test('undo overwrites and deletes later changes only when told to', async () => 
     'new',
     '/app\n/app/a\n/app/locks\n/app/newer\n/app/a/gone\n/app/locks/mine\n',
   ])
-  match((await past(`undo /app --to ${to} --overwrite --prune`)).out, /1 changed, 1 deleted/)
+  match((await past(`undo /app --to ${to} --overwrite --prune --yes`)).out, /1 changed, 1 deleted/)
   deepEqual(await state(), ['old', '/app\n/app/a\n/app/locks\n/app/a/gone\n/app/locks/mine\n'])
 })
 

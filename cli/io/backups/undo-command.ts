@@ -77,7 +77,9 @@ export async function undoSubtree(given: CommandArgs, world: ToolContext): Promi
     ephemerals: ephemeralsOf(state, paths),
     hints,
   }
-  const confirm = flags.has('yes') ? async () => {} : world.confirm
+  const isRisky = flags.has('overwrite') || flags.has('prune') || warning !== undefined
+  const ask = isRisky ? world.demandConsent : world.confirm
+  const confirm = flags.has('yes') ? async () => {} : ask
   return await restorePastSubtree({ ...job, confirm }, past, {
     overwrites: flags.has('overwrite'),
     prunes: flags.has('prune'),

@@ -10,9 +10,9 @@ import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 const CASES: readonly [flags: string, data: string, children: readonly string[]][] = [
   ['', 'new', ['deleted', 'newer']],
   ['--yes', 'new', ['deleted', 'newer']],
-  ['--overwrite', 'old', ['deleted', 'newer']],
-  ['--prune', 'new', ['deleted']],
-  ['--overwrite --prune', 'old', ['deleted']],
+  ['--overwrite --yes', 'old', ['deleted', 'newer']],
+  ['--prune --yes', 'new', ['deleted']],
+  ['--overwrite --prune --yes', 'old', ['deleted']],
   ['--overwrite --prune --yes --dry-run', 'new', ['newer']],
 ]
 
@@ -109,7 +109,8 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
     for (const name of ['acl', 'both']) await zk.setAcl(`/changed/${name}`, acl)
     match(await run(`${back} /changed`), /3 later changes kept/)
     await refused(`${back} --overwrite /changed/acl`, /Nothing was changed/, DECLINES)
-    match(await run(`${back} --overwrite /changed`), /3 changed/)
+    await refused(`${back} --overwrite /changed`, /no terminal.*--yes/s)
+    match(await run(`${back} --overwrite --yes /changed`), /3 changed/)
     deepEqual((await zk.getAcl('/changed/acl')).acl, OPEN)
   })
   await t.test('--prune spares live sessions, and writes after the plan', async () => {
@@ -121,7 +122,8 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
       /Another client/,
       meanwhile(() => zk.setData('/prune/new', '')),
     )
-    await run(`${back} --prune /prune`)
+    await refused(`${back} --prune /prune`, /no terminal.*--yes/s)
+    await run(`${back} --prune --yes /prune`)
     deepEqual((await zk.getChildren('/prune')).children, ['used'])
   })
   await t.test('a new znode with an old name gets neither the data nor the children', async () => {
@@ -145,8 +147,10 @@ test('undo keeps what other clients own or have written, and asks when in doubt'
     await run(`${back} --counters 1 --restart-counters /q2`)
     deepEqual([await offer('/q1'), await offer('/q2')], ['/q1/0000000003', '/q2/0000000001'])
   })
-  await t.test('the history of another ensemble causes a warning', async () => {
+  await t.test('the history of another ensemble causes a warning, and stops a script', async () => {
     const other = commandsAt((await stage.serve()).ensemble.connectString)
     match(await other.run(`${back} --dry-run /gone`), /ANOTHER ensemble/)
+    await other.refused(`${back} /gone`, /ANOTHER ensemble.*no terminal/s)
+    match(await other.run(`${back} --yes /gone`), /[1-9] created/)
   })
 })

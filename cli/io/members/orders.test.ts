@@ -114,6 +114,7 @@ test('recover shows who loses data, and orders nothing without consent to that p
   const plan = await run(`${recover} --member 2 --yes --dry-run`)
   deepEqual(plan.match(/\d(?= loses nothing)/g), ['1'])
   await refused(`${recover} --member 2`, /Nothing was changed/, DECLINES)
+  await refused(`${recover} --member 2`, /no terminal.*--yes/s)
   await refused(`${recover} --member 3 --yes`, /needs a vote/)
   await refused(`${recover} --member 2 --voters 1 --yes`, /needs a vote/)
   await refused(`${recover} --member 4 --yes`, /disk of member 4/)

@@ -125,7 +125,7 @@ export async function runRecover(
   }
   if (!world.wantsJson) world.terminal.print(plan.join('\n'))
   if (!flags.has('yes')) {
-    await world.confirm(`Keep the data of member ${member}?`)
+    await world.demandConsent(`Keep the data of member ${member}?`)
     const now = await readView()
     if (consequencesFingerprint(member, now.disks) !== consequencesFingerprint(member, disks)) {
       throw new CommandError(

@@ -17,6 +17,8 @@ const PROGRAMS = { zk: 'cli/io/zk.ts', 'zkCli.sh': 'cli/io/zk-cli.ts', zkcluster
 const FROM_SOURCES: Replacements = {
   'sudo ': '',
 }
+/** The reader agrees when asked. This bash has no terminal on which `zk` could ask. */
+const CONSENT: Replacements = { 'zk recover ': 'zk recover --yes ' }
 const COMMANDS_MS = 90_000
 
 export class Shell implements AsyncDisposable {
@@ -28,7 +30,7 @@ export class Shell implements AsyncDisposable {
   #count = 0
 
   constructor(replacements: Replacements = {}, env: Readonly<Record<string, string>> = {}) {
-    this.#replacements = { ...FROM_SOURCES, ...replacements }
+    this.#replacements = { ...FROM_SOURCES, ...CONSENT, ...replacements }
     const bin = join(this.folder, 'bin')
     mkdirSync(bin)
     for (const [name, file] of Object.entries(PROGRAMS)) {
