@@ -20,6 +20,17 @@ export class ArchiveError extends Error {
   }
 }
 
+/**
+ * A write that the store has answered with a refusal. That is also its answer to overwriting an
+ * object in an immutable bucket.
+ */
+export class WriteRefusal extends ArchiveError {}
+
+/** Google refuses to overwrite an immutable object with the status 403, and Azure with 409. */
+export function writeFailure(failure: ArchiveError, status: number | undefined): ArchiveError {
+  return status === 403 || status === 409 ? new WriteRefusal('store', failure.message) : failure
+}
+
 export function damagedObjectError(object: string, what: string): ArchiveError {
   return new ArchiveError('damaged', `${object}: ${what}`, object)
 }

@@ -60,6 +60,7 @@ const IMAGES: readonly Image[] = [
       '@azure/identity',
       '@azure/storage-blob',
       '@exodus/bytes',
+      '@smithy/core',
       'croner',
       'google-auth-library',
       'jks-js',

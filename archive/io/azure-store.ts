@@ -1,11 +1,18 @@
 /** An archive in a container of Azure Blob Storage. */
 import { createHash, randomBytes } from 'node:crypto'
+import type { Readable } from 'node:stream'
 import type { BlockBlobClient, ContainerClient, RestError } from '@azure/storage-blob'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, coldStorageError, damagedObjectError, storeFailure } from '../errors.ts'
+import {
+  ArchiveError,
+  coldStorageError,
+  damagedObjectError,
+  storeFailure,
+  writeFailure,
+} from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 import { azureLogin } from './azure-login.ts'
-import type { Environment } from './store-network.ts'
+import { type Environment, objectBody, wrongServiceError } from './store-network.ts'
 import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
 
 /** Azure allows 5,000, but parsing that much XML at once would delay our answers to the leader. */
@@ -48,15 +55,17 @@ export class AzureStore implements ObjectStore {
     } catch (error) {
       // A region without the version of the API that `startFrom` needs refuses the request.
       if (after && (error as RestError).statusCode === 400) return await this.list(prefix)
-      throw this.#failure(prefix, error)
+      // The library trips over the missing parts of any other document.
+      const isOther = error instanceof TypeError && error.message.includes('segment')
+      throw this.#failure(prefix, isOther ? wrongServiceError('not a list of objects') : error)
     }
     return objects
   }
 
   async *read(key: string): AsyncGenerator<Uint8Array> {
     try {
-      const { readableStreamBody } = await this.#blob(key).download()
-      yield* readableStreamBody as AsyncIterable<Buffer>
+      const { readableStreamBody, contentType } = await this.#blob(key).download()
+      yield* objectBody(readableStreamBody as Readable, contentType)
     } catch (error) {
       throw this.#failure(key, error)
     }
@@ -83,7 +92,7 @@ export class AzureStore implements ObjectStore {
       }
       await this.#blob(key).commitBlockList(blocks, checksum())
     } catch (error) {
-      throw this.#failure(key, error)
+      throw writeFailure(this.#failure(key, error), (error as RestError).statusCode)
     }
   }
 

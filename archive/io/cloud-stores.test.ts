@@ -14,7 +14,7 @@ import { pipeline } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { after, beforeEach, test } from 'node:test'
 import { Authority, LOCALHOST } from '../../tools/test-helpers/certificates.ts'
-import { storeFailure } from '../errors.ts'
+import { storeFailure, WriteRefusal } from '../errors.ts'
 import { openStore } from './open-store.ts'
 import type { Environment } from './store-network.ts'
 import { googleKey } from './testing/google-key.ts'
@@ -76,7 +76,8 @@ function answerAsCloud(request: IncomingMessage, body: Buffer): Answer {
   return answers.shift() ?? [202]
 }
 
-const authority = new Authority('company')
+// The CA file holds only this intermediate CA, as companies often hand it out.
+const authority = new Authority('company', new Authority('root'))
 const { key, certificate: cert } = authority.issue({ name: 'store', ...LOCALHOST })
 const cloud = await listen(createTlsServer({ key, cert }, answering(answerAsCloud)))
 const metadata = await listen(
@@ -119,6 +120,7 @@ for (const name of Object.keys(process.env)) {
 }
 Object.assign(process.env, ENV)
 
+const WEB_PAGE = { 'content-type': 'text/html', 'content-length': 32, etag: '"1"' }
 const [AZURE, GCS] = ['azure://account/backups/zk', 'gs://backups/zk']
 const open = (location: string, more: Environment = {}) =>
   openStore(location, { ...ENV, HTTPS_PROXY: proxy, ...more })
@@ -153,8 +155,27 @@ for (const [location, refusal] of [
   test(`${location}: the answer of another service is no empty archive`, async () => {
     answers = [[200, { welcome: true }]]
     await rejects((await open(location)).list('t/'), { kind: 'store' })
+    const page: Answer = [200, '<html><body>Log in</body></html>', WEB_PAGE]
+    answers = [page, page]
+    const store = await open(location)
+    await rejects(store.list('t/'), { kind: 'store', message: /check the endpoint/ })
+    await rejects(buffer(store.read('a')), { kind: 'store', message: /a web page/ })
   })
 }
+
+test("an immutable bucket's answer to an overwrite is a refusal, and a bad request isn't", async () => {
+  const xml = { 'content-type': 'application/xml' }
+  const refusals: Readonly<Record<string, Answer>> = {
+    [AZURE]: [409, '<Error><Code>BlobImmutableDueToPolicy</Code></Error>', xml],
+    [GCS]: [403, { error: { code: 403, errors: [{ reason: 'retentionPolicyNotMet' }] } }],
+  }
+  for (const [location, refusal] of Object.entries(refusals)) {
+    answers = [refusal, [400]]
+    const store = await open(location)
+    await rejects(store.write('a', [new Uint8Array(1)]), WriteRefusal)
+    await rejects(store.write('a', [new Uint8Array(1)]), error => !(error instanceof WriteRefusal))
+  }
+})
 
 const asWindowsSaves = (text: string): Buffer => Buffer.from(`\ufeff${text}\r\n`, 'utf16le')
 

@@ -4,13 +4,20 @@
  * `@google-cloud/storage`.
  */
 import { createHash, randomUUID } from 'node:crypto'
+import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { gaxios } from 'google-auth-library'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, damagedObjectError, storeFailure } from '../errors.ts'
+import { ArchiveError, damagedObjectError, storeFailure, writeFailure } from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
 import { GcsLogin } from './gcs-login.ts'
-import { type AgentFor, agentsOf, type Environment } from './store-network.ts'
+import {
+  type AgentFor,
+  agentsOf,
+  type Environment,
+  objectBody,
+  wrongServiceError,
+} from './store-network.ts'
 import { inParts } from './upload-parts.ts'
 
 /** These add up to more than a second, because an object can be written only once a second. */
@@ -63,7 +70,7 @@ export class GcsStore implements ObjectStore {
         const params = pageToken ? { ...query, pageToken } : query
         const { data } = await this.#send<Page>({ url: this.#objects, params })
         // The page of a proxy or a wrong endpoint must not pass for an empty archive.
-        if (data.kind !== 'storage#objects') throw new Error('the answer is not a list of objects')
+        if (data.kind !== 'storage#objects') throw wrongServiceError('not a list of objects')
         for (const { name, size = 0, timeCreated } of data.items ?? []) {
           // Some tools create an empty object for each folder.
           if (name.endsWith('/')) continue
@@ -87,7 +94,8 @@ export class GcsStore implements ObjectStore {
   async *read(key: string): AsyncGenerator<Uint8Array> {
     try {
       const url = `${this.#urlOf(key)}?alt=media`
-      yield* (await this.#send<AsyncIterable<Buffer>>({ url, responseType: 'stream' })).data
+      const { data, headers } = await this.#send<Readable>({ url, responseType: 'stream' })
+      yield* objectBody(data, headers.get('content-type'))
     } catch (error) {
       await this.#failUnlessMissing(key, error)
       throw damagedObjectError(fullObjectName(this, key), 'is missing')
@@ -116,7 +124,7 @@ export class GcsStore implements ObjectStore {
       if (session === undefined) await this.#sendWhole(name, held, md5)
       else await this.#sendPart(session, offset, held, md5)
     } catch (error) {
-      throw this.#failure(key, error)
+      throw writeFailure(this.#failure(key, error), statusOf(error))
     }
   }
 

@@ -6,10 +6,15 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
 import type { PutObjectRequest, S3ClientConfig } from '@aws-sdk/client-s3'
+import {
+  loadConfig,
+  NODE_REGION_CONFIG_FILE_OPTIONS,
+  NODE_REGION_CONFIG_OPTIONS,
+} from '@smithy/core/config'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { ArchiveError } from '../errors.ts'
 import { secretPath } from './secret-path.ts'
-import { type Environment, proxiesOf, SILENT_MS } from './store-network.ts'
+import { type Environment, proxiesOf, SILENT_MS, TRUSTS_INTERMEDIATES } from './store-network.ts'
 
 const CONNECT_MS = 5000
 
@@ -29,7 +34,7 @@ export function s3ClientConfig(env: Environment): S3ClientConfig {
   const agent = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }
   return {
     ...(endpoint ? { endpoint, forcePathStyle: env['ZK_S3_VIRTUAL_HOSTS'] !== 'true' } : {}),
-    ...(region || !env['AWS_PROFILE'] ? { region: region || 'us-east-1' } : {}),
+    region: region || regionOfProfile(),
     ...(keys ? { credentials: async () => keysIn(env) } : {}),
     followRegionRedirects: true,
     // Many stores refuse the checksums that the SDK sends by default.
@@ -42,9 +47,22 @@ export function s3ClientConfig(env: Environment): S3ClientConfig {
       connectionTimeout: CONNECT_MS,
       socketTimeout: SILENT_MS,
       httpAgent: agent,
-      httpsAgent: { ...agent, ...(ca ? { ca: [readText(ca), ...publicCas] } : {}) },
+      httpsAgent: {
+        ...agent,
+        ...TRUSTS_INTERMEDIATES,
+        ...(ca ? { ca: [readText(ca), ...publicCas] } : {}),
+      },
     },
   }
+}
+
+/**
+ * Looks up the region as the SDK does, except for its last resort. The SDK would ask EC2's metadata
+ * server and then fail, but stores other than Amazon S3 rarely need a region.
+ */
+function regionOfProfile(): () => Promise<string> {
+  const options = { ...NODE_REGION_CONFIG_OPTIONS, default: 'us-east-1' }
+  return loadConfig(options, NODE_REGION_CONFIG_FILE_OPTIONS)
 }
 
 /**

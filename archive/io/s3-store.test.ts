@@ -63,7 +63,8 @@ async function listen(server: Server): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-const authority = new Authority('company')
+// The CA file holds only this intermediate CA, as companies often hand it out.
+const authority = new Authority('company', new Authority('root'))
 const { key, certificate: cert } = authority.issue({ name: 'store', ...LOCALHOST })
 const s3 = await listen(createTlsServer({ key, cert }, answerAsS3))
 const sts = await listen(createTlsServer({ key, cert }, answerAsSts))
@@ -138,6 +139,71 @@ test('deleting a missing object is no error', async () => {
   equal(seen.at(-1), 'DELETE - by proxy')
 })
 
+/** Opens a store whose endpoint sends the page that `answer` gives for the request's query. */
+async function storeAnswering(
+  answer: (query: URLSearchParams) => string,
+  type = 'application/xml',
+) {
+  const server = createServer(({ url = '' }, response) => {
+    const page = answer(new URLSearchParams(url.split('?')[1]))
+    response.writeHead(200, { 'content-type': type }).end(page)
+  })
+  return await open({ AWS_ENDPOINT_URL_S3: `http://${await listen(server)}` })
+}
+
+function listing(keys: readonly string[], isTruncated: boolean, more = ''): string {
+  const contents = keys.map(each => `<Contents><Key>zk/p/${each}</Key></Contents>`).join('')
+  const start = `<Name>backups</Name><IsTruncated>${isTruncated}</IsTruncated>`
+  return `<ListBucketResult>${start}${more}${contents}</ListBucketResult>`
+}
+
+test('the answer of another service is neither an empty archive nor a damaged object', async () => {
+  const page = await storeAnswering(() => '<html><body>Log in</body></html>', 'text/html')
+  await rejects(buffer(page.read('a')), { kind: 'store', message: /a web page/ })
+  await rejects(page.list('p/'), { kind: 'store', message: /check the endpoint/ })
+  const buckets = '<ListAllMyBucketsResult><Buckets/></ListAllMyBucketsResult>'
+  const elsewhere = listing(['a'], false).replace('zk/p', 'other')
+  const cutOff = listing(['a', 'b'], false).replace(/<Contents><Key>zk.p.b.*/, '')
+  for (const text of ['', 'OK', '{}', '<!doctype html><br>', buckets, elsewhere, cutOff]) {
+    await rejects((await storeAnswering(() => text)).list('p/'), { kind: 'store' }, text)
+  }
+  deepEqual(await (await storeAnswering(() => listing([], false))).list('p/'), [])
+})
+
+test('a truncated listing without a token is completed, or fails', async () => {
+  const keys = ['a', 'b', 'c', 'd', 'e']
+  const withMarkers = await storeAnswering(query => {
+    const rest = keys.filter(each => `zk/p/${each}` > (query.get('marker') ?? ''))
+    return listing(rest.slice(0, 2), rest.length > 2)
+  })
+  deepEqual(
+    (await withMarkers.list('p/')).map(each => each.key.slice(2)),
+    keys,
+  )
+  const sameToken = '<NextContinuationToken>1</NextContinuationToken>'
+  for (const page of [listing(keys, true), listing([], true), listing(keys, true, sameToken)]) {
+    await rejects((await storeAnswering(() => page)).list('p/'), /the listing is incomplete/)
+  }
+})
+
+test("requests are signed for the default profile's region, or else for us-east-1", async t => {
+  t.after(() => void (process.env['AWS_CONFIG_FILE'] = devNull))
+  for (const [region, settings] of [
+    ['eu-west-1', 'region = eu-west-1'],
+    ['us-east-1', 'output = json'],
+  ] as const) {
+    process.env['AWS_CONFIG_FILE'] = join(folder, region)
+    writeFileSync(join(folder, region), `[default]\n${settings}\n`)
+    let signature = ''
+    const server = createServer(({ headers }, response) => {
+      signature = headers.authorization ?? ''
+      response.writeHead(204).end()
+    })
+    await (await open({ AWS_ENDPOINT_URL_S3: `http://${await listen(server)}` })).remove('a')
+    match(signature, new RegExp(`/${region}/s3/`))
+  }
+})
+
 type Input = Readonly<Record<string, unknown>>
 
 /** Answers in place of the SDK. Returns the commands that it gets. */
@@ -158,7 +224,7 @@ test('a listing has all pages, with keys that are relative to the archive', asyn
   }))
   const pages = [
     { Contents: first, IsTruncated: true, NextContinuationToken: 'next' },
-    { Contents: second },
+    { Contents: second, IsTruncated: false },
   ]
   const sent = answering(t, () => pages.shift()!)
   const [plain, ...others] = await (await open()).list('p/', 'p/a')
@@ -207,7 +273,7 @@ test('a missing or cold object is damage, but a refusal is a failure of the stor
 
 test('the variables choose endpoint, region and encryption', () => {
   const cases: [Environment, object][] = [
-    [{ AWS_ENDPOINT_URL: 'all' }, { endpoint: 'all', forcePathStyle: true, region: 'us-east-1' }],
+    [{ AWS_ENDPOINT_URL: 'all' }, { endpoint: 'all', forcePathStyle: true }],
     [{ AWS_ENDPOINT_URL: 'all', AWS_ENDPOINT_URL_S3: 's3' }, { endpoint: 's3' }],
     [{ AWS_ENDPOINT_URL: 'all', ZK_S3_VIRTUAL_HOSTS: 'true' }, { forcePathStyle: false }],
     [{ AWS_DEFAULT_REGION: 'default' }, { region: 'default' }],

@@ -6,16 +6,23 @@ import {
   CreateMultipartUploadCommand,
   DeleteObjectCommand,
   GetObjectCommand,
-  ListObjectsV2Command,
   PutObjectCommand,
   S3Client,
+  type S3ServiceException,
   UploadPartCommand,
 } from '@aws-sdk/client-s3'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
-import { ArchiveError, coldStorageError, damagedObjectError, storeFailure } from '../errors.ts'
+import {
+  ArchiveError,
+  coldStorageError,
+  damagedObjectError,
+  storeFailure,
+  writeFailure,
+} from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
+import { listingPages } from './s3-listing.ts'
 import { type EncryptionHeaders, encryptionHeaders, s3ClientConfig } from './s3-settings.ts'
-import { type Environment, SILENT_MS } from './store-network.ts'
+import { type Environment, objectBody, SILENT_MS } from './store-network.ts'
 import { inParts, md5Of, PART_BYTES } from './upload-parts.ts'
 
 export class S3Store implements ObjectStore {
@@ -36,35 +43,39 @@ export class S3Store implements ObjectStore {
 
   async list(prefix: string, after?: string): Promise<readonly ListedObject[]> {
     const objects: ListedObject[] = []
-    const StartAfter = after && this.#prefix + after
-    const input = { Bucket: this.#bucket, Prefix: this.#prefix + prefix, StartAfter }
-    let token: string | undefined
-    do {
-      const command = new ListObjectsV2Command({ ...input, ContinuationToken: token })
-      const page = await this.#call(prefix, this.#client.send(command))
-      for (const { Key = '/', Size = 0, LastModified, StorageClass } of page.Contents ?? []) {
-        // Some tools create an empty object for each folder.
-        if (Key.endsWith('/')) continue
-        objects.push({
-          key: Key.slice(this.#prefix.length),
-          bytes: Size,
-          writtenMs: LastModified?.getTime() ?? 0,
-          isCold: StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE',
-        })
+    const pages = listingPages(this.#client, {
+      Bucket: this.#bucket,
+      Prefix: this.#prefix + prefix,
+      StartAfter: after && this.#prefix + after,
+    })
+    try {
+      for await (const page of pages) {
+        for (const { Key = '/', Size = 0, LastModified, StorageClass } of page) {
+          // Some tools create an empty object for each folder.
+          if (Key.endsWith('/')) continue
+          objects.push({
+            key: Key.slice(this.#prefix.length),
+            bytes: Size,
+            writtenMs: LastModified?.getTime() ?? 0,
+            isCold: StorageClass === 'GLACIER' || StorageClass === 'DEEP_ARCHIVE',
+          })
+        }
       }
-      token = page.IsTruncated === true ? page.NextContinuationToken : undefined
-    } while (token !== undefined)
+    } catch (error) {
+      throw this.#failure(prefix, error)
+    }
     return objects
   }
 
   async *read(key: string): AsyncGenerator<Uint8Array> {
-    const { Body } = await this.#call(key, this.#client.send(new GetObjectCommand(this.#at(key))))
+    const request = this.#client.send(new GetObjectCommand(this.#at(key)))
+    const { Body, ContentType } = await this.#call(key, request)
     const body = Body as IncomingMessage
     // Set our own timeout for the body, because the SDK's timeouts end when the headers have
     // arrived.
     body.setTimeout?.(SILENT_MS, () => body.destroy(new Error('the store has stopped sending')))
     try {
-      yield* body
+      yield* objectBody(body, ContentType)
     } catch (error) {
       throw this.#failure(key, error)
     }
@@ -101,10 +112,12 @@ export class S3Store implements ObjectStore {
       }
       const failure = this.#failure(key, error)
       const isPlain = this.#encryption.ServerSideEncryption === undefined
-      if (!isPlain || (error as Error).name !== 'AccessDenied') throw failure
+      const { name, $metadata } = error as Partial<S3ServiceException>
+      const status = $metadata?.httpStatusCode
+      if (!isPlain || name !== 'AccessDenied') throw writeFailure(failure, status)
       const hint =
         'if the bucket demands encryption, set ZK_S3_ENCRYPTION or the field `encryption`'
-      throw new ArchiveError('store', `${failure.message}; ${hint}`)
+      throw writeFailure(new ArchiveError('store', `${failure.message}; ${hint}`), status)
     }
   }
 

@@ -1,6 +1,7 @@
 /** How requests reach an object store: proxies, private CAs and timeouts. */
 import { Agent, type ClientRequest, type IncomingMessage } from 'node:http'
 import { Agent as TlsAgent } from 'node:https'
+import type { Readable } from 'node:stream'
 import { rootCertificates } from 'node:tls'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { ArchiveError } from '../errors.ts'
@@ -10,6 +11,26 @@ export type Environment = Readonly<Record<string, string | undefined>>
 /** A request fails if its connection is silent for this long. */
 export const SILENT_MS = 30_000
 
+/** Like curl, trust every CA in the user's file, even if the root above it isn't there. */
+export const TRUSTS_INTERMEDIATES = { allowPartialTrustChain: true } as const
+
+/**
+ * Returns the body of a download, unless it is a web page, such as a proxy's login page. Such a
+ * page says nothing about the archive, so it must not count as a damaged object.
+ */
+export function objectBody(
+  body: Readable,
+  contentType: string | null | undefined,
+): AsyncIterable<Buffer> {
+  if (!/html/i.test(contentType ?? '')) return body
+  body.on('error', () => {}).destroy()
+  throw wrongServiceError('a web page')
+}
+
+export function wrongServiceError(answer: string): Error {
+  return new Error(`the answer is ${answer}; check the endpoint and the proxy`)
+}
+
 export type AgentFor = (url: URL) => Agent
 
 /** The agents for Azure and Google Cloud, including their token services. */
@@ -18,7 +39,7 @@ export function agentsOf(env: Environment): AgentFor {
   const options = { keepAlive: true, timeout: SILENT_MS, proxyEnv: proxiesOf(env) }
   const trust = ca ? { ca: [readText(ca), ...rootCertificates] } : {}
   const plain = failingWhenSilent(new Agent(options))
-  const secure = failingWhenSilent(new TlsAgent({ ...options, ...trust }))
+  const secure = failingWhenSilent(new TlsAgent({ ...options, ...TRUSTS_INTERMEDIATES, ...trust }))
   return ({ protocol }) => (protocol === 'http:' ? plain : secure)
 }
 

@@ -160,3 +160,16 @@ test('HTTPS_PROXY and proxy-url select a proxy, with the newest certificate', as
   const direct = await accountOf(t, cluster, files.user, excepted)
   equal((await direct.credentials()).agent, undefined)
 })
+
+test('a CA file may hold only the intermediate CA, as for kubectl', async t => {
+  const intermediate = new Authority('intermediate', authority)
+  const { key, certificate: cert } = intermediate.issue({ name: 'server', ...LOCALHOST })
+  const api = https.createServer({ key, cert }, (_, response) => response.end('{"items":[]}'))
+  const url = `https://127.0.0.1:${await listen(t, api)}`
+  const listWith = async ({ certificate }: Authority): Promise<unknown> => {
+    const cluster = { server: url, 'certificate-authority-data': btoa(certificate) }
+    return await new KubeClient(await accountOf(t, cluster, {})).list(PODS, 'apps', '')
+  }
+  deepEqual(await listWith(intermediate), [])
+  await rejects(listWith(new Authority('sibling', authority)), /certificate/)
+})

@@ -143,6 +143,8 @@ export class ApiServer {
     const agent = options.agent ?? (signal === undefined ? this.#agentFor(options) : false)
     return {
       ...options,
+      // Like kubectl, trust every CA in the file, even if the root above it isn't there.
+      allowPartialTrustChain: true,
       agent,
       method,
       hostname: server.hostname.replace(/^\[|\]$/g, ''),

@@ -36,6 +36,7 @@ function optionsOf({ superUser, sasl, tls }: OldCredentials): ConnectOptions {
     sasl: sasl && { user: text(sasl['username']), password: text(sasl['password']) },
     tls: tls && {
       ca: text(tls['ca.crt']),
+      allowPartialTrustChain: true,
       ...(tls['tls.crt'] ? { cert: text(tls['tls.crt']), key: text(tls['tls.key']) } : {}),
     },
   }
