@@ -62,6 +62,7 @@ async function checkBackup(project: Project) {
   await project.zk('zoo1', 'create /state good')
   await project.shell(backUp)
   await project.zk('zoo1', 'set /state mistake')
+  await assert.rejects(project.shell(backUp.replace('/datalog', '/missing')))
   await project.shell(restore)
   await project.assertCured('zoo3')
   assert.equal(await project.zk('zoo3', 'get /state'), 'good')
