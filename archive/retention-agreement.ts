@@ -2,13 +2,14 @@
  * Decides which retention applies if the archivers of one ensemble have different settings
  * (archive.md "Retention"). The agreed value is kept in the backup store, in the timeline's
  * `OwnerRecord`. An archiver may lengthen the retention at once. It can only propose a shorter one,
- * so that another archiver has time to object.
+ * so that another archiver has time to object. An archiver without a setting of its own follows the
+ * record.
  */
 
 import { formatDuration } from '../lib/base/amounts.ts'
 import type { Timeline } from './catalog.ts'
 import type { HeaderFields } from './records.ts'
-import { oldestCopyMs } from './retention.ts'
+import { oldestCopyMs, recordedRetentionMs } from './retention.ts'
 import { timeText } from './target.ts'
 
 /**
@@ -56,7 +57,7 @@ export function hasRetentionTerms(
  * soon as the objecting archiver happened to be down, and backups would then be deleted.
  */
 export class RetentionAgreement {
-  readonly #wantedMs: number
+  readonly #wantedMs: number | undefined
   readonly #checkMs: number
   #terms: RetentionTerms | undefined = undefined
   #hasWritten = false
@@ -67,22 +68,27 @@ export class RetentionAgreement {
   #waitedMs = 0
   #checkedMs: number | undefined = undefined
 
-  constructor(wantedMs: number, checkMs: number) {
+  constructor(wantedMs: number | undefined, checkMs: number) {
     this.#wantedMs = wantedMs
     this.#checkMs = checkMs
   }
 
+  /** This archiver's own retention, or else the archive's. */
+  get wantedMs(): number {
+    return this.#wantedMs ?? this.#terms?.retentionMs ?? recordedRetentionMs(undefined)
+  }
+
   get isProposing(): boolean {
-    return this.#terms?.proposedRetentionMs === this.#wantedMs
+    return this.#wantedMs !== undefined && this.#terms?.proposedRetentionMs === this.#wantedMs
   }
 
   /**
    * A warning if the retention in force differs from the one that this archiver is configured with.
    */
   get warning(): string | undefined {
-    const retentionMs = this.#terms?.retentionMs ?? this.#wantedMs
-    if (retentionMs === this.#wantedMs) return undefined
-    const [present, wanted] = [retentionMs, this.#wantedMs].map(formatDuration)
+    const retentionMs = this.#terms?.retentionMs ?? this.wantedMs
+    if (retentionMs === this.wantedMs) return undefined
+    const [present, wanted] = [retentionMs, this.wantedMs].map(formatDuration)
     const delay = formatDuration(PROPOSAL_CHECKS * this.#checkMs)
     return this.isProposing
       ? `the retention falls from ${present} to ${wanted} after a delay of ${delay}`
@@ -98,8 +104,12 @@ export class RetentionAgreement {
     timeline: Timeline | undefined,
     nowMs: number,
   ): RetentionTerms {
-    const wantedMs = this.#wantedMs
     const { retentionMs = 0, keptFrom, proposedRetentionMs: foundMs } = record ?? {}
+    if (this.#wantedMs === undefined && retentionMs > 0) {
+      this.#terms = { retentionMs, keptFrom, proposedRetentionMs: foundMs }
+      return this.#terms
+    }
+    const { wantedMs } = this
     // A shorter retention takes effect after a waiting period, in which other archivers can object.
     // Start that period even if our proposal hasn't been stored yet. A full backup store rejects
     // the write of the proposal. If we waited for that write, a user could never free space by

@@ -37,11 +37,12 @@ export interface ExpiredObjects {
 /** Returns the time at which a timeline's retention period begins. */
 type Since = (timeline: Timeline) => number
 
-/**
- * The retention to assume for old archivers that didn't record theirs. This value was their
- * default.
- */
-const UNRECORDED_RETENTION_MS: number = 7 * 86_400_000
+/** The retention of a new archive, and of old archivers that didn't record theirs. */
+const DEFAULT_RETENTION_MS: number = 7 * 86_400_000
+
+export function recordedRetentionMs(header: HeaderFields | undefined): number {
+  return header?.retentionMs ?? DEFAULT_RETENTION_MS
+}
 
 /**
  * Returns the longest retention period that an archiver has recorded for `timeline`.
@@ -63,7 +64,7 @@ export function promisedRetentionMs(
       each.history === timeline.history ||
       (each.history !== own && continuesTimeline(each, timeline)),
   )
-  return Math.max(...covering.map(({ header }) => header?.retentionMs ?? UNRECORDED_RETENTION_MS))
+  return Math.max(...covering.map(({ header }) => recordedRetentionMs(header)))
 }
 
 export function oldestCopyMs({ windows }: Timeline): number | undefined {

@@ -1,5 +1,5 @@
 /** The archiver with a real ensemble, and a store that fails or loses objects. */
-import { deepEqual, equal, match, notEqual, ok, rejects } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { copyFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,6 +12,7 @@ import type { RestorableWindow } from '../catalog.ts'
 import { ArchiveError } from '../errors.ts'
 import { type ArchiveObject, OWNERS_PREFIX, objectKeyOf, snapshotOfCopy } from '../object-names.ts'
 import { NEWEST_TARGET, type RestoreTarget } from '../target.ts'
+import type { ArchiverOptions } from './archiver.ts'
 import { parseSchedule } from './maintenance.ts'
 import { writeHeader } from './objects.ts'
 import { readCatalog } from './read-catalog.ts'
@@ -278,4 +279,52 @@ test('a fault of the program ends the archiver, and is not blamed on the store',
   const running = stage.archive(await stage.serve())
   await rejects(running.ended, /TypeError: a bug/)
   equal(writes.mock.callCount(), 1)
+})
+
+test('an immutable bucket gets every transaction, also across a restart and lost answers', async () => {
+  await using stage = new Stage()
+  stage.store.fault = 'immutable'
+  stage.store.losesAnswers = true
+  const served = await stage.serve()
+  const first = stage.archive(served, { intervalMs: 100 })
+  await first.until(async () => {
+    const [timeline] = (await readCatalog(stage.store)).timelines
+    return timeline?.objects.some(({ kind }) => kind === 'mark') === true
+  })
+  stage.store.losesAnswers = false
+  const early = await write(served.client, first, 'early')
+  await first.copy()
+  equal(await first.stop(), true)
+
+  const second = stage.archive(served, { retentionMs: 7_200_000 })
+  await write(served.client, second, 'late')
+  match(second.archiver.status().message, /only this archiver knows the new retention.*locked/)
+  deepEqual([await valueAt(stage, early), await valueAt(stage, NEWEST_TARGET)], ['early', 'late'])
+  stage.store.fault = undefined
+  await second.until(({ message }) => !message.includes('retention'))
+  const { timelines } = await readCatalog(stage.store)
+  deepEqual(
+    timelines.map(({ header }) => header?.retentionMs),
+    [7_200_000],
+  )
+})
+
+test("without a retention of its own, an archiver keeps the archive's, also in a new timeline", async () => {
+  await using stage = new Stage()
+  const served = await stage.serve()
+  const [week, quarter] = [7 * 86_400_000, 90 * 86_400_000]
+  const run = async (ensemble: typeof served, options: Partial<ArchiverOptions>) => {
+    const running = stage.archive(ensemble, { retentionMs: undefined, ...options })
+    doesNotMatch((await running.reaches(0n)).message, /retention/)
+    await running.stop()
+    const { name, header } = (await readCatalog(stage.store)).timelines.at(-1)!
+    equal(header?.proposedRetentionMs, undefined)
+    return { name, retentionMs: header?.retentionMs }
+  }
+  equal((await run(served, {})).retentionMs, week)
+  const { name } = await run(served, { retentionMs: quarter })
+  deepEqual(await run(served, {}), { name, retentionMs: quarter })
+  const next = await run(await stage.serve(), { takeOver: name })
+  notEqual(next.name, name)
+  equal(next.retentionMs, quarter)
 })

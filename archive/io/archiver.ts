@@ -108,8 +108,8 @@ export class Archiver {
    * Returns the earliest time that can be restored. Expired full copies are ignored, because an
    * archiver may delete them at any moment.
    */
-  #fromMs(copiesMs: readonly number[], { failure }: MaintenanceReport): number {
-    const sinceMs = Date.now() - this.#options.retentionMs
+  #fromMs(copiesMs: readonly number[], { failure, retentionMs }: MaintenanceReport): number {
+    const sinceMs = Date.now() - retentionMs
     const fromMs = copiesMs.findLast(each => each <= sinceMs) ?? Math.min(...copiesMs)
     // While the store can't be checked, `copiesMs` may be outdated, and the oldest full copies may
     // have been deleted. So report only times within the retention period as restorable.

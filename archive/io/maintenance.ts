@@ -37,7 +37,8 @@ export function parseSchedule(text: string): FullCopySchedule {
 
 export interface MaintenanceOptions extends PrunerOptions, OwnershipOptions {
   readonly schedule: FullCopySchedule
-  readonly retentionMs: number
+  /** If it is undefined, the archive keeps the retention that it has. */
+  readonly retentionMs: number | undefined
   /** Time between two checks of the store. */
   readonly checkMs: number
 }
@@ -51,6 +52,7 @@ export interface MaintenanceReport {
   /** A message that reports backups that were deleted before they expired, if there are any. */
   readonly loss: string | undefined
   readonly warning: string | undefined
+  readonly retentionMs: number
   readonly nextCopyMs: number | undefined
   readonly requests: ArchiverStatus['requests']
 }
@@ -70,6 +72,8 @@ interface TimelineState {
   fork?: TimelineFork | undefined
   loss?: string | undefined
   hasRecords?: boolean
+  /** A warning if the store refuses to record a new retention. */
+  unrecorded?: string | undefined
 }
 
 const POLL_MS = 250
@@ -113,7 +117,8 @@ export class ArchiveMaintenance {
       failure: state?.checkFailure ?? state?.copyFailure,
       fork: state?.fork,
       loss: state?.loss,
-      warning: this.#pruner.warning ?? this.#retention.warning,
+      warning: this.#pruner.warning ?? this.#retention.warning ?? state?.unrecorded,
+      retentionMs: this.#retention.wantedMs,
       nextCopyMs: state?.copiedMs && this.#options.schedule(state.copiedMs),
       requests: Object.fromEntries(this.#requests),
     }
@@ -237,9 +242,12 @@ export class ArchiveMaintenance {
     writer.setTerms(terms)
     state.loss = own && lostOldestBackupsText(own, writer.stored?.header, Date.now())
     try {
-      if (state.hasRecords !== true || !isRecorded || !hasRetentionTerms(record, terms)) {
-        await writer.writeRecords(catalog)
-        this.#retention.onWritten()
+      const isChanged = !hasRetentionTerms(record, terms)
+      state.unrecorded = undefined
+      if (state.hasRecords !== true || !isRecorded || isChanged) {
+        const refusal = await writer.writeRecords(catalog)
+        if (refusal === undefined) this.#retention.onWritten()
+        else if (isChanged) state.unrecorded = unrecordedText(refusal.message)
       }
       state.hasRecords = true
       await health.examine(catalog, confirmed)
@@ -270,6 +278,10 @@ export class ArchiveMaintenance {
     }
     this.#notBeforeMs.check = performance.now() + checkMs
   }
+}
+
+function unrecordedText(refusal: string): string {
+  return `only this archiver knows the new retention, until the store lets it replace the owner record: ${refusal}`
 }
 
 function hasRecords(catalog: ArchiveCatalog, timeline: string): boolean {

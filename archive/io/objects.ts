@@ -11,7 +11,7 @@ import { hex } from '../../lib/wire/ids.ts'
 import { matchesAnyTxnForm, txnHeaderOf } from '../../lib/wire/records/txn-identity.ts'
 import { SnapshotParser } from '../../node/storage/snapshots/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
-import { ArchiveError, damagedObjectError } from '../errors.ts'
+import { ArchiveError, damagedObjectError, WriteRefusal } from '../errors.ts'
 import {
   type FullCopy,
   type LogSegment,
@@ -50,13 +50,37 @@ async function readAll(store: ObjectStore, key: string): Promise<Buffer> {
   return Buffer.concat(chunks)
 }
 
+async function sha256OfChunks(chunks: ByteChunks): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of chunks) hash.update(chunk)
+  return hash.digest('hex')
+}
+
+/**
+ * Writes an object, also if an earlier attempt has stored it although it seemed to fail. An
+ * immutable bucket refuses the repetition, which is harmless if the bucket has the same bytes.
+ */
+async function writeRepeatably(
+  store: ObjectStore,
+  key: string,
+  content: () => ByteChunks,
+): Promise<void> {
+  try {
+    await store.write(key, content())
+  } catch (error) {
+    if (!(error instanceof WriteRefusal)) throw error
+    const stored = await sha256OfChunks(store.read(key)).catch(() => undefined)
+    if (stored === undefined || stored !== (await sha256OfChunks(content()))) throw error
+  }
+}
+
 /** Writes an object and reads it back, because a store may acknowledge data that it hasn't kept. */
 export async function writeAndReadBack(
   store: ObjectStore,
   key: string,
   bytes: Uint8Array,
 ): Promise<void> {
-  await store.write(key, [bytes])
+  await writeRepeatably(store, key, () => [bytes])
   const found = await readAll(store, key).catch((error: unknown) => {
     throw new ArchiveError('store', `${errorMessageOf(error)}, just after the store confirmed it`)
   })
@@ -74,7 +98,28 @@ export function writeHeader(
   named: TimelineHeader | OwnerRecord,
   fields: HeaderFields,
 ): Promise<void> {
-  return store.write(objectKeyOf(named), [encodeRecord(named, fields)])
+  return writeRepeatably(store, objectKeyOf(named), () => [encodeRecord(named, fields)])
+}
+
+/**
+ * Writes an owner record that may exist already. An immutable bucket keeps the earlier record,
+ * which still names the owner, so archiving can continue. In that case, the result is the store's
+ * refusal.
+ */
+export async function updateOwnerRecord(
+  store: ObjectStore,
+  timeline: string,
+  fields: HeaderFields,
+): Promise<WriteRefusal | undefined> {
+  const named = { kind: 'owner', timeline } as const
+  try {
+    await store.write(objectKeyOf(named), [encodeRecord(named, fields)])
+    return undefined
+  } catch (error) {
+    if (!(error instanceof WriteRefusal)) throw error
+    if (await readHeader(store, named).catch(() => undefined)) return error
+    throw error
+  }
 }
 
 export async function readHeader(
@@ -179,8 +224,12 @@ export async function writeCopy(
   copy: FullCopy,
   database: Database,
 ): Promise<CopyFields> {
-  const { chunks, sum } = summed(through(snapshotBytes(database), createGzip(GZIP)))
-  await store.write(objectKeyOf(snapshotOfCopy(copy)), chunks)
+  let written = summed([])
+  await writeRepeatably(store, objectKeyOf(snapshotOfCopy(copy)), () => {
+    written = summed(through(snapshotBytes(database), createGzip(GZIP)))
+    return written.chunks
+  })
+  const { sum } = written
   const { digest, nodeCount: znodes } = database.tree
   const fields = { digest: hex(digest), znodes, bytes: sum.bytes, sha256: sum.hash.digest('hex') }
   await writeAndReadBack(store, objectKeyOf(copy), encodeRecord(copy, fields))
@@ -202,9 +251,7 @@ export async function checkSnapshot(
   manifest: CopyFields,
 ): Promise<void> {
   const key = objectKeyOf(snapshotOfCopy(copy))
-  const hash = createHash('sha256')
-  for await (const chunk of store.read(key)) hash.update(chunk)
-  checkSum(fullObjectName(store, key), hash.digest('hex'), manifest.sha256)
+  checkSum(fullObjectName(store, key), await sha256OfChunks(store.read(key)), manifest.sha256)
 }
 
 export async function readCopy(

@@ -22,6 +22,7 @@ import {
   type TimelinePlacement,
 } from '../ownership.ts'
 import type { HeaderFields } from '../records.ts'
+import { recordedRetentionMs } from '../retention.ts'
 import { initialRetentionTerms } from '../retention-agreement.ts'
 import { entryTimeMs } from '../segment-log.ts'
 import type { ObjectStore } from '../store.ts'
@@ -56,7 +57,7 @@ export interface RecorderOptions extends OwnershipOptions {
   readonly onMembers: (text: string) => void
   /** A transaction waits at most this long before it is sent to the store. */
   readonly intervalMs: number
-  readonly retentionMs: number
+  readonly retentionMs: number | undefined
   /** The interval between two checks of the archive's store. */
   readonly checkMs: number
   /** The memory limit for compressed segments that are waiting to be written to the store. */
@@ -365,7 +366,7 @@ export class TimelineRecorder {
     const { name, tree } = candidate
     const { cause, parent, follows } = placement
     this.#succession = follows && placement
-    const beforeGap = cause === 'gap' && parent ? findTimeline(catalog, parent.timeline) : undefined
+    const before = parent && findTimeline(catalog, parent.timeline)?.header
     const header = {
       ...placement,
       // Timelines that record the same sequence of transactions share a history id. If this
@@ -379,7 +380,10 @@ export class TimelineRecorder {
       members: candidate.members,
       owner,
       intervalMs,
-      ...initialRetentionTerms(retentionMs, beforeGap?.header),
+      ...initialRetentionTerms(
+        retentionMs ?? recordedRetentionMs(before),
+        cause === 'gap' ? before : undefined,
+      ),
     }
     if (!(await claimArchive(store, catalog, name, header))) return CLAIM_COLLISION
     const facts = { timeline: name, cause, zxid: header.firstZxid }

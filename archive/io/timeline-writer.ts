@@ -5,7 +5,7 @@
 import { invariant } from '../../lib/base/invariant.ts'
 import { NO_ZXID, type Zxid } from '../../lib/wire/ids.ts'
 import type { ArchiveCatalog, Timeline } from '../catalog.ts'
-import { rethrowUnlessDamage } from '../errors.ts'
+import { rethrowUnlessDamage, type WriteRefusal } from '../errors.ts'
 import type { ReceivedTree, TimelineTip } from '../follower.ts'
 import { type IdleMark, type LogSegment, objectKeyOf } from '../object-names.ts'
 import { encodeRecord, type HeaderFields } from '../records.ts'
@@ -18,6 +18,7 @@ import {
   packSegment,
   readHeader,
   unpackSegment,
+  updateOwnerRecord,
   writeAndReadBack,
   writeCopy,
   writeHeader,
@@ -95,7 +96,7 @@ export class TimelineWriter {
       if (!isCopied) await writeCopy(place.store, copy, database)
       isCopied = true
       await writeHeader(place.store, { kind: 'header', timeline: name }, header)
-      await writeHeader(place.store, { kind: 'owner', timeline: name }, header)
+      await updateOwnerRecord(place.store, name, header)
       writer.#stored = { header, zxid, untilMs: timeMs, transactionMs: undefined }
     })
     return writer
@@ -210,11 +211,12 @@ export class TimelineWriter {
 
   /**
    * Rewrites the owner record, which is a duplicate of the timeline's header. Also rewrites the
-   * header itself if it is missing or damaged.
+   * header itself if it is missing or damaged. Returns a refusal if the store keeps the earlier
+   * owner record.
    */
-  async writeRecords({ listed }: ArchiveCatalog): Promise<void> {
+  async writeRecords({ listed }: ArchiveCatalog): Promise<WriteRefusal | undefined> {
     const fields = this.#stored?.header
-    if (fields === undefined) return
+    if (fields === undefined) return undefined
     const { store } = this.#place
     const header = { kind: 'header', timeline: this.name } as const
     // Read the header only if it appears in the list of the store's objects. Some stores answer 403
@@ -223,7 +225,7 @@ export class TimelineWriter {
       listed.has(objectKeyOf(header)) &&
       (await readHeader(store, header).catch(rethrowUnlessDamage))
     if (!found) await writeHeader(store, header, fields)
-    await writeHeader(store, { kind: 'owner', timeline: this.name }, fields)
+    return await updateOwnerRecord(store, this.name, fields)
   }
 
   #write(bytes: number, write: () => Promise<void>): void {

@@ -2,7 +2,7 @@
  * A test setup: an ensemble in this process, an archive in a folder, and archivers that copy from
  * one to the other.
  */
-import { mkdtempSync, rmSync } from 'node:fs'
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -11,7 +11,7 @@ import type { Log } from '../../../lib/base/ports.ts'
 import type { ArchiverStatus } from '../../../lib/wire/archiver-status.ts'
 import { type HostPort, parseMembership } from '../../../lib/wire/config-string.ts'
 import { startEnsemble, type TestEnsemble } from '../../../node/io/dev/testing.ts'
-import { ArchiveError } from '../../errors.ts'
+import { ArchiveError, WriteRefusal } from '../../errors.ts'
 import type { ByteChunks } from '../../store.ts'
 import { ArchiveHistory } from '../archive-history.ts'
 import { Archiver, type ArchiverOptions } from '../archiver.ts'
@@ -20,15 +20,22 @@ import { plaintextMemberAccess } from '../member-access.ts'
 
 /** A folder store that can simulate the faults of real stores. */
 class FaultyStore extends FolderStore {
-  fault: 'down' | 'forgets' | 'never deletes' | undefined = undefined
+  fault: 'down' | 'forgets' | 'never deletes' | 'immutable' | undefined = undefined
+  /** If true, a write succeeds, but its answer is lost. */
+  losesAnswers = false
 
   override async write(key: string, chunks: ByteChunks): Promise<void> {
     if (this.fault === 'down') throw new ArchiveError('store', 'the store is down')
+    if (this.fault === 'immutable' && existsSync(join(this.location, key))) {
+      throw new WriteRefusal('store', 'the object is locked')
+    }
     if (this.fault !== 'forgets') await super.write(key, chunks)
+    if (this.losesAnswers) throw new ArchiveError('store', 'the connection was reset')
   }
 
   override async remove(key: string): Promise<void> {
-    if (this.fault === 'never deletes') throw new ArchiveError('store', 'the object is locked')
+    const isLocked = this.fault === 'never deletes' || this.fault === 'immutable'
+    if (isLocked) throw new ArchiveError('store', 'the object is locked')
     await super.remove(key)
   }
 }

@@ -22,7 +22,7 @@ import { CommandError } from '../../errors.ts'
 import type { ToolContext } from '../tool.ts'
 import { archiveOwner, parseDurationOption } from './history-source.ts'
 
-const DEFAULTS = { schedule: '0 0 * * *', retention: '7d', interval: '5s', buffer: '64' } as const
+const DEFAULTS = { schedule: '0 0 * * *', interval: '5s', buffer: '64' } as const
 const CHECK_MS = 60_000
 const INTERVAL_MS = { min: 100, max: 3_600_000 } as const
 
@@ -74,13 +74,15 @@ export function archiverSettingsOf(
   if (intervalMs < INTERVAL_MS.min || intervalMs > INTERVAL_MS.max) {
     throw new CommandError(`--interval is ${option('interval')}`, 'expected 0.1s to 1h')
   }
+  const retention = values.get('retention')
   return {
     owner: archiveOwner(),
     takeOver: timelineOf(values.get('take-over')),
     checkMs: CHECK_MS,
     intervalMs,
     schedule: scheduleOf(option('schedule')),
-    retentionMs: parseDurationOption('--retention', option('retention')),
+    retentionMs:
+      retention === undefined ? undefined : parseDurationOption('--retention', retention),
     bufferBytes: parseIntegerArgument('--buffer', option('buffer'), 0, 1 << 20) * 2 ** 20,
   }
 }

@@ -43,7 +43,10 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     does: 'backs up an ensemble continuously until you stop it; pass its zoo.cfg or its quorum ports',
     options: {
       schedule: valueOption('cron', 'the cron schedule for full copies, in UTC; default: daily'),
-      retention: valueOption('duration', 'how far back you can restore; default: 7d'),
+      retention: valueOption(
+        'duration',
+        "how far back you can restore; default: the archive's current retention, or 7d for a new archive",
+      ),
       interval: valueOption('duration', 'how often new transactions are uploaded; default: 5s'),
       buffer: valueOption(
         'MiB',

@@ -221,7 +221,7 @@ test('archive has the documented defaults, and passes each option on', () => {
       schedule(Date.UTC(2030, 0)) - Date.UTC(2030, 0),
     ]
   }
-  deepEqual(read({}), [5000, 7 * 86_400_000, 64 << 20, undefined, 86_400_000])
+  deepEqual(read({}), [5000, undefined, 64 << 20, undefined, 86_400_000])
   const options = { interval: '0.1s', retention: '2h', buffer: '3', schedule: '4 * * * *' }
   deepEqual(read({ ...options, 'take-over': TIMELINE }), [
     100,
