@@ -1,6 +1,6 @@
 /** The data directory and the archive that each release writes open whole in this one. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -37,6 +37,7 @@ for (const [version, commit] of Object.entries(RELEASES)) {
     const folder = mkdtempSync(join(tmpdir(), 'zkcluster-archive-'))
     t.after(() => rmSync(folder, { recursive: true, force: true }))
     const archive = join(folder, 'archive')
+    mkdirSync(archive)
     const ensemble = await Ensemble.prepare([OURS], ONE_VOTER)
     await ensemble.during(async () => {
       const member = ensemble.member(1)
