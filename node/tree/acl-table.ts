@@ -2,6 +2,7 @@ import { invariant } from '../../lib/base/invariant.ts'
 import { SteadyMap } from '../../lib/base/steady-map.ts'
 import { int64FromWords } from '../../lib/wire/ids.ts'
 import { LOST_ACL } from '../../lib/wire/lost-acl.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { type Acl, OPEN_ACL, readAcl, writeAcl } from '../../lib/wire/records/data.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
@@ -34,6 +35,11 @@ export interface AclListing {
   readonly entries: readonly AclTableEntry[]
   /** Whether `entries` has the list that this id stands for now. */
   covers(id: number): boolean
+}
+
+export interface AclInUse extends AclTableEntry {
+  /** The number of znodes that have this list. */
+  readonly users: number
 }
 
 interface Entry extends AclTableEntry {
@@ -69,6 +75,7 @@ export function writeAclEntry(writer: Writer, { id, list }: AclTableEntry): void
 export class AclTable {
   readonly #byId = new Map<number, Entry>()
   readonly #byKey = new SteadyMap<string, number>()
+  readonly #notWorldReadable = new Set<Entry>()
   #last: Pick<Entry, 'list' | 'key'> | undefined = undefined
   readonly #idMax: number
   #lastId = 0
@@ -87,6 +94,16 @@ export class AclTable {
 
   get size(): number {
     return this.#byId.size
+  }
+
+  /** All lists except the open one. */
+  all(): Iterable<AclInUse> {
+    return this.#byId.values()
+  }
+
+  /** The lists that don't let everybody read. */
+  get notWorldReadable(): Iterable<AclInUse> {
+    return this.#notWorldReadable
   }
 
   /** An estimate of the memory that all lists need. */
@@ -218,6 +235,7 @@ export class AclTable {
     const entry: Entry = { id: this.#nextFreeId(), list, key, users: 0, serial: this.#addedCount++ }
     this.#byId.set(entry.id, entry)
     this.#byKey.set(key, entry.id)
+    if (!list.some(letsWorldRead)) this.#notWorldReadable.add(entry)
     this.#footprintBytes += footprintOf(entry)
     return entry
   }
@@ -233,6 +251,7 @@ export class AclTable {
   #drop(entry: Entry): void {
     this.#byId.delete(entry.id)
     this.#byKey.delete(entry.key)
+    this.#notWorldReadable.delete(entry)
     this.#footprintBytes -= footprintOf(entry)
   }
 }
@@ -244,6 +263,10 @@ export class AclTable {
  */
 function footprintOf({ list, key }: Pick<Entry, 'list' | 'key'>): number {
   return 2 * (LIST_BYTES + list.length * ENTRY_BYTES + key.length * 2)
+}
+
+function letsWorldRead({ perms, id }: Acl): boolean {
+  return (perms & Perms.read) !== 0 && id.scheme === 'world' && id.id === 'anyone'
 }
 
 function isOpen(list: readonly Acl[]): boolean {
