@@ -10,14 +10,16 @@ export interface ExpiryReport {
   /** Why the ensemble may have further members, which weren't asked. */
   readonly gap?: string
   readonly expiries: readonly ExpiryRow[]
-  /** The AdminServers that haven't answered, or that don't know the command. */
+  /** The AdminServers that haven't listed their expired sessions. */
   readonly unchecked: readonly string[]
+  /** Those of them that ask for a login. */
+  readonly needLogin?: readonly string[]
 }
 
 const HEAD = ['TIME (UTC)', 'SESSION', 'CLIENT', 'USER', 'MEMBER', 'TIMEOUT', 'EPHEMERALS', 'CAUSE']
 
 export function expiriesText(
-  { checked, expiries, gap, unchecked }: ExpiryReport,
+  { checked, expiries, gap, unchecked, needLogin = [] }: ExpiryReport,
   match: string = '',
 ): string {
   const rows = expiries.map(
@@ -36,9 +38,15 @@ export function expiriesText(
       return cells.map(cell => escapeName(String(cell ?? '-')))
     },
   )
-  const silent = `Not checked: ${escapeName(unchecked.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
+  const others = unchecked.filter(admin => !needLogin.includes(admin))
+  const closed = `Not checked: ${escapeName(needLogin.join(', '))}. Sessions need a login that may read every znode, so set ZK_ADMIN_AUTH.`
+  const silent = `Not checked: ${escapeName(others.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
   const unlisted = 'Not checked: any other members, because the list of members could not be read.'
-  const gaps = [...(unchecked.length > 0 ? [silent] : []), ...(gap === undefined ? [] : [unlisted])]
+  const gaps = [
+    ...(needLogin.length > 0 ? [closed] : []),
+    ...(others.length > 0 ? [silent] : []),
+    ...(gap === undefined ? [] : [unlisted]),
+  ]
   const found =
     rows.length === 0
       ? [nothingText(checked, gaps.length === 0, match)]

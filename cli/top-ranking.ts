@@ -7,6 +7,7 @@ import {
   type LoadFigure,
   type LoadRanking,
   type LoadRates,
+  NEEDS_LOGIN,
   NO_USER,
   shownPath,
 } from '../lib/wire/top.ts'
@@ -69,7 +70,8 @@ function notesOf({ missing }: LoadRanking): readonly string[] {
   const lines = [...reasons].map(reason => {
     const ids = missing.filter(each => each.reason === reason).map(({ member }) => member)
     const whose = ids[0] === 0 ? 'this server' : `member ${ids.join(', ')}`
-    return `No clients and paths of ${whose}: ${escapeName(reason)}`
+    const advice = reason === NEEDS_LOGIN ? ' (ZK_ADMIN_AUTH)' : ''
+    return `No clients and paths of ${whose}: ${escapeName(reason)}${advice}`
   })
   return lines.length === 0 ? [] : ['', ...lines]
 }

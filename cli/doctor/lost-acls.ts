@@ -12,8 +12,8 @@ import {
 import type { SurveyedZnode } from '../subtree-survey.ts'
 
 /**
- * Checks the field `lost_acls` in a member's answer to the AdminServer command `outlook`, which
- * needs no login.
+ * Checks the field `lost_acls` in a member's answer to the AdminServer command `outlook`. It has
+ * the paths only after a login.
  */
 export function checkReportedAcls(reported: unknown, member: string): Finding | undefined {
   const { count = 0, paths } = (reported ?? {}) as Partial<LostAcls>

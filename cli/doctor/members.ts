@@ -42,7 +42,7 @@ export interface ExaminedMember {
   /** The answer to `outlook`, which only zkcluster's members support. */
   readonly outlook: AdminAnswer | undefined
   readonly isPurging: boolean | undefined
-  /** True if `admin.loginForDetails` has kept us from reading its settings. */
+  /** True if it shows its settings, paths and session ids only after a login. */
   readonly needsLogin?: boolean
   /** True if there was a login, but the user's TLS settings didn't let it go to this member. */
   readonly isLoginWithheld?: boolean
@@ -163,7 +163,7 @@ export function checkMembers(members: readonly ExaminedMember[], nowMs: number):
     findings.push({
       level: 'warning',
       check: 'ephemerals',
-      text: `Session ${owned.session} owns ${formatCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
+      text: `${sessionName(owned)} owns ${formatCount(owned.count)} ephemeral znodes. A client that leaks them fills the memory.`,
       remedy:
         'Find the client in the Sessions view of the dashboard or with /commands/connections, and check whether it needs that many. If you set session.maxEphemerals, choose more than any application needs, because further creates fail.',
     })
@@ -189,8 +189,14 @@ function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
       `memory, disk and settings of %: the AdminServer does not answer at ${admins}; see --admin-port.`,
     ],
     [foreign, 'memory and disk of %: Apache ZooKeeper and earlier releases do not report them.'],
-    [closed, 'the settings of %: they need a login, so set ZK_ADMIN_AUTH.'],
-    [withheld, 'the settings of %: they need a login, which could not be sent safely.'],
+    [
+      closed,
+      'the settings, largest znodes and sessions of %: they need a login, so set ZK_ADMIN_AUTH.',
+    ],
+    [
+      withheld,
+      'the settings, largest znodes and sessions of %: they need a login, which could not be sent safely.',
+    ],
     [unpurged, 'purging on %: name the zoo.cfg, as in `zk doctor zoo.cfg`.'],
     [young, 'growth of memory and disk on %: that needs half a minute of running.'],
   ] as const
@@ -220,7 +226,7 @@ function checkWatchMemory(member: ExaminedMember, name: string): Finding | undef
   const usedBytes = Number(outlook['watches_bytes'])
   const maxBytes = Number(outlook['watches_max_bytes'])
   const most = countOf(outlook['most_watches'])
-  const holder = most === undefined ? '' : ` (${most.session})`
+  const holder = most?.session === undefined ? '' : ` (${most.session})`
   const state = `Watches take ${formatBytes(usedBytes)} of the memory of ${name}. From ${formatBytes(maxBytes)} on, the session with most watches${holder} gets no new ones.`
   const usage = { usedBytes, maxBytes, growths: outlook['watches_growth'] }
   return checkCapacity('memory', state, WATCHES_REMEDY, usage)
@@ -267,14 +273,25 @@ function checkWatches(member: ExaminedMember, name: string): Finding | undefined
   return {
     level: 'warning',
     check: 'watches',
-    text: `Session ${most.session} has ${formatCount(most.count)} watches on ${name}. A client that leaks them fills the memory.`,
+    text: `${sessionName(most)} has ${formatCount(most.count)} watches on ${name}. A client that leaks them fills the memory.`,
     remedy: WATCHES_REMEDY,
   }
 }
 
-function countOf(value: unknown): { readonly session: string; readonly count: number } | undefined {
+/** The session's id is missing if it needs a login. */
+interface SessionCount {
+  readonly session: string | undefined
+  readonly count: number
+}
+
+function countOf(value: unknown): SessionCount | undefined {
   const { session, count } = (value ?? {}) as AdminAnswer
-  return typeof session === 'string' && typeof count === 'number' ? { session, count } : undefined
+  if (typeof count !== 'number') return undefined
+  return { session: typeof session === 'string' ? session : undefined, count }
+}
+
+function sessionName({ session }: SessionCount): string {
+  return session === undefined ? 'One session' : `Session ${session}`
 }
 
 /**

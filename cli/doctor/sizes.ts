@@ -18,7 +18,7 @@ export interface SizedValueOrList {
 
 /**
  * Returns the largest value and the largest list that a member names in its answer to `outlook`.
- * They are known even if the user may not read those znodes.
+ * It names them only to a user who may read every znode.
  */
 export function reportedSizes(outlook: AdminAnswer | undefined): readonly SizedValueOrList[] {
   const fields = [

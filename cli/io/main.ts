@@ -1,6 +1,8 @@
 /** The programs `zk` and `zkCli.sh`. */
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { setFlagsFromString } from 'node:v8'
+import { LOCAL_SECRETS } from '../../lib/base/io/admin-secret.ts'
 import { COMMANDS } from '../commands.ts'
 import { EXIT_STOPPED } from '../errors.ts'
 import { commandHelpText } from '../help.ts'
@@ -56,6 +58,7 @@ async function run(
   }
   if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
   const settings: ConnectionSettings = await readConnectionSettings(given, process.env)
+  LOCAL_SECRETS.useUnlessOverridden(process.env)
   const isJson = given.flags.has('json')
   // Use a getter, so that `process.stdin` is opened only when it is needed. Merely opening it can
   // affect other programs in the same shell pipeline.

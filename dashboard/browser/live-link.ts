@@ -1,14 +1,15 @@
 /** The WebSocket to `/live`, which reconnects whenever it breaks. */
 
 import type { ExpiryRow } from '../../lib/wire/expired-sessions.ts'
-import type {
-  LiveAnswer,
-  LiveMessage,
-  LiveQuestion,
-  SessionRow,
-  TopAnswer,
-  TopQuestion,
-  WatchRow,
+import {
+  type LiveAnswer,
+  type LiveMessage,
+  type LiveQuestion,
+  PASSWORD_CHANGED,
+  type SessionRow,
+  type TopAnswer,
+  type TopQuestion,
+  type WatchRow,
 } from '../../lib/wire/live.ts'
 import {
   addChartSample,
@@ -43,15 +44,22 @@ interface Waiting {
 
 export class LiveLink {
   readonly live: Observable<LiveEnsembleState> = new Observable(INITIAL_LIVE_STATE)
+  /** Becomes true when the dashboard's password has changed. The link then stays closed. */
+  readonly isLoggedOut: Observable<boolean> = new Observable<boolean>(false)
+  /** Called when a query is refused because it needs a login. */
+  onRefusal: (() => void) | undefined = undefined
   readonly #url: string
+  readonly #auth: () => string | undefined
   readonly #waiting = new Map<number, Waiting>()
   #socket: WebSocket | undefined = undefined
   #lastId = 0
   #silence: ReturnType<typeof setTimeout> | undefined = undefined
   #wasAsked = false
 
-  constructor(url: string) {
+  /** `auth` returns the user's login for queries. */
+  constructor(url: string, auth: () => string | undefined) {
     this.#url = url
+    this.#auth = auth
   }
 
   start(): void {
@@ -66,7 +74,7 @@ export class LiveLink {
     const id = ++this.#lastId
     const answer = await new Promise<AnyAnswer>((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject })
-      socket.send(JSON.stringify({ ...question, id }))
+      socket.send(JSON.stringify({ ...question, id, auth: this.#auth() }))
     })
     return answer as Answers[Q['ask']]
   }
@@ -80,8 +88,10 @@ export class LiveLink {
       this.#heard()
       this.#take(JSON.parse(String(data)) as LiveMessage)
     })
-    socket.addEventListener('close', () => {
-      if (socket === this.#socket) this.#lost()
+    socket.addEventListener('close', ({ code }) => {
+      if (socket !== this.#socket) return
+      if (code === PASSWORD_CHANGED) this.isLoggedOut.set(true)
+      this.#lost()
     })
   }
 
@@ -92,6 +102,7 @@ export class LiveLink {
     }
     const waiting = this.#waiting.get(message.id ?? 0)
     this.#waiting.delete(message.id ?? 0)
+    if ('needsLogin' in message) this.onRefusal?.()
     if ('error' in message) waiting?.reject(new Error(message.error))
     else waiting?.resolve(message)
   }
@@ -124,6 +135,6 @@ export class LiveLink {
     for (const { reject } of this.#waiting.values()) reject(new Error('the member is gone'))
     this.#waiting.clear()
     this.live.set(markLinkLost(this.live.value))
-    setTimeout(() => this.#dial(), RETRY_MS)
+    if (!this.isLoggedOut.value) setTimeout(() => this.#dial(), RETRY_MS)
   }
 }

@@ -1,7 +1,7 @@
 /** A value that views subscribe to. */
 import { useEffect, useState } from 'preact/hooks'
 
-export class Observable<T extends object> {
+export class Observable<T extends object | boolean> {
   #value: T
   readonly #listeners = new Set<(value: T) => void>()
 
@@ -25,7 +25,7 @@ export class Observable<T extends object> {
   }
 }
 
-export function useObservable<T extends object>(observable: Observable<T>): T {
+export function useObservable<T extends object | boolean>(observable: Observable<T>): T {
   const [value, setValue] = useState(observable.value)
   useEffect(() => {
     // The value may have changed since the view was drawn.

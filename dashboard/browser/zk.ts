@@ -118,7 +118,7 @@ function openSession(endpoint: Endpoint, login?: Login): ZkClient {
 export class PageSession {
   readonly #endpoint: Endpoint
   #client: ZkClient | undefined = undefined
-  #user: string | undefined = undefined
+  #login: Login | undefined = undefined
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint
@@ -131,7 +131,7 @@ export class PageSession {
     // Open a new session if the old one has ended for good, which happens when a server refuses its
     // credentials.
     if (this.#client === undefined || this.#client.isOver) {
-      this.#user = undefined
+      this.#login = undefined
       this.#client = openSession(this.#endpoint)
     }
     return this.#client
@@ -139,7 +139,13 @@ export class PageSession {
 
   /** The user's name, or undefined without a login. */
   get user(): string | undefined {
-    return this.#user
+    return this.#login?.user
+  }
+
+  /** The login in the form of an Authorization header. A SASL login has no such form. */
+  get authorization(): string | undefined {
+    const login = this.#login
+    return login?.isSasl === false ? `digest ${login.user}:${login.password}` : undefined
   }
 
   /**
@@ -164,7 +170,7 @@ export class PageSession {
     }
     this.logOut()
     this.#client = client
-    this.#user = login.user
+    this.#login = login
   }
 
   async #check({ user }: Login, client: ZkClient, selected: string): Promise<void> {
@@ -179,6 +185,6 @@ export class PageSession {
   logOut(): void {
     void this.#client?.close()
     this.#client = undefined
-    this.#user = undefined
+    this.#login = undefined
   }
 }

@@ -16,6 +16,7 @@ import { Alerts } from './alerts.tsx'
 import { Dialog } from './dialog.tsx'
 import { EnsembleView } from './ensemble.tsx'
 import { LoadView } from './load.tsx'
+import { ProtectedView } from './protected-view.tsx'
 import { SessionsView } from './sessions.tsx'
 import { TopView } from './top.tsx'
 import { ZnodesView } from './znodes.tsx'
@@ -27,6 +28,7 @@ export interface AppProps {
 
 export function App({ link, session }: AppProps): JSX.Element {
   const live = useObservable(link.live)
+  const isLoggedOut = useObservable(link.isLoggedOut)
   const { route, wanted, stay, leave } = useRoute()
   return (
     <>
@@ -48,17 +50,31 @@ export function App({ link, session }: AppProps): JSX.Element {
         <LinkState live={live} />
       </header>
       <Moved route={route} live={live} />
-      {live.link === 'lost' && <FallbackLinks live={live} />}
+      {isLoggedOut && (
+        <p class="notice" role="status">
+          The dashboard's password has changed. Copy any unsaved input, and{' '}
+          <a href="./">log in again</a>.
+        </p>
+      )}
+      {live.link === 'lost' && !isLoggedOut && <FallbackLinks live={live} />}
       <main>
         {live.link === 'waiting' && <p class="gap late">{NO_LINK}</p>}
         {route.view !== 'ensemble' && <Alerts live={live} hasAdvice={false} />}
         {route.view === 'ensemble' && <EnsembleView live={live} />}
         {route.view === 'load' && <LoadView live={live} />}
-        {route.view === 'top' && <TopView link={link} isLive={live.link === 'live'} />}
+        {route.view === 'top' && (
+          <ProtectedView link={link} session={session}>
+            <TopView link={link} isLive={live.link === 'live'} />
+          </ProtectedView>
+        )}
         {route.view === 'znodes' && (
           <ZnodesView live={live} link={link} session={session} path={route.path} />
         )}
-        {route.view === 'sessions' && <SessionsView link={link} isLive={live.link === 'live'} />}
+        {route.view === 'sessions' && (
+          <ProtectedView link={link} session={session}>
+            <SessionsView link={link} isLive={live.link === 'live'} />
+          </ProtectedView>
+        )}
       </main>
       {wanted !== undefined && (
         <Dialog

@@ -63,7 +63,7 @@ export type ProblemFields = {
   slow_flush_ms?: number
   lossy_links?: readonly PeerId[]
   refusals?: readonly RefusalSeriesFields[]
-  /** Set if the refusals lack their addresses because of `admin.loginForDetails`. */
+  /** Set if the refusals lack their addresses, or `memory_trouble` its cause, for want of a login. */
   needs_login?: true
   crashes?: readonly CrashFields[]
   role_losses?: readonly RoleLossFields[]

@@ -152,7 +152,10 @@ export interface WatchRow {
   readonly isOfChildren?: true
 }
 
-/** A query from the dashboard. `from` and `count` select the rows that the page shows. */
+/**
+ * A query from the dashboard. `from` and `count` select the rows that the page shows. Any query may
+ * also have the field `auth`, with a login in the form of an Authorization header.
+ */
 export type LiveQuestion =
   | {
       readonly ask: 'sessions' | 'expiries'
@@ -199,12 +202,17 @@ export interface LiveAnswer<Row> {
   readonly users?: readonly { readonly user: string; readonly sessions: number }[]
 }
 
-/** The answer to an invalid query. */
+/** The answer to a query that is invalid or not allowed. */
 export interface QueryError {
   readonly type: 'answer'
   readonly id: number | null
   readonly error: string
+  /** Set if the query was valid, but its sender may not read every znode. */
+  readonly needsLogin?: true
 }
+
+/** The code with which a member closes `/live` when the dashboard's password has changed. */
+export const PASSWORD_CHANGED = 4401
 
 export type LiveSelfChecks = {
   readonly membership: string | null

@@ -46,7 +46,8 @@ export const LOST_ACL_REMEDY =
 export function lostZnodesText({ count, paths }: LostAcls): string {
   const named = paths.slice(0, LOST_ACL_PATHS_MAX).map(escapeName)
   const more = count > named.length ? ` and ${formatCount(count - named.length)} more` : ''
-  return `${formatCount(count)} ${count === 1 ? 'znode' : 'znodes'} (${named.join(', ')}${more})`
+  const znodes = `${formatCount(count)} ${count === 1 ? 'znode' : 'znodes'}`
+  return named.length === 0 ? znodes : `${znodes} (${named.join(', ')}${more})`
 }
 
 export function lostAclsText(lost: LostAcls): string {

@@ -73,6 +73,9 @@ export const UNKNOWN_USER = '(unknown)'
 /** How tables show the clients that haven't logged in. */
 export const NO_USER = '(not logged in)'
 
+/** Why the clients and paths of a member are missing. */
+export const NEEDS_LOGIN = 'they need a login that may read every znode'
+
 type Json = Readonly<Record<string, unknown>>
 
 /** Each member's answer to `top`, or undefined if it didn't answer. */
@@ -175,6 +178,7 @@ function totalOf(rows: readonly LoadRates[]): LoadRates {
 function answerProblem(member: number, answer: Json | undefined): string | undefined {
   if (answer === undefined) return 'its AdminServer does not answer'
   const { error, server_id: id } = answer
+  if (answer['needs_login'] === true && typeof error === 'string') return NEEDS_LOGIN
   if (typeof error === 'string') {
     const isUnknown = saysUnknownCommand(error)
     return isUnknown ? 'it is Apache ZooKeeper or an earlier release' : 'it serves no clients'

@@ -4,14 +4,13 @@
  */
 import { hex } from '../../lib/wire/ids.ts'
 import { type DelayFinding, describeDelayFinding } from '../../lib/wire/slow-members.ts'
-import { type AdminCommand, adminCommand, type QueryParameters } from './command.ts'
-import { DETAILS_HIDDEN, showsDetails } from './details.ts'
+import { type AdminCommand, adminCommand, withOnlyDetails } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
 export const CAUSE_COMMANDS: readonly AdminCommand[] = [
   adminCommand('delays', [], delays, false),
-  adminCommand('expiries', [], expiries, false),
+  withOnlyDetails(adminCommand('expiries', [], expiries, false)),
 ]
 
 export function delayFindingFields(finding: DelayFinding): JsonObject {
@@ -44,15 +43,13 @@ function delays(view: AdminView): JsonObject {
   }
 }
 
-function expiries(view: AdminView, query: QueryParameters): JsonObject {
-  const showsUsers = showsDetails(query)
+function expiries(view: AdminView): JsonObject {
   return {
-    ...(showsUsers ? {} : DETAILS_HIDDEN),
     expiries: view.expiries().map(expiry => ({
       time: Math.floor(expiry.atMs),
       session: hex(expiry.session),
       client: expiry.client ?? null,
-      identity: (showsUsers ? expiry.identity : null) ?? null,
+      identity: expiry.identity ?? null,
       member: expiry.member ?? null,
       timeout_ms: expiry.timeoutMs,
       ephemerals: expiry.ephemerals,

@@ -2,8 +2,8 @@
 
 import { hostAndPort } from '../../lib/base/java-format.ts'
 import { operationName } from '../pipeline/ops/table.ts'
-import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
-import { showsDetails } from './details.ts'
+import { type AdminCommand, adminCommand, asChangingCommand, withOnlyDetails } from './command.ts'
+import { DETAILS_HIDDEN, type Visibility } from './details.ts'
 import { JsonEntries, type JsonObject, type JsonValue } from './json.ts'
 import { mapLazily } from './lazy-collections.ts'
 import type { AdminView, ConnectionView, LazyGroups } from './view.ts'
@@ -15,25 +15,31 @@ export const CLIENT_COMMANDS: readonly AdminCommand[] = [
       return {}
     }),
   ),
-  adminCommand('connections', ['cons'], (view, query) =>
+  adminCommand('connections', ['cons'], (view, query, visibility) =>
     // The dashboard sets `users=true`. Apache's answer has no such field.
-    connectionLists(view, false, query.get('users') === 'true' && showsDetails(query)),
+    connectionLists(view, visibility, false, query.get('users') === 'true'),
   ),
-  adminCommand('dump', [], view => ({
-    expiry_time_to_session_ids: expiryTimes(view),
-    session_id_to_ephemeral_paths: keyed(view.ephemerals()),
-  })),
-  adminCommand('watches', ['wchc'], (view, query) => ({
-    session_id_to_watched_paths: keyed(view.watchesBySession()),
-    // The dashboard sets `children=true` to get the child watches too. They are left out by
-    // default, because Apache's answer doesn't include them.
-    ...(query.get('children') === 'true' && {
-      session_id_to_watched_parents: keyed(view.childWatchesBySession()),
-    }),
-  })),
-  adminCommand('watches_by_path', ['wchp'], view => ({
-    path_to_session_ids: keyed(view.watchesByPath()),
-  })),
+  withOnlyDetails(
+    adminCommand('dump', [], view => ({
+      expiry_time_to_session_ids: expiryTimes(view),
+      session_id_to_ephemeral_paths: keyed(view.ephemerals()),
+    })),
+  ),
+  withOnlyDetails(
+    adminCommand('watches', ['wchc'], (view, query) => ({
+      session_id_to_watched_paths: keyed(view.watchesBySession()),
+      // The dashboard sets `children=true` to get the child watches too. They are left out by
+      // default, because Apache's answer doesn't include them.
+      ...(query.get('children') === 'true' && {
+        session_id_to_watched_parents: keyed(view.childWatchesBySession()),
+      }),
+    })),
+  ),
+  withOnlyDetails(
+    adminCommand('watches_by_path', ['wchp'], view => ({
+      path_to_session_ids: keyed(view.watchesByPath()),
+    })),
+  ),
   adminCommand('watch_summary', ['wchs'], view => {
     const { connectionCount, pathCount, watchCount } = view.watchSummary()
     return {
@@ -71,20 +77,31 @@ function expiryTimes(view: AdminView): JsonValue {
  */
 export function connectionLists(
   view: AdminView,
+  visibility: Visibility,
   isBrief: boolean,
   hasUsers: boolean = false,
 ): JsonObject {
+  const showsDetails = visibility.showsDetails()
   const list = (isSecure: boolean): JsonValue =>
     mapLazily(view.connections(isSecure), connection => {
-      const fields = connectionFields(connection, isBrief)
-      return hasUsers ? { ...fields, user: connection.user?.() ?? '' } : fields
+      const fields = connectionFields(connection, isBrief, showsDetails)
+      return hasUsers && showsDetails ? { ...fields, user: connection.user?.() ?? '' } : fields
     })
-  return { connections: list(false), secure_connections: list(true) }
+  return {
+    connections: list(false),
+    secure_connections: list(true),
+    ...(!showsDetails && DETAILS_HIDDEN),
+  }
 }
 
-function connectionFields(connection: ConnectionView, isBrief: boolean): JsonObject {
+function connectionFields(
+  connection: ConnectionView,
+  isBrief: boolean,
+  showsDetails: boolean,
+): JsonObject {
+  const { address, port } = connection.remote
   const brief = {
-    remote_socket_address: hostAndPort(connection.remote.address, connection.remote.port),
+    ...(showsDetails && { remote_socket_address: hostAndPort(address, port) }),
     interest_ops: connection.interestOps,
     outstanding_requests: connection.outstandingRequests,
     packets_received: connection.packetsReceived,
@@ -93,7 +110,7 @@ function connectionFields(connection: ConnectionView, isBrief: boolean): JsonObj
   if (isBrief) return brief
   return {
     ...brief,
-    session_id: connection.sessionId,
+    ...(showsDetails && { session_id: connection.sessionId }),
     last_operation: operationName(connection.lastOperation),
     established: Math.floor(connection.establishedAtMs),
     session_timeout: connection.sessionTimeoutMs,

@@ -3,6 +3,7 @@
  * grouped by topic.
  */
 
+import { ALL_HIDDEN, type Visibility } from './details.ts'
 import type { JsonEntries, JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'
 
@@ -26,9 +27,13 @@ export interface AdminCommand {
   /**
    * Runs the command, and returns the fields of its answer. The fields `command` and `error` are
    * appended to them. If the result has its own `error` field, that is used instead of the default
-   * one.
+   * one. It leaves out what `visibility` doesn't allow.
    */
-  readonly run: (view: AdminView, query: QueryParameters) => JsonObject | JsonEntries
+  readonly run: (
+    view: AdminView,
+    query: QueryParameters,
+    visibility: Visibility,
+  ) => JsonObject | JsonEntries
 }
 
 export function adminCommand(
@@ -38,6 +43,15 @@ export function adminCommand(
   needsServer: boolean = true,
 ): AdminCommand {
   return { name, aliases, needsServer, run }
+}
+
+/** For a command whose whole answer consists of details. */
+export function withOnlyDetails(command: AdminCommand): AdminCommand {
+  return {
+    ...command,
+    run: (view, query, visibility) =>
+      visibility.showsDetails() ? command.run(view, query, visibility) : ALL_HIDDEN,
+  }
 }
 
 export function asChangingCommand(changing: AdminCommand): AdminCommand {

@@ -7,6 +7,7 @@ import type { TextPieces } from '../../lib/base/time-slicer.ts'
 import { CAUSE_COMMANDS } from './cause-commands.ts'
 import { CLIENT_COMMANDS } from './client-commands.ts'
 import type { AdminCommand, QueryParameters } from './command.ts'
+import { type Visibility, visibilityFor } from './details.ts'
 import { PROCESS_COMMANDS } from './diagnostics.ts'
 import { JsonEntries, type JsonValue, printJson } from './json.ts'
 import { LOAD_COMMANDS } from './load-commands.ts'
@@ -60,14 +61,22 @@ export function findCommand(name: string): AdminCommand | undefined {
   return BY_NAME.get(name)
 }
 
-/** The answer to `GET /commands/<name>`; every answer has the status 200. */
-export function runCommand(name: string, view: AdminView, query: QueryParameters): TextPieces {
+/**
+ * The answer to `GET /commands/<name>`; every answer has the status 200. Without `visibility`, it
+ * shows what anybody may see.
+ */
+export function runCommand(
+  name: string,
+  view: AdminView,
+  query: QueryParameters,
+  visibility: Visibility = visibilityFor(view),
+): TextPieces {
   const found = findCommand(name)
   if (found === undefined) return commandAnswer(name, [], `Unknown command: ${name}`)
   // As in Apache, the `command` field of the answer has the command's primary name only if the
   // command has run. Otherwise it has the name or alias that was requested.
   if (found.needsServer && !view.isServing()) return commandAnswer(name, [], NOT_SERVING)
-  const fields = found.run(view, query)
+  const fields = found.run(view, query, visibility)
   const entries = fields instanceof JsonEntries ? fields.entries : Object.entries(fields)
   return commandAnswer(found.name, entries, null)
 }

@@ -1,5 +1,6 @@
 /** The member's part of the answer to `diagnostics`, which `zk report` needs even without a quorum. */
 import { hex } from '../../lib/wire/ids.ts'
+import type { Visibility } from './details.ts'
 import { JsonEntries, type JsonObject } from './json.ts'
 import { outlookFields } from './load-commands.ts'
 import { monitorEntries } from './mntr.ts'
@@ -21,7 +22,7 @@ export function identityFields(view: AdminView): JsonObject {
   }
 }
 
-export function stateFields(view: AdminView): JsonObject {
+export function stateFields(view: AdminView, visibility: Visibility): JsonObject {
   const quorum = view.quorum()
   return {
     is_serving: view.isServing(),
@@ -30,7 +31,7 @@ export function stateFields(view: AdminView): JsonObject {
     leader: quorum?.leaderId ?? null,
     epoch: quorum?.epoch ?? null,
     last_zxid: hex(view.lastProcessedZxid()),
-    outlook: outlookFields(view),
-    metrics: new JsonEntries([...monitorEntries(view), ...readStateGauges(view)]),
+    outlook: outlookFields(view, visibility),
+    metrics: new JsonEntries([...monitorEntries(view, visibility), ...readStateGauges(view)]),
   }
 }

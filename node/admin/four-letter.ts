@@ -62,6 +62,8 @@ const WORDS: ReadonlyMap<string, Word> = new Map<string, Word>([
   ['wchs', serving(watchSummaryText)],
 ])
 
+export const FOUR_LETTER_WORDS: readonly string[] = [...WORDS.keys(), ADMIN_PORT_WORD]
+
 /** Whether these four bytes are a known command. Otherwise they are the length of a frame. */
 export function isFourLetterWord(text: string): boolean {
   return WORDS.has(text) || text === ADMIN_PORT_WORD

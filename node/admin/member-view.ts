@@ -33,6 +33,7 @@ import { lazyGroups, upToInitialSize } from './lazy-collections.ts'
 import { LoadMeter } from './load-meter.ts'
 import { NOT_LEADING } from './own-commands.ts'
 import { quorumView } from './quorum-view.ts'
+import { hasRight } from './rights.ts'
 import { RiskMonitor } from './risk-monitor.ts'
 import type {
   AdminView,
@@ -53,6 +54,7 @@ import type {
   PrometheusView,
   QuorumView,
   QuotaCounts,
+  Requester,
   RiskView,
   ServerMode,
   SessionCounts,
@@ -62,6 +64,7 @@ import type {
   SnapshotView,
   StrainsView,
   TreeCounts,
+  TreeRight,
   WatchSummary,
 } from './view.ts'
 
@@ -574,6 +577,10 @@ export class MemberView implements AdminView {
     const all = needed.every(perm => mayAccess(schemes, acl, perm, outcome.ids))
     if (!all) return 'denied'
     return caller.isLocal || hasProvenIdentity(outcome.ids, acl) ? 'authorized' : 'unproven'
+  }
+
+  hasRight(right: TreeRight, requester: Requester): boolean {
+    return hasRight(this.#pipeline, right, requester)
   }
 
   setLogLevel(level: LogLevel): void {

@@ -10,10 +10,12 @@ import {
   Gauge,
   GaugeSet,
   type Metric,
+  type Metrics,
   Summary,
   SummarySet,
 } from '../../lib/base/metrics.ts'
 import type { TextPieces } from '../../lib/base/time-slicer.ts'
+import { EVERYTHING, type Visibility } from './details.ts'
 import { JsonDouble, type JsonValue } from './json.ts'
 import { readMntrGauges } from './own-metrics.ts'
 import type { AdminView, PrometheusSample } from './view.ts'
@@ -145,18 +147,26 @@ function stateEntries(view: AdminView): readonly (readonly [string, string | num
   return entries
 }
 
+/** Leaves out the per-namespace metrics unless the caller may know the children of `/`. */
+export function visibleMetrics({ all }: Metrics, visibility: Visibility): readonly Metric[] {
+  return visibility.showsNamespaces()
+    ? all
+    : all.filter(({ name }) => !name.endsWith('_per_namespace'))
+}
+
 /**
  * Yields all samples of the configured metrics provider. The keys have no `zk_` prefix, and their
  * labels have no trailing comma.
  */
-function* providerSamples(view: AdminView): Generator<Sample> {
+function* providerSamples(view: AdminView, visibility: Visibility): Generator<Sample> {
+  const metrics = visibleMetrics(view.metrics, visibility)
   const { prometheus } = view
   if (prometheus === undefined) {
-    for (const metric of view.metrics.all) yield* defaultSamples(metric)
+    for (const metric of metrics) yield* defaultSamples(metric)
     return
   }
   const quantile: QuantileReader = (summary, q) => prometheus.quantile(summary, q)
-  for (const metric of view.metrics.all) yield* labelled(prometheusSamples(metric, quantile))
+  for (const metric of metrics) yield* labelled(prometheusSamples(metric, quantile))
   yield* labelled(prometheus.processSamples())
 }
 
@@ -167,19 +177,22 @@ function* labelled(samples: Iterable<PrometheusSample>): Generator<Sample> {
   }
 }
 
-/** The text of `mntr`. */
+/** The text of `mntr`. It is complete, because the administrator has allowed that word. */
 export function* mntrText(view: AdminView): TextPieces {
   for (const [key, value] of stateEntries(view)) yield `zk_${key}\t${value}\n`
-  for (const { key, value, isDouble } of providerSamples(view)) {
+  for (const { key, value, isDouble } of providerSamples(view, EVERYTHING)) {
     yield `zk_${key}\t${isDouble ? javaDouble(Number(value)) : String(value)}\n`
   }
   for (const [key, value] of readMntrGauges(view)) yield `zk_${key}\t${value}\n`
 }
 
 /** The entries of `monitor`. */
-export function* monitorEntries(view: AdminView): Iterable<readonly [string, JsonValue]> {
+export function* monitorEntries(
+  view: AdminView,
+  visibility: Visibility,
+): Iterable<readonly [string, JsonValue]> {
   yield* stateEntries(view)
-  for (const { key, value, isDouble } of providerSamples(view)) {
+  for (const { key, value, isDouble } of providerSamples(view, visibility)) {
     yield [key, isDouble ? new JsonDouble(Number(value)) : value]
   }
   yield* readMntrGauges(view)

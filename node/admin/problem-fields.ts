@@ -2,22 +2,23 @@
  * The fields of `zabstate` that describe problems. Apache doesn't have these fields. They are
  * included whether or not the member serves clients, and each is absent while all is well.
  */
+import { formatBytes } from '../../lib/base/amounts.ts'
 import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { ADDRESS_REMEDIES } from '../../lib/verdicts/findings/addresses.ts'
 import { remedyOfLinkFailure } from '../../lib/verdicts/ok-to-stop/reasons.ts'
 import type { ProblemFields } from '../../lib/wire/admin-fields.ts'
-import type { Failure, JoinTroubleKind } from '../../lib/wire/failure-kinds.ts'
+import type { Failure, JoinTroubleKind, MemoryShortage } from '../../lib/wire/failure-kinds.ts'
 import { refusalSeriesFields } from '../../lib/wire/refusals.ts'
 import { linkFailureOf } from '../../lib/wire/self-check.ts'
 import { crashFields, roleLossFields } from '../../lib/wire/setbacks.ts'
 import { withoutRecoveryAdvice } from '../zab/disks/disk-text.ts'
-import { DETAILS_HIDDEN } from './details.ts'
-import type { AdminView } from './view.ts'
+import { DETAILS_HIDDEN, type Visibility } from './details.ts'
+import type { AdminView, MemoryView } from './view.ts'
 
 const PENDING_DECISION =
   'a recovery has chosen the data of this member, and takes effect when it has a quorum. `zk recover` shows the disks'
 
-export function problemFields(view: AdminView, showsDetails: boolean): ProblemFields {
+export function problemFields(view: AdminView, visibility: Visibility): ProblemFields {
   const disk = view.disk()
   const memory = view.memory()
   const quorum = view.quorum()
@@ -25,6 +26,8 @@ export function problemFields(view: AdminView, showsDetails: boolean): ProblemFi
   const join = joinProblemOf(view)
   const address = view.addressProblem()
   const refusals = view.refusals.recent()
+  const hasDetails = refusals.length > 0 || memory.problem !== undefined
+  const showsDetails = !hasDetails || visibility.showsDetails()
   return {
     ...omitUndefined({
       split: quorum?.split,
@@ -34,7 +37,7 @@ export function problemFields(view: AdminView, showsDetails: boolean): ProblemFi
       disk_trouble: disk.problem,
       disk_trouble_kind: disk.problemKind,
       lost_files: view.lostFiles,
-      memory_trouble: memory.problem,
+      memory_trouble: showsDetails ? memory.problem : memory.problem && namelessShortage(memory),
       memory_trouble_kinds: ifAny(memory.shortages),
       join_trouble: join?.text,
       join_trouble_kind: join?.kind,
@@ -48,8 +51,21 @@ export function problemFields(view: AdminView, showsDetails: boolean): ProblemFi
       crashes: ifAny(view.crashes().map(crashFields)),
       role_losses: ifAny(quorum?.roleLosses?.recent().map(roleLossFields)),
     }),
-    ...(!showsDetails && refusals.length > 0 && DETAILS_HIDDEN),
+    ...(!showsDetails && DETAILS_HIDDEN),
   }
+}
+
+/** Describes a memory shortage without the subtree, the session or the client that causes it. */
+function namelessShortage(memory: MemoryView): string {
+  const texts: Readonly<Record<MemoryShortage, string>> = {
+    tree: `the tree needs ${formatBytes(memory.treeBytes)} of the ${formatBytes(memory.treeMaxBytes)} that it may use`,
+    watches: `watches take ${formatBytes(memory.watchesBytes)}, which is too much`,
+    crowd: 'its many clients have lowered the limit of the tree',
+    client: 'a client has held too much memory',
+    other: 'memory is short',
+  }
+  const all = (memory.shortages ?? []).map(kind => texts[kind]).join('; ')
+  return `${all} (the cause is shown only after a login)`
 }
 
 function ifAny<T>(list: readonly T[] = []): readonly T[] | undefined {

@@ -14,7 +14,6 @@ import { lastWriteTime, withoutRecoveryAdvice } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'
 import { delayFindingFields } from './cause-commands.ts'
 import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
-import { showsDetails } from './details.ts'
 import type { JsonObject } from './json.ts'
 import { problemFields } from './problem-fields.ts'
 import type { AdminView, HostAndPort, MemberView } from './view.ts'
@@ -53,9 +52,9 @@ export const QUORUM_COMMANDS: readonly AdminCommand[] = [
   adminCommand(
     'zabstate',
     [],
-    (view, query) => ({
+    (view, _query, visibility) => ({
       ...zabState(view),
-      ...problemFields(view, showsDetails(query)),
+      ...problemFields(view, visibility),
       ...slowFields(view),
     }),
     false,

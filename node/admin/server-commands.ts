@@ -10,19 +10,22 @@ import {
   adminCommand,
   asChangingCommand,
   type QueryParameters,
+  withOnlyDetails,
 } from './command.ts'
+import { DETAILS_HIDDEN } from './details.ts'
 import { resetServerStats } from './gauges.ts'
 import { JsonDouble, JsonEntries, type JsonObject } from './json.ts'
 import { monitorEntries } from './mntr.ts'
 import type { AdminView } from './view.ts'
 
 export const SERVER_COMMANDS: readonly AdminCommand[] = [
-  adminCommand('configuration', ['conf', 'config'], view => {
+  adminCommand('configuration', ['conf', 'config'], (view, _query, visibility) => {
     const conf = view.configuration()
     return {
       client_port: conf.clientPort,
-      data_dir: conf.dataDir,
-      data_log_dir: conf.dataLogDir,
+      ...(visibility.showsDetails()
+        ? { data_dir: conf.dataDir, data_log_dir: conf.dataLogDir }
+        : DETAILS_HIDDEN),
       tick_time: conf.tickTimeMs,
       max_client_cnxns: conf.maxClientConnections,
       min_session_timeout: conf.minSessionTimeoutMs,
@@ -45,17 +48,21 @@ export const SERVER_COMMANDS: readonly AdminCommand[] = [
   // Apache has no `disk` command. This command also works without a quorum, because a full disk may
   // be what has caused the loss of the quorum.
   adminCommand('disk', [], diskFields, false),
-  adminCommand(
-    'environment',
-    ['env', 'envi'],
-    view => Object.fromEntries(view.environment()),
-    false,
+  withOnlyDetails(
+    adminCommand(
+      'environment',
+      ['env', 'envi'],
+      view => Object.fromEntries(view.environment()),
+      false,
+    ),
   ),
   adminCommand('get_trace_mask', ['gtmk'], view => ({ tracemask: view.traceMask() }), false),
   asChangingCommand(adminCommand('set_trace_mask', ['stmk'], setTraceMask, false)),
-  adminCommand('initial_configuration', ['icfg'], view => ({
-    initial_configuration: view.initialConfiguration(),
-  })),
+  withOnlyDetails(
+    adminCommand('initial_configuration', ['icfg'], view => ({
+      initial_configuration: view.initialConfiguration(),
+    })),
+  ),
   adminCommand('is_read_only', ['isro'], view => ({ read_only: view.mode() === 'read-only' })),
   adminCommand('last_snapshot', ['lsnp'], view => {
     const last = view.lastSnapshot()
@@ -64,12 +71,16 @@ export const SERVER_COMMANDS: readonly AdminCommand[] = [
       timestamp: last === undefined ? -1 : Math.floor(last.takenAtMs / 1000),
     }
   }),
-  adminCommand('monitor', ['mntr'], view => new JsonEntries(monitorEntries(view))),
+  adminCommand(
+    'monitor',
+    ['mntr'],
+    (view, _query, visibility) => new JsonEntries(monitorEntries(view, visibility)),
+  ),
   adminCommand('ruok', [], () => ({})),
   adminCommand('server_stats', ['srvr'], serverStats),
-  adminCommand('stats', ['stat'], view => ({
+  adminCommand('stats', ['stat'], (view, _query, visibility) => ({
     ...serverStats(view),
-    ...connectionLists(view, true),
+    ...connectionLists(view, visibility, true),
   })),
   asChangingCommand(
     adminCommand('stat_reset', ['srst'], view => {
@@ -77,7 +88,7 @@ export const SERVER_COMMANDS: readonly AdminCommand[] = [
       return {}
     }),
   ),
-  adminCommand('system_properties', ['sysp'], sortedProperties, false),
+  withOnlyDetails(adminCommand('system_properties', ['sysp'], sortedProperties, false)),
 ]
 
 function sortedProperties(view: AdminView): JsonEntries {

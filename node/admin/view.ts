@@ -174,7 +174,26 @@ export interface AdminView {
    * another machine must also prove who it is, even if the ACL allows everyone.
    */
   authorizeOnRoot(scheme: string, auth: string | null, caller: CallerView): Authorization
+  /** Checks a right on the whole tree. The requester `{}` is anybody. */
+  hasRight(right: TreeRight, requester: Requester): boolean
   readonly snapshots: SnapshotOperations
+}
+
+/**
+ * Apart from `listRoot`, a right concerns every znode outside `/zookeeper`. `readAll` and `download`
+ * need the permission to read them, and `restore` and `recover` the permissions to change them.
+ */
+export type TreeRight = 'listRoot' | 'readAll' | 'download' | 'restore' | 'recover'
+
+/** What is known about the sender of an HTTP request. */
+export interface Requester {
+  readonly login?: { readonly scheme: string; readonly auth: string | null } | undefined
+  /** The numeric address, unless it is only that of a proxy. */
+  readonly address?: string | undefined
+  /** The subject of a certificate that the client port would accept too. */
+  readonly subject?: string | undefined
+  /** The dashboard's password takes the place of a client certificate. */
+  readonly hasDashboardPassword?: boolean
 }
 
 /** What the Prometheus exporter adds to the metrics of the member. */

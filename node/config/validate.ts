@@ -11,6 +11,7 @@ import {
   printHostPort,
   votersOf,
 } from '../../lib/wire/config-string.ts'
+import { clientsNeedCertificate } from './client-certificates.ts'
 import type { Config } from './config.ts'
 import { type ConfiguredEnsemble, myIdPath } from './ensemble.ts'
 import type { ParsedSettings } from './keys.ts'
@@ -356,17 +357,19 @@ function dashboardHasPort({ read, findings }: Facts): void {
 
 /**
  * Checks that a login is configured if the dashboard has its own port. A separate port is meant to
- * open the dashboard to people who can't reach the AdminServer. The dashboard also shows the names
- * of users, which `admin.loginForDetails` protects.
+ * open the dashboard to people who can't reach the AdminServer. If clients need a certificate, the
+ * dashboard admits only those who have one, or its password.
  */
 function dashboardHasLogin({ config, findings }: Facts): void {
-  const { dashboard, needsLoginForDetails } = config.admin
+  const { dashboard, hasTls, needClientAuth } = config.admin
   if (dashboard === undefined || dashboard.credentials !== undefined) return
   const expected =
     'needs dashboard.credentials: expected a folder with the files username and password'
   if (dashboard.port !== undefined) findings.problem(`dashboard.port=${dashboard.port} ${expected}`)
-  else if (needsLoginForDetails) {
-    findings.problem(`With admin.loginForDetails=true, the dashboard ${expected}`)
+  else if (clientsNeedCertificate(config) && !(hasTls && needClientAuth)) {
+    findings.warn(
+      'the dashboard admits nobody, because clients need a certificate: expected dashboard.credentials, or admin.forceHttps=true and admin.needClientAuth=true',
+    )
   }
 }
 

@@ -265,6 +265,7 @@ test('REST is no way around client.tlsRequired', async t => {
     ...DASHBOARD,
     ...TLS_PORT,
     'client.tlsRequired': true,
+    'ssl.clientAuth': 'none',
     'admin.portUnification': true,
   })
   await check([['GET /api/znodes', 200]], ADMIN, CALLERS.anonymous)

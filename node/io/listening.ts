@@ -25,6 +25,12 @@ import type { MemberSecurity } from './tls/member-tls.ts'
  */
 const LAPTOP_PORTS = 100
 const BIND_RETRY_MS = 1000
+/** Describes who may use the AdminServer, for the log line at startup. */
+const WHAT_IS_OPEN = {
+  withoutCredentials:
+    'figures and health, and all other information unless some znode is protected',
+  withCredentials: 'changing commands and snapshots',
+}
 
 /** A member that has loaded its data. */
 export interface OpenMember extends Pick<MemberSettings, 'config' | 'isLaptop'> {
@@ -32,6 +38,7 @@ export interface OpenMember extends Pick<MemberSettings, 'config' | 'isLaptop'> 
   readonly security: MemberSecurity
   readonly log: Log
   readonly recentLog?: RecentLog
+  readonly adminSecret?: string
 }
 
 interface HttpPorts {
@@ -161,16 +168,6 @@ function socketOptions({ client }: Config): { backlog: number; keepAlive: boolea
   return { backlog: client.listenBacklog, keepAlive: client.tcpKeepAlive }
 }
 
-/** Describes who may use the AdminServer, for the log line at startup. */
-function whatIsOpen(needsLoginForDetails: boolean): Readonly<Record<string, string>> {
-  const details = 'settings, user names, the log'
-  const [open, closed] = needsLoginForDetails ? ['', `${details}, `] : [`, ${details}`, '']
-  return {
-    withoutCredentials: `paths, sessions, addresses, metrics${open}`,
-    withCredentials: `${closed}changing commands and snapshots: super user, certificate, user in the ACL of /`,
-  }
-}
-
 async function startAdmin(
   member: OpenMember,
   pod: PodFacts | undefined,
@@ -189,7 +186,7 @@ async function startAdmin(
     trustsForwardedFor: config.auth.ipUsesForwardedFor,
     subjectOf: security.adminSubject,
     commandUrl: admin.commandUrl,
-    needsLoginForDetails: admin.needsLoginForDetails,
+    secret: member.adminSecret,
     hostNames: admin.dashboard?.hostNames,
     gateway,
   }
@@ -198,7 +195,7 @@ async function startAdmin(
       startAdminServer(options, adminAddress(member, port)),
     )
     if (!isLoopback(admin.address.host)) {
-      log.info('other machines can reach the AdminServer', whatIsOpen(admin.needsLoginForDetails))
+      log.info('other machines can reach the AdminServer', WHAT_IS_OPEN)
     }
     return running
   } catch (error) {

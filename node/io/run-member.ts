@@ -8,7 +8,6 @@ import { withSourceLines } from '../../lib/base/io/source-lines.ts'
 import { nameSystemError } from '../../lib/base/io/system-errors.ts'
 import { LineLog, parseLogLevel } from '../../lib/base/line-log.ts'
 import type { Log, LogLevel } from '../../lib/base/ports.ts'
-import { identityFields } from '../admin/diagnostics.ts'
 import { LOAD_SAMPLE_MS } from '../admin/load-meter.ts'
 import { TREND_SAMPLE_MS } from '../admin/trend.ts'
 import type { Config } from '../config/config.ts'
@@ -33,6 +32,7 @@ import { StartFiles } from './disk/start-files.ts'
 import { TreeLimitsFile } from './disk/tree-limits-file.ts'
 import { systemCrc32, systemHash } from './hash.ts'
 import type { PodFacts } from './http/health-pages.ts'
+import { newSecret, publishSecret } from './http/secret-files.ts'
 import { signalReadiness } from './image/readiness.ts'
 import type { MemberKerberos } from './kerberos/load.ts'
 import { foreignAddressAdvice } from './links/link-listener.ts'
@@ -72,6 +72,7 @@ import { startSelfReport } from './process/self-report.ts'
 import { reportStarted } from './process/service-manager.ts'
 import { systemInfo, userName } from './process/system-info.ts'
 import type { MemberSecurity } from './tls/member-tls.ts'
+import { describeToWatchdog } from './watchdog/description.ts'
 import { Watchdog } from './watchdog/watchdog.ts'
 
 /** The version in the answers to `srvr` and similar commands. */
@@ -203,7 +204,8 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   // Lock again, because some directories have only just been created.
   await takeDirectories(locks, config, log)
   startSelfReport(server, network)
-  const member = { config, isLaptop, server, security, log, recentLog }
+  const adminSecret = newSecret()
+  const member = { config, isLaptop, server, security, log, recentLog, adminSecret }
   clients = await listenToClients(member)
   const secureClients = await listenToSecureClients(member)
   await checkMetricsPort(member)
@@ -229,13 +231,9 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   // loading everything that clients need, so it would keep clients waiting.
   const http = await listenToHttp(member, podFacts(settings, server, logins, network, log))
   const listeners: Listeners = { clients, secureClients, ...http }
-  // The watchdog may tell local users only what the AdminServer would tell them too.
-  if (
-    http.adminPort !== undefined &&
-    !config.admin.needClientAuth &&
-    !config.admin.needsLoginForDetails
-  ) {
-    watchdog.describe(JSON.stringify(identityFields(server.view)))
+  if (http.adminPort !== undefined) {
+    publishSecret(adminSecret, http.adminPort, config.dataDir, log)
+    describeToWatchdog(watchdog, server, adminSecret)
   }
   audit.record({ operation: 'serverStart', result: 'success' })
   stop = () => {

@@ -71,6 +71,8 @@ if (values.check) {
   const { DEFAULT_AUTH, handOver } = await import('./process/hand-over-command.ts')
   const { HTTPS_FALLBACK } = await import('../../lib/base/io/https-fallback.ts')
   const { clientFlags, httpsStoresOf, loginRulesOf } = await import('./tls/client-key-stores.ts')
+  const { LOCAL_SECRETS } = await import('../../lib/base/io/admin-secret.ts')
+  LOCAL_SECRETS.useUnlessOverridden(process.env)
   const flags = clientFlags(process.env)
   try {
     HTTPS_FALLBACK.loginRules = loginRulesOf(flags, process.env)

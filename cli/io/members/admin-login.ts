@@ -1,4 +1,4 @@
-/** Reads what `admin.loginForDetails` protects. */
+/** Reads the details that an AdminServer shows only to a caller who may read every znode. */
 import { LoginWithheld, withheldLines } from '../../../lib/base/io/login-route.ts'
 import { askHttp, askHttpAs, commandUrl } from '../../../lib/base/io/query-member.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'

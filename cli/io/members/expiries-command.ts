@@ -36,11 +36,15 @@ export async function runExpiries(
     .filter(answer => answer?.['error'] === null)
     .filter(each => each !== undefined)
   const match = values.get('match') ?? ''
+  const needLogin = admins.filter(
+    (_, i) => answers[i]?.['needs_login'] === true && answers[i]?.['error'] !== null,
+  )
   const report = {
     checked: known.length,
     ...(gap !== undefined && { gap }),
     expiries: expiryRows(known, match).slice(0, count),
     unchecked: [...new Set(admins.filter((_, i) => answers[i]?.['error'] !== null))],
+    ...(needLogin.length > 0 && { needLogin }),
   }
   return { text: expiriesText(report, match), json: report, exitCode: known.length > 0 ? 0 : 1 }
 }

@@ -10,6 +10,7 @@ import {
   type ZkError,
 } from '../../../client/io/index.ts'
 import { askFourLetterWord } from '../../../client/io/sockets.ts'
+import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
 import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
 import {
@@ -401,6 +402,7 @@ export function memberAddressesOf(
 
 function fromFile(path: string, isSecure: boolean = false): MemberList {
   const { entries } = parseProperties(readText(path))
+  LOCAL_SECRETS.addDataDir(entries.get('dataDir')?.trim())
   const dynamic = entries.get('dynamicConfigFile')
   const lines = dynamic === undefined ? entries : parseProperties(readText(dynamic)).entries
   const draft = emptyMembershipDraft()

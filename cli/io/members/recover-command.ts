@@ -367,7 +367,8 @@ async function order(
   if (status === 200) return
   const { error } = JSON.parse(text) as { readonly error?: unknown }
   const isAuth = status === 401 || status === 403
-  const hint = "run it on that member's machine, or set ZK_ADMIN_AUTH='digest super:password'"
+  const hint =
+    "run it on that member's machine as the member's user or as root, or set ZK_ADMIN_AUTH='digest super:password'"
   throw new CommandError(`the member refuses: ${String(error)}`, isAuth ? hint : undefined)
 }
 

@@ -10,6 +10,7 @@ import { connect } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
+import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import { readAnswer } from '../../../lib/base/io/query-member.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
@@ -17,6 +18,7 @@ import { type HostPort, isAnyHost, isLoopback } from '../../../lib/wire/config-s
 import { decodeText } from '../../../node/io/disk/text-file.ts'
 import { listeningSockets } from '../../../node/io/process/socket-table.ts'
 import { WATCHDOG_SOCKET_PREFIX } from '../../../node/io/watchdog/protocol.ts'
+import { unsealLog } from '../../../node/io/watchdog/sealed-log.ts'
 
 const TAIL_BYTES: number = 512 << 10
 const ANSWER_MS = 4000
@@ -27,7 +29,8 @@ export interface StuckMember {
   /** The fields of the log line about the stall, as they are now. */
   readonly stall: AdminAnswer
   readonly stack: unknown
-  readonly lines: readonly string[]
+  /** Undefined if the log needs the administrator's secret, and this user can't read that. */
+  readonly lines: readonly string[] | undefined
 }
 
 export async function stuckMembers(): Promise<readonly StuckMember[]> {
@@ -39,13 +42,16 @@ export async function stuckMembers(): Promise<readonly StuckMember[]> {
   )
   return answers.flatMap(({ text }) => {
     try {
-      const { identity, stall, stack, lines } = JSON.parse(text) as AdminAnswer
+      const { identity, stall, stack, lines, sealedLog } = JSON.parse(text) as AdminAnswer
       return [
         {
           identity: Object(identity) as AdminAnswer,
           stall: Object(stall) as AdminAnswer,
           stack,
-          lines: asList(lines, asText),
+          lines:
+            typeof sealedLog === 'string'
+              ? unsealLog(sealedLog, LOCAL_SECRETS.read())
+              : asList(lines, asText),
         },
       ]
     } catch {

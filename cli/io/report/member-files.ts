@@ -56,8 +56,8 @@ export async function collectMember(
       const advice =
         diagnostics['login_withheld'] === true
           ? 'they need a login, which could not be sent safely'
-          : 'they need a login, so set ZK_ADMIN_AUTH. With --cluster, run zk report in a pod'
-      collection.gaps.push(`${name}'s log, settings and user names: ${advice}`)
+          : "they need a login, so set ZK_ADMIN_AUTH, or run zk report in that member's pod or as its user"
+      collection.gaps.push(`${name}'s log, settings, clients and paths: ${advice}`)
     }
   } else {
     collection.addJson(`${folder}/settings.json`, first)
@@ -81,7 +81,8 @@ export async function collectMember(
     })
   await Promise.all([
     ...[...COPIED, 'top'].map(command => copy(command)),
-    take('stats', answer => collection.addJson(`${folder}/clients.json`, clientsOf(answer))),
+    !needsLogin &&
+      take('stats', answer => collection.addJson(`${folder}/clients.json`, clientsOf(answer))),
     isOurs
       ? !needsLogin &&
         take('recent_log', ({ lines }) => {

@@ -181,13 +181,16 @@ async function inspectProcess(
   const state = pid === undefined ? '' : threadWait(pid).state
   const explain = (text: string): void => void collection.explanations.set(server, text)
   if (stuck !== undefined) {
-    collection.addLog(subject, 'log.jsonl', stuck.lines.join('\n'))
+    if (stuck.lines !== undefined) collection.addLog(subject, 'log.jsonl', stuck.lines.join('\n'))
+    else collection.gaps.push(`${name}'s log: run zk report as the member's user, or as root`)
     collection.addJson(`${folder}/stuck.json`, {
       ...stuck.identity,
       ...stuck.stall,
       stack: stuck.stack,
     })
-    explain(`${name} ${stuckText(stuck)}. See ${folder}/stuck.json and log.jsonl.`)
+    explain(
+      `${name} ${stuckText(stuck)}. See ${folder}/stuck.json${stuck.lines ? ' and log.jsonl' : ''}.`,
+    )
   } else if (/^t$/i.test(state)) {
     explain(
       `${name} does not answer, because it is paused: its process ${pid} was stopped by SIGSTOP, Ctrl-Z or a debugger.`,

@@ -152,7 +152,8 @@ async function askKeys(admin: HostPort): Promise<OldSettings> {
       askAdminServer(printHostPort(admin), command, ANSWER_MS),
     ),
   )
-  if (!file || !properties || !configuration) return {}
+  // Without a login, a zkcluster member that protects its data doesn't show its settings.
+  if (!file || !properties || !configuration || properties['needs_login'] === true) return {}
   const text = file['initial_configuration']
   const hasAllKeys = typeof text === 'string'
   const flags = Object.entries(properties).map(

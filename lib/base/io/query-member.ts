@@ -3,9 +3,10 @@
  * limit.
  */
 
-import type { IncomingMessage } from 'node:http'
+import type { ClientRequest, IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import { connect, type Socket } from 'node:net'
+import { LOCAL_SECRETS, PROOF_HEADER } from './admin-secret.ts'
 import { HTTPS_FALLBACK } from './https-fallback.ts'
 import { LoginWithheld } from './login-route.ts'
 import { loopbackRoute } from './loopback-routes.ts'
@@ -120,13 +121,12 @@ async function sendHttp(
   const { request } =
     process.getBuiltinModule?.(name) ?? ((await import(name)) as typeof import('node:http'))
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    request(
+    const call = request(
       url,
       { ...options, ...loopbackRoute(url), signal: AbortSignal.timeout(limitMs) },
       resolve,
-    )
-      .on('error', reject)
-      .end(json && JSON.stringify(json))
+    ).on('error', reject)
+    sendWithProofs(call, json && JSON.stringify(json))
   })
   let text = ''
   for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
@@ -134,6 +134,20 @@ async function sendHttp(
     if (text.length > ANSWER_MAX_BYTES) throw new Error('the answer has no end')
   }
   return { status: response.statusCode ?? 0, text }
+}
+
+/** Waits for the connection if there may be proofs, because they depend on the address it reaches. */
+function sendWithProofs(call: ClientRequest, body: string | undefined): void {
+  if (!LOCAL_SECRETS.isUsed) return void call.end(body)
+  call.once('socket', socket => {
+    const send = (): void => {
+      const proofs = LOCAL_SECRETS.proofsFor(socket)
+      if (proofs !== '') call.setHeader(PROOF_HEADER, proofs)
+      call.end(body)
+    }
+    if (socket.connecting) socket.once('connect', send)
+    else send()
+  })
 }
 
 /** Returns the URL of a command. `admin` is the `host:port` of an AdminServer, or its URL. */

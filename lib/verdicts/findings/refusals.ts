@@ -181,7 +181,7 @@ function findingOf(
   if (count < REFUSALS_MIN || sinceMs - latestFirst[0]!.agoMs < LASTING_MS) return undefined
   const names = [...new Set(series.map(({ name }) => name))]
   const head = `${capitalize(joinNames(names))} ${names.length > 1 ? 'keep' : 'keeps'} refusing ${whom}: ${formatCount(count)} times in the last ${sinceMs < 2 * LASTING_MS ? 'minute' : formatDuration(sinceMs)}.`
-  // With admin.loginForDetails, the dashboard gets the addresses only from its own member.
+  // A member leaves the address out if it needs a login.
   const located = latestFirst.filter(({ address }) => address !== undefined)
   const sources = (located.length > 0 ? located : latestFirst).filter(
     ({ address }, i, all) => all.findIndex(each => each.address === address) === i,

@@ -304,6 +304,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     setLogLevel: () => {},
     resetObserverConnectionStats: () => {},
     authorizeOnRoot: authorize,
+    hasRight: () => true,
     snapshots: FAKE_SNAPSHOTS,
     ...changes,
   }

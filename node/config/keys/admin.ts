@@ -38,11 +38,6 @@ export class AdminKeys {
   forceHttps: Key<boolean> = property('admin.forceHttps', booleanValue(false))
   /** Whether HTTPS clients must present a certificate. */
   needClientAuth: Key<boolean> = property('admin.needClientAuth', booleanValue(false))
-  /**
-   * Whether the AdminServer shows the log, the settings and the names of users only to callers who
-   * may run its changing commands.
-   */
-  needsLoginForDetails: Key<boolean> = property('admin.loginForDetails', booleanValue(false))
   /** Whether the `snapshot` command is available. */
   snapshotEnabled: Key<boolean> = property('admin.snapshot.enabled', booleanValue(true))
   /** Whether the `restore` command is available. */

@@ -9,11 +9,14 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws'
 import type { Log } from '../../../lib/base/ports.ts'
+import { PASSWORD_CHANGED } from '../../../lib/wire/live.ts'
+import type { Requester } from '../../admin/view.ts'
+import { clientsNeedCertificate } from '../../config/client-certificates.ts'
 import type { DashboardConfig } from '../../config/config.ts'
 import type { Listener, RemoteEndpoint } from '../../pipeline/connections/connection.ts'
 import type { Server } from '../../server.ts'
 import { systemClock, systemTimers } from '../clock.ts'
-import { callerAddress } from '../http/admin-guard.ts'
+import { callerAddress, requesterOf } from '../http/admin-guard.ts'
 import { healthPage } from '../http/health-pages.ts'
 import { sendWholeAnswer } from '../http/http-answers.ts'
 import {
@@ -54,6 +57,15 @@ const WEB_SOCKET = /^(?:\/dashboard)?\/(zk|live)(?:\?|$)/
 
 const TEXT_REFUSED = 1003
 const SERVER_STOPS = 1001
+
+const NEEDS_CERTIFICATE: LoginResult = {
+  refusal: {
+    status: 403,
+    reason:
+      'clients of this ensemble need a certificate, so the dashboard needs one too, or its own password. Set dashboard.credentials, or set admin.forceHttps=true and admin.needClientAuth=true, and present a certificate that ssl.trustStore trusts',
+  },
+  headers: {},
+}
 
 export class Gateway {
   readonly #member: Server
@@ -115,6 +127,7 @@ export class Gateway {
       log,
       isWritable,
       hasOwnPort: this.#hasOwnPort,
+      hasTls: member.config.admin.hasTls,
     })
     if (member.ensemble !== undefined) member.ensemble.onChange = () => this.#live.changed()
     const hosts = (): readonly string[] => {
@@ -177,31 +190,54 @@ export class Gateway {
   upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     socket.on('error', () => socket.destroy())
     if (!this.isWebSocket(request)) return refuse(socket, 400, 'this port has no such WebSocket')
-    const { refusal, headers } = this.#admit(request)
-    if (refusal !== undefined) return refuse(socket, refusal.status, refusal.reason, headers)
     const isLive = WEB_SOCKET.exec(request.url ?? '')?.[1] === 'live'
+    const { refusal, headers, credentials } = this.#admit(request, !isLive)
+    if (refusal !== undefined) return refuse(socket, refusal.status, refusal.reason, headers)
     if (isLive && this.#viewers.clients.size >= VIEWERS_MAX) {
       return refuse(socket, 503, `${VIEWERS_MAX} pages are connected to this member already`)
     }
     const server = isLive ? this.#viewers : this.#clients
     server.handleUpgrade(request, socket, head, opened => {
       answerPings(opened)
-      if (isLive) this.#live.add(opened)
+      if (credentials !== undefined) this.#endWithPassword(opened, credentials)
+      if (isLive) this.#live.add(opened, this.#requesterOf(request))
       else this.#serve(opened, request)
     })
   }
 
+  #endWithPassword(opened: WebSocket, credentials: string): void {
+    const cancel = this.#login?.watch(credentials, isChanged => {
+      if (isChanged) opened.close(PASSWORD_CHANGED, 'the password has changed')
+      // Don't wait for the other side to agree, because it could go on sending requests meanwhile.
+      opened.terminate()
+    })
+    opened.once('close', () => cancel?.())
+  }
+
+  #requesterOf(request: IncomingMessage): Requester {
+    const trustsForwardedFor = this.#member.config.auth.ipUsesForwardedFor
+    const requester = requesterOf(request, { trustsForwardedFor, subjectOf: this.#subjectOf })
+    return { ...requester, hasDashboardPassword: this.#login !== undefined }
+  }
+
   /**
    * Decides whether to admit a request. It must not come from a foreign web page, and it must pass
-   * the dashboard's login if one is configured.
+   * the dashboard's login if one is configured. Otherwise a request that leads to znodes needs a
+   * certificate if clients do.
    */
-  #admit(request: IncomingMessage): LoginResult {
+  #admit(request: IncomingMessage, leadsToZnodes: boolean = true): LoginResult {
     const reason = originRefusal(request, this.#names, this.#login !== undefined, this.#proxyNames)
     if (reason !== undefined) return { refusal: { status: 403, reason }, headers: {} }
-    const entry = this.#login?.check(request) ?? { headers: {} }
+    if (this.#login === undefined) {
+      const isNeeded = leadsToZnodes && clientsNeedCertificate(this.#member.config)
+      return isNeeded && this.#subjectOf(request.socket) === undefined
+        ? NEEDS_CERTIFICATE
+        : { headers: {} }
+    }
+    const entry = this.#login.check(request)
     // Remove the Authorization header. It carried the dashboard's password, and must not be taken
     // for ZooKeeper credentials.
-    if (this.#login !== undefined && /^basic /i.test(request.headers.authorization ?? '')) {
+    if (/^basic /i.test(request.headers.authorization ?? '')) {
       delete request.headers.authorization
       if (entry.refusal !== undefined) {
         const { config, view } = this.#member

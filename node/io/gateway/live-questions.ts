@@ -9,8 +9,12 @@ import { mapLazily } from '../../admin/lazy-collections.ts'
 import type { AdminView, ConnectionView, LazyGroups } from '../../admin/view.ts'
 import type { MemberClientLists, RemoteSession, RemoteWatches } from './remote-clients.ts'
 
+export const LIVE_QUERIES = ['sessions', 'watches', 'top', 'expiries'] as const
+
 export interface ParsedLiveQuery {
-  readonly ask: 'sessions' | 'watches' | 'top' | 'expiries'
+  readonly ask: (typeof LIVE_QUERIES)[number]
+  /** A login, in the form of an Authorization header. */
+  readonly auth?: string
   readonly id: number
   readonly from: number
   readonly count: number
@@ -47,6 +51,7 @@ export function parseLiveQuery(text: string): ParsedLiveQuery | string {
   if (typeof given !== 'object' || given === null) return 'a query is a JSON object'
   const {
     ask,
+    auth,
     id,
     from = 0,
     count = ROWS,
@@ -55,13 +60,23 @@ export function parseLiveQuery(text: string): ParsedLiveQuery | string {
     by = 'requests',
   } = given as Partial<ParsedLiveQuery>
   if (!isCount(id)) return 'id: expected a whole number'
-  if (ask !== 'sessions' && ask !== 'watches' && ask !== 'top' && ask !== 'expiries')
+  if (ask === undefined || !LIVE_QUERIES.includes(ask))
     return 'ask: expected sessions, watches, top or expiries'
   if (!LOAD_FIGURES.includes(by)) return `by: expected one of ${LOAD_FIGURES.join(', ')}`
   if (!isCount(from) || !isCount(count)) return 'from and count: expected whole numbers'
   if (typeof filter !== 'string' || typeof path !== 'string')
     return 'filter and path: expected strings'
-  return { ask, id, from, count: Math.min(count, ROWS_MAX), filter, path, by }
+  if (auth !== undefined && typeof auth !== 'string') return 'auth: expected a string'
+  return {
+    ask,
+    id,
+    from,
+    count: Math.min(count, ROWS_MAX),
+    filter,
+    path,
+    by,
+    ...(auth && { auth }),
+  }
 }
 
 function isCount(value: unknown): value is number {

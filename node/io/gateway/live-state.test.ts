@@ -60,11 +60,12 @@ function scene(view: Partial<AdminView> = {}) {
     timers,
     log: NO_LOG,
     isWritable: false,
+    hasTls: false,
     hasOwnPort: false,
   })
   const add = (): Page => {
     const page = new Page()
-    live.add(page as unknown as WebSocket)
+    live.add(page as unknown as WebSocket, {})
     return page
   }
   /** The member reports changes of the ensemble, several at a time. */
@@ -181,7 +182,7 @@ test('the clients of another member have exact ids, and are asked for again afte
   })
   let nowMs = 0
   const remote = new RemoteClients({ ...systemClock, monotonicMs: () => nowMs })
-  const clients = await remote.ask(new Map([[2, `${url}/commands`]]))
+  const clients = await remote.ask(new Map([[2, { url: `${url}/commands`, auth: undefined }]]))
   const watching = (path: string) => new Map([['0x1000020c7ce0002', [path]]])
   deepEqual(clients, [
     {

@@ -1,6 +1,5 @@
 /** `/live`: streams changes of the ensemble. Members are polled only while a page is connected. */
 import type { WebSocket } from 'ws'
-import { askJson } from '../../../lib/base/io/query-member.ts'
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
@@ -11,14 +10,22 @@ import {
   type LiveMessage,
   type Member,
 } from '../../../lib/wire/live.ts'
-import { rankLoad } from '../../../lib/wire/top.ts'
+import { NEEDS_LOGIN, rankLoad } from '../../../lib/wire/top.ts'
 import { runCommand } from '../../admin/commands.ts'
+import { EVERYTHING } from '../../admin/details.ts'
 import { evidenceFields } from '../../admin/ok-to-stop.ts'
-import type { AdminView, QuorumView } from '../../admin/view.ts'
+import type { AdminView, QuorumView, Requester } from '../../admin/view.ts'
+import { loginOf } from '../http/admin-guard.ts'
 import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
 import { answerLiveQuery, type ParsedLiveQuery, parseLiveQuery } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
-import { type CommandUrls, type MemberClientLists, RemoteClients } from './remote-clients.ts'
+import {
+  askMember,
+  type CommandRoute,
+  type CommandRoutes,
+  type MemberClientLists,
+  RemoteClients,
+} from './remote-clients.ts'
 
 /**
  * The members' metrics are polled at this interval. A change in the ensemble triggers an immediate
@@ -47,9 +54,12 @@ interface LiveOptions {
    * AdminServers.
    */
   readonly hasOwnPort: boolean
+  /** Whether the AdminServers accept HTTPS. A login then never reaches them in plain text. */
+  readonly hasTls: boolean
 }
 
 interface Viewer {
+  readonly requester: Requester
   /** The number of this page's queries that are in progress. */
   asked: number
   isAlive: boolean
@@ -92,8 +102,8 @@ export class LiveState {
     })
   }
 
-  add(socket: WebSocket): void {
-    const viewer: Viewer = { asked: 0, isAlive: true }
+  add(socket: WebSocket, requester: Requester): void {
+    const viewer: Viewer = { requester, asked: 0, isAlive: true }
     if (this.#viewers.size === 0) this.#begin()
     this.#viewers.set(socket, viewer)
     socket.on('pong', () => {
@@ -224,6 +234,12 @@ export class LiveState {
       this.#send(socket, { type: 'answer', id: question.id, error })
       return
     }
+    const login = loginOf(question.auth) ?? viewer.requester.login
+    if (!this.#options.view.hasRight('readAll', { ...viewer.requester, login })) {
+      const error = 'this query needs the right to read every znode'
+      this.#send(socket, { type: 'answer', id: question.id, error, needsLogin: true })
+      return
+    }
     viewer.asked++
     if (question.ask === 'expiries') {
       void this.#answerExpiries(socket, viewer, question)
@@ -235,17 +251,18 @@ export class LiveState {
     }
     // A dashboard page asks for zero rows only to test whether this member still answers, so don't
     // ask the other members.
-    const urls = question.count === 0 ? new Map() : this.#otherUrls()
-    if (urls.size === 0) this.#answer(socket, viewer, question, [])
-    else void this.#remote.ask(urls).then(others => this.#answer(socket, viewer, question, others))
+    const routes = question.count === 0 ? new Map() : this.#routes(question.auth)
+    if (routes.size === 0) this.#answer(socket, viewer, question, [])
+    else
+      void this.#remote.ask(routes).then(others => this.#answer(socket, viewer, question, others))
   }
 
   async #answerTop(
     socket: WebSocket,
     viewer: Viewer,
-    { id, by, count }: ParsedLiveQuery,
+    { id, by, count, auth }: ParsedLiveQuery,
   ): Promise<void> {
-    const top = rankLoad(await this.#askAll('top'), by, count)
+    const top = rankLoad(await this.#askAll('top', auth), by, count)
     viewer.asked--
     this.#send(socket, { type: 'answer', id, ...top })
   }
@@ -255,43 +272,59 @@ export class LiveState {
     viewer: Viewer,
     question: ParsedLiveQuery,
   ): Promise<void> {
-    const { id, count, filter, from } = question
-    const answers = await this.#askAll('expiries')
+    const { id, count, filter, from, auth } = question
+    const answers = await this.#askAll('expiries', auth)
     const all = expiryRows(
       answers.map(([, answer]) => answer ?? {}),
       filter,
     )
     const missing = answers
       .filter(([, answer]) => answer?.['error'] !== null)
-      .map(([member]) => ({ member, reason: 'it has not listed its expired sessions' }))
+      .map(([member, answer]) => ({
+        member,
+        reason:
+          answer?.['needs_login'] === true ? NEEDS_LOGIN : 'it has not listed its expired sessions',
+      }))
     const rows = all.slice(from, from + count)
     viewer.asked--
     this.#send(socket, { type: 'answer', id, total: all.length, rows, missing })
   }
 
   /** Runs a command of the AdminServer on every member, beginning with this one. */
-  async #askAll(command: string): Promise<readonly (readonly [number, AdminAnswer | undefined])[]> {
+  async #askAll(
+    command: string,
+    auth: string | undefined,
+  ): Promise<readonly (readonly [number, AdminAnswer | undefined])[]> {
     const { view } = this.#options
-    const own = JSON.parse([...runCommand(command, view, new Map())].join('')) as AdminAnswer
+    const parse = (text: string): AdminAnswer => Object(JSON.parse(text)) as AdminAnswer
+    const own = parse([...runCommand(command, view, new Map(), EVERYTHING)].join(''))
     const others = await Promise.all(
-      [...this.#otherUrls()].map(async ([member, url]) => {
-        const answer =
-          url === undefined ? undefined : await askJson(`${url}/${command}`, TOP_ANSWER_MS)
-        return [member, answer] as const
+      [...this.#routes(auth)].map(async ([member, route]) => {
+        const asked = route && askMember(route, command, TOP_ANSWER_MS)
+        return [member, await asked?.then(parse).catch(() => undefined)] as const
       }),
     )
     return [[view.quorum()?.peerId ?? 0, own], ...others]
   }
 
-  #otherUrls(): CommandUrls {
-    const { view, probe } = this.#options
-    const urls = new Map<number, string | undefined>()
-    for (const [id, url] of probe.adminUrls()) {
+  /**
+   * The user's login is passed on only if it is needed, and only to members with a `server.N` line,
+   * because any machine may be able to connect as an observer.
+   */
+  #routes(given: string | undefined): CommandRoutes {
+    const { view, probe, hasTls } = this.#options
+    const { peerId, members = [] } = view.quorum() ?? {}
+    const needed = view.hasRight('readAll', {}) ? undefined : given
+    const routes = new Map<number, CommandRoute | undefined>()
+    for (const [id, admin] of probe.adminUrls()) {
       const state = this.#members.get(id)
       const isSilent = state?.role === 'down' || state?.lacksAdminServer === true
-      if (id !== view.quorum()?.peerId) urls.set(id, isSilent ? undefined : url + probe.commandUrl)
+      const auth = members.some(member => member.id === id) ? needed : undefined
+      const base = auth !== undefined && hasTls ? admin.replace(/^http:/i, 'https:') : admin
+      if (id !== peerId)
+        routes.set(id, isSilent ? undefined : { url: base + probe.commandUrl, auth })
     }
-    return urls
+    return routes
   }
 
   /** Computes the answer in slices, so that clients are served in between. */

@@ -28,6 +28,7 @@ import {
 } from '../../../lib/wire/live-member.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { runCommand } from '../../admin/commands.ts'
+import { DETAILS_PARAMETER } from '../../admin/details.ts'
 import type { AdminView, HostAndPort, MemberView } from '../../admin/view.ts'
 import type { AdminConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
@@ -178,7 +179,11 @@ export class MemberProbe {
    */
   async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
     const url = `${known.admin}${this.#config.commandUrl}`
-    const commands = ['monitor', 'zabstate', 'disk', ...(known.isVoter ? ['observers'] : [])]
+    // Every page gets these answers, so they must show only what anybody may see.
+    const state = this.#view.hasRight('readAll', {})
+      ? 'zabstate'
+      : `zabstate?${DETAILS_PARAMETER}=false`
+    const commands = ['monitor', state, 'disk', ...(known.isVoter ? ['observers'] : [])]
     const [monitor, zabState, disk, observers] = await Promise.all(
       commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )

@@ -1,13 +1,15 @@
 /** The dashboard on its own port, which more people can reach, requires its password. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import { get as httpsGet } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { type Server, startServer } from '../../../test/interop/harness/server.ts'
+import { WebSocket } from 'ws'
+import { PASSWORD_CHANGED } from '../../../lib/wire/live.ts'
+import { Server, startServer } from '../../../test/interop/harness/server.ts'
 import { AUTHORITY, pemStores } from '../../../test/interop/harness/tls-files.ts'
 import { poll } from '../../../test/interop/harness/wait.ts'
 import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
@@ -41,9 +43,13 @@ interface Answer {
   readonly headers: IncomingHttpHeaders
 }
 
-function ask(path: string, headers: Readonly<Record<string, string>> = {}): Promise<Answer> {
+function ask(
+  path: string,
+  headers: Readonly<Record<string, string>> = {},
+  to = port,
+): Promise<Answer> {
   return new Promise((resolve, reject) => {
-    const request = httpRequest({ host: '127.0.0.1', port, path, headers, agent: false })
+    const request = httpRequest({ host: '127.0.0.1', port: to, path, headers, agent: false })
     request.on('response', response => {
       response.resume()
       resolve({ status: response.statusCode ?? 0, headers: response.headers })
@@ -133,6 +139,66 @@ test('after the log-in a cookie is enough, under any host name, from pages of th
   assert.equal((await ask('/api/znodes', basic('ann:new'))).status, 200)
   setPassword('')
   assert.equal((await ask('/api/znodes', basic('ann:'))).status, 503)
+})
+
+test('a new password ends the open connections, and tells the page to log in again', async () => {
+  setPassword('old')
+  const open = async (path: string, password: string): Promise<WebSocket> => {
+    const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { auth: `ann:${password}` })
+    await once(socket, 'open')
+    return socket
+  }
+  const sockets = [await open('/live', 'old'), await open('/zk', 'old')]
+  const closed = Promise.all(sockets.map(async socket => (await once(socket, 'close'))[0]))
+  writeFileSync(join(folder, 'next'), 'new')
+  renameSync(join(folder, 'next'), join(folder, 'password'))
+  const current = await open('/live', 'new')
+  assert.deepEqual(await closed, [PASSWORD_CHANGED, PASSWORD_CHANGED])
+  current.ping()
+  await once(current, 'pong')
+  current.terminate()
+})
+
+test('if clients need a certificate, the dashboard needs one too, or its own password', async t => {
+  setPassword('s3cret')
+  const own = AUTHORITY.issue({ name: 'server', ...LOCALHOST })
+  const ann = AUTHORITY.issue({ name: 'ann' })
+  for (const hasPassword of [false, true]) {
+    const [clientPort = 0, adminPort = 0] = await freePorts(2)
+    const cfg = {
+      clientPort: null,
+      clientPortAddress: null,
+      secureClientPort: clientPort,
+      secureClientPortAddress: '127.0.0.1',
+      'admin.enableServer': true,
+      'admin.serverAddress': '127.0.0.1',
+      'admin.portUnification': true,
+      'admin.needClientAuth': true,
+      'dashboard.enabled': true,
+      'dashboard.credentials': hasPassword ? folder : null,
+      ...pemStores('ssl.', 'clients', own),
+      ...pemStores('ssl.quorum.', 'members', own),
+    }
+    const member = new Server('ours', { cfg }, clientPort, adminPort)
+    t.after(() => member.stop())
+    await member.launch()
+    const statusOf = async (path: string, headers = {}) =>
+      (await ask(path, headers, adminPort)).status
+    await poll('it is ready', () =>
+      statusOf('/ready').then(
+        status => status === 200 || undefined,
+        () => undefined,
+      ),
+    )
+    const login = hasPassword ? basic('ann:s3cret') : {}
+    assert.equal(await statusOf('/api/znodes', login), hasPassword ? 200 : 403)
+    assert.equal(await statusOf('/zk', { ...login, ...WEB_SOCKET }), hasPassword ? 101 : 403)
+    assert.equal(await statusOf('/live', { ...login, ...WEB_SOCKET }), 101)
+    const tls = { ca: AUTHORITY.certificate, key: ann.key, cert: ann.certificate, agent: false }
+    const call = httpsGet(`https://localhost:${adminPort}/api/znodes`, tls)
+    const [response] = (await once(call, 'response')) as [IncomingMessage]
+    assert.equal(response.resume().statusCode, hasPassword ? 401 : 200)
+  }
 })
 
 test('with admin.forceHttps, the password is never sent in plaintext, even without the AdminServer', async () => {

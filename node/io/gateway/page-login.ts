@@ -6,10 +6,10 @@ import { createHash, createHmac } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage } from 'node:http'
 import { join } from 'node:path'
-import type { Log } from '../../../lib/base/ports.ts'
+import type { Alarm, Log } from '../../../lib/base/ports.ts'
 import { PasswordGuessLimiter } from '../../admin/guess-limiter.ts'
 import { looksLikePath } from '../../config/secret-typos.ts'
-import { systemClock } from '../clock.ts'
+import { systemClock, systemTimers } from '../clock.ts'
 import { callerAddress } from '../http/admin-guard.ts'
 import { isSameSecret } from '../http/secrets.ts'
 
@@ -23,7 +23,15 @@ export interface LoginResult {
   readonly refusal?: LoginRefusal
   /** Headers for the response. */
   readonly headers: Readonly<Record<string, string>>
+  /** The credentials that the request has matched, for `PageLogin.watch`. */
+  readonly credentials?: string
 }
+
+/** Ends a connection. `isChanged` is false if the password is only missing or unreadable. */
+type EndConnection = (isChanged: boolean) => void
+
+/** How often the files are read while a WebSocket is open. */
+const WATCH_MS = 500
 
 const UNKNOWN: LoginResult = {
   refusal: { status: 401, reason: 'log in to see the dashboard' },
@@ -35,6 +43,9 @@ export class PageLogin {
   readonly #trustsForwardedFor: boolean
   readonly #log: Log
   readonly #guesses = new PasswordGuessLimiter()
+  /** The credentials with which each open connection has logged in. */
+  readonly #watched = new Map<EndConnection, string>()
+  #alarm: Alarm | undefined = undefined
   #logged = ''
 
   /** `folder` is a mounted Secret of the type kubernetes.io/basic-auth. */
@@ -58,7 +69,8 @@ export class PageLogin {
     const name = cookieName(headers.host)
     const cookie = createHmac('sha256', expected).update('dashboard').digest('base64url')
     const cookies = (headers.cookie ?? '').split(';').map(each => each.trim())
-    if (cookies.some(each => isSameSecret(each, `${name}=${cookie}`))) return { headers: {} }
+    if (cookies.some(each => isSameSecret(each, `${name}=${cookie}`)))
+      return { headers: {}, credentials: expected }
     const given = /^basic +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
     if (given === undefined) return UNKNOWN
     const address = callerAddress(request, this.#trustsForwardedFor)
@@ -77,7 +89,26 @@ export class PageLogin {
     }
     const isSecure = 'encrypted' in socket || headers['x-forwarded-proto'] === 'https'
     const rules = `Path=/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`
-    return { headers: { 'Set-Cookie': `${name}=${cookie}; ${rules}` } }
+    return { headers: { 'Set-Cookie': `${name}=${cookie}; ${rules}` }, credentials: expected }
+  }
+
+  /** Calls `end` when `credentials` are no longer valid. The returned function cancels that. */
+  watch(credentials: string, end: EndConnection): () => void {
+    this.#watched.set(end, credentials)
+    this.#alarm ??= systemTimers.every(WATCH_MS, () => this.#endOutdated())
+    return () => {
+      this.#watched.delete(end)
+      if (this.#watched.size > 0) return
+      this.#alarm?.cancel()
+      this.#alarm = undefined
+    }
+  }
+
+  #endOutdated(): void {
+    const expected = this.#read()
+    for (const [end, credentials] of this.#watched) {
+      if (credentials !== expected) end(expected !== undefined)
+    }
   }
 
   /** Reads the credentials as `username:password`. */

@@ -1,9 +1,9 @@
 /** Fetches the sessions and watches of the other members from their AdminServers. */
-import { askHttp } from '../../../lib/base/io/query-member.ts'
+import { askHttp, askHttpAs } from '../../../lib/base/io/query-member.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import { type MissingMember, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'
-import { UNKNOWN_USER } from '../../../lib/wire/top.ts'
+import { NEEDS_LOGIN, UNKNOWN_USER } from '../../../lib/wire/top.ts'
 
 export interface RemoteSession {
   readonly sessionId: SessionId
@@ -34,11 +34,24 @@ export interface MemberClientLists {
   readonly watches: RemoteWatches | MissingMember
 }
 
-/**
- * The URL of each member's commands. It is undefined if that member's AdminServer is known not to
- * answer.
- */
-export type CommandUrls = ReadonlyMap<number, string | undefined>
+/** The URL of a member's commands, and the login to send there. */
+export interface CommandRoute {
+  readonly url: string
+  readonly auth: string | undefined
+}
+
+/** A member has no route if its AdminServer is known not to answer. */
+export type CommandRoutes = ReadonlyMap<number, CommandRoute | undefined>
+
+/** Returns the text of the answer. */
+export async function askMember(
+  { url, auth }: CommandRoute,
+  command: string,
+  limitMs: number,
+): Promise<string> {
+  const at = `${url}/${command}`
+  return (await (auth === undefined ? askHttp(at, limitMs) : askHttpAs(at, limitMs, auth))).text
+}
 
 const ANSWER_MS = 3000
 /**
@@ -57,10 +70,10 @@ export class RemoteClients {
   }
 
   /** Asks the members for their clients. It never rejects. */
-  ask(urls: CommandUrls): Promise<readonly MemberClientLists[]> {
+  ask(routes: CommandRoutes): Promise<readonly MemberClientLists[]> {
     if (this.#asked === undefined || this.#clock.monotonicMs() - this.#answeredAtMs > FRESH_MS) {
       this.#answeredAtMs = Number.POSITIVE_INFINITY
-      const all = Promise.all([...urls].map(([member, url]) => clientsOf(member, url)))
+      const all = Promise.all([...routes].map(([member, route]) => clientsOf(member, route)))
       this.#asked = all.finally(() => (this.#answeredAtMs = this.#clock.monotonicMs()))
     }
     return this.#asked
@@ -73,14 +86,18 @@ export class RemoteClients {
 
 type Json = Readonly<Record<string, unknown>>
 
-async function clientsOf(member: number, url: string | undefined): Promise<MemberClientLists> {
+async function clientsOf(
+  member: number,
+  route: CommandRoute | undefined,
+): Promise<MemberClientLists> {
   const ask = async <T>(command: string, read: (answer: Json) => T): Promise<T | MissingMember> => {
-    if (url === undefined) return { member, reason: NO_ADMIN_SERVER }
+    if (route === undefined) return { member, reason: NO_ADMIN_SERVER }
     try {
-      const { text } = await askHttp(`${url}/${command}`, ANSWER_MS)
+      const text = await askMember(route, command, ANSWER_MS)
       // Turn session ids into strings before parsing. They have 64 bits, so JSON.parse would round
       // them.
       const answer = JSON.parse(text.replaceAll(/("session_id" ?: ?)(-?\d+)/g, '$1"$2"')) as Json
+      if (answer['needs_login'] === true) return { member, reason: NEEDS_LOGIN }
       if (typeof answer['error'] === 'string') return { member, reason: 'it serves no clients' }
       return read(answer)
     } catch {

@@ -1,9 +1,21 @@
-/** Decides which HTTP requests may change a member, by credentials, source machine and rate. */
+/** Decides what an HTTP request may see and change, by credentials, source machine and rate. */
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
+import {
+  PROOF_HEADER,
+  PROOFS_MAX,
+  proofOf,
+  SECRET_SCHEME,
+} from '../../../lib/base/io/admin-secret.ts'
 import { isLoopback } from '../../../lib/wire/config-string.ts'
+import {
+  ADMINISTRATOR_REMEDY,
+  EVERYTHING,
+  type Visibility,
+  visibilityFor,
+} from '../../admin/details.ts'
 import { IntervalLimiter, REMOTE_CHANGE_INTERVAL_MS } from '../../admin/rate-limiter.ts'
-import type { AdminView, Authorization } from '../../admin/view.ts'
+import type { AdminView, Authorization, Requester } from '../../admin/view.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import {
   isFromOtherOrigin,
@@ -12,6 +24,7 @@ import {
   originRefusal,
   ownHostNames,
 } from './page-origin.ts'
+import { isSameSecret } from './secrets.ts'
 
 export interface HttpRefusal {
   readonly status: number
@@ -29,11 +42,13 @@ export interface AdminGuardOptions {
    * authenticate.
    */
   readonly subjectOf?: ((socket: Socket) => string | undefined) | undefined
+  /** The administrator's secret, which grants every right. */
+  readonly secret?: string | undefined
 }
 
 const UNPROVEN =
-  'Not authorized: from another machine this needs the super user, a certificate, ' +
-  'or a digest user whom the ACL of / names'
+  "Not authorized: from another machine this needs the super user, the administrator's secret, " +
+  'a certificate, or a digest user whom the ACL of / names'
 
 const REFUSALS: Readonly<Record<Authorization, HttpRefusal | undefined>> = {
   authorized: undefined,
@@ -41,6 +56,16 @@ const REFUSALS: Readonly<Record<Authorization, HttpRefusal | undefined>> = {
   denied: { status: 403, error: 'Not authorized' },
   unproven: { status: 403, error: UNPROVEN },
 }
+
+/** What the commands that hand out or replace all data need, besides the permissions on `/`. */
+const DATA_RIGHTS = {
+  download: 'a download needs the right to read every znode',
+  restore: 'a restore needs the right to change every znode',
+  recover:
+    'a recovery needs the right to change every znode, and an administrator if there is a super user',
+} as const
+
+export type DataRight = keyof typeof DATA_RIGHTS
 
 export class AdminGuard {
   readonly #options: AdminGuardOptions
@@ -62,9 +87,18 @@ export class AdminGuard {
     return !mayComeFromWebPage(request) || originRefusal(request, this.#names) === undefined
   }
 
-  /** Returns a refusal unless the request's credentials grant all permissions on the root znode. */
-  authorize(request: IncomingMessage): HttpRefusal | undefined {
-    const refusal = this.check(request)
+  visibility(request: IncomingMessage): Visibility {
+    if (this.#hasSecret(request)) return EVERYTHING
+    return visibilityFor(this.#options.view, requesterOf(request, this.#options))
+  }
+
+  /**
+   * Returns a refusal unless the request's credentials grant all permissions on the root znode, and
+   * `right` if it is given.
+   */
+  authorize(request: IncomingMessage, right?: DataRight): HttpRefusal | undefined {
+    if (this.#hasSecret(request)) return undefined
+    const refusal = this.#checkRoot(request) ?? (right && this.#checkRight(request, right))
     if (refusal === undefined) return undefined
     const { view, trustsForwardedFor } = this.#options
     const detail = `the AdminServer has answered "${refusal.error}"`
@@ -72,13 +106,28 @@ export class AdminGuard {
     return refusal
   }
 
-  /** Like `authorize`, but doesn't record a refusal. The tools ask for details just in case. */
-  check(request: IncomingMessage): HttpRefusal | undefined {
-    const header = request.headers.authorization
-    if (header === undefined) {
-      return { status: 401, error: 'Auth info is missing for the command' }
-    }
-    const [scheme, auth = null] = splitOnce(header, ' ')
+  #hasSecret({ headers, socket }: IncomingMessage): boolean {
+    const { secret } = this.#options
+    if (secret === undefined) return false
+    const login = loginOf(headers.authorization)
+    if (login?.scheme === SECRET_SCHEME) return isSameSecret(login.auth ?? '', secret)
+    const proofs = headers[PROOF_HEADER]
+    if (proofs === undefined) return false
+    const expected = proofOf(secret, socket.localAddress, socket.localPort)
+    return String(proofs)
+      .split(',', PROOFS_MAX)
+      .some(proof => isSameSecret(proof, expected))
+  }
+
+  #checkRight(request: IncomingMessage, right: DataRight): HttpRefusal | undefined {
+    if (this.#options.view.hasRight(right, requesterOf(request, this.#options))) return undefined
+    return { status: 403, error: `Not authorized: ${DATA_RIGHTS[right]}. ${ADMINISTRATOR_REMEDY}` }
+  }
+
+  #checkRoot(request: IncomingMessage): HttpRefusal | undefined {
+    const login = loginOf(request.headers.authorization)
+    if (login === undefined) return { status: 401, error: 'Auth info is missing for the command' }
+    const { scheme, auth } = login
     const { socket } = request
     const verdict = this.#options.view.authorizeOnRoot(scheme, auth, {
       address: callerAddress(request, this.#options.trustsForwardedFor),
@@ -105,6 +154,27 @@ export class AdminGuard {
   }
 }
 
+export function requesterOf(
+  request: IncomingMessage,
+  { trustsForwardedFor, subjectOf }: Pick<AdminGuardOptions, 'trustsForwardedFor' | 'subjectOf'>,
+): Requester {
+  const isAddressKnown = trustsForwardedFor || !isForwarded(request)
+  return {
+    login: loginOf(request.headers.authorization),
+    address: isAddressKnown ? callerAddress(request, trustsForwardedFor) : undefined,
+    subject: subjectOf?.(request.socket),
+  }
+}
+
+/** Splits the value of an Authorization header into the scheme and the credentials. */
+export function loginOf(header: string | undefined): Requester['login'] {
+  if (header === undefined) return undefined
+  const at = header.indexOf(' ')
+  return at < 0
+    ? { scheme: header, auth: null }
+    : { scheme: header.slice(0, at), auth: header.slice(at + 1) }
+}
+
 /**
  * Returns the caller's address. With `trustsForwardedFor`, that is the last entry of
  * X-Forwarded-For, which the nearest proxy has written.
@@ -120,18 +190,17 @@ export function callerAddress(
 /** Headers in which proxies name the original client. */
 const FORWARDED = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'] as const
 
+function isForwarded({ headers }: IncomingMessage): boolean {
+  return FORWARDED.some(name => headers[name] !== undefined)
+}
+
 /**
  * Whether the client is on this machine. That is the case if its address is a loopback address, or
  * is the same address that it has connected to.
  */
-export function isLocal({ headers, socket }: IncomingMessage): boolean {
-  if (FORWARDED.some(name => headers[name] !== undefined)) return false
-  const { remoteAddress, localAddress } = socket
+export function isLocal(request: IncomingMessage): boolean {
+  if (isForwarded(request)) return false
+  const { remoteAddress, localAddress } = request.socket
   if (remoteAddress === undefined) return false
   return remoteAddress === localAddress || isLoopback(remoteAddress.replace(/^::ffff:/, ''))
-}
-
-function splitOnce(text: string, separator: string): [string, string | undefined] {
-  const at = text.indexOf(separator)
-  return at < 0 ? [text, undefined] : [text.slice(0, at), text.slice(at + 1)]
 }

@@ -16,7 +16,7 @@ import {
   runCommand,
   SNAPSHOT_COMMANDS,
 } from '../../admin/commands.ts'
-import { DETAILS_PARAMETER, detailsOfCommand } from '../../admin/details.ts'
+import { DETAILS_PARAMETER, ONLY_FIGURES, type Visibility } from '../../admin/details.ts'
 import { PROCESS_COMMANDS } from '../../admin/diagnostics.ts'
 import { OK_TO_STOP_COMMAND, okToStopFields } from '../../admin/ok-to-stop.ts'
 import { OWN_COMMANDS } from '../../admin/own-commands.ts'
@@ -29,12 +29,22 @@ import {
 } from '../../admin/shed-command.ts'
 import type { Gateway } from '../gateway/gateway.ts'
 import { type GatewayAddress, startWithGateway } from '../gateway/gateway-port.ts'
-import { AdminGuard, type AdminGuardOptions, type HttpRefusal } from './admin-guard.ts'
+import {
+  AdminGuard,
+  type AdminGuardOptions,
+  type DataRight,
+  type HttpRefusal,
+} from './admin-guard.ts'
 import { healthPage, type PodFacts } from './health-pages.ts'
 import { sendAnswerInPieces, sendWholeAnswer } from './http-answers.ts'
 import type { RunningServer } from './http-listen.ts'
 import { parseUrl } from './parse-url.ts'
-import { diagnosticsAnswer, type ProcessSources, profileAnswer } from './process-commands.ts'
+import {
+  diagnosticsAnswer,
+  type ProcessSources,
+  profileAnswer,
+  recentLogAnswer,
+} from './process-commands.ts'
 
 export interface AdminServerOptions extends AdminGuardOptions {
   readonly clock: Clock
@@ -49,8 +59,6 @@ export interface AdminServerOptions extends AdminGuardOptions {
   readonly process?: ProcessSources | undefined
   /** `admin.commandURL`, such as `/commands`. */
   readonly commandUrl: string
-  /** `admin.loginForDetails`. */
-  readonly needsLoginForDetails?: boolean
   /** Serves the dashboard. It is set only if the dashboard uses the AdminServer's port. */
   readonly gateway?: Gateway | undefined
 }
@@ -80,6 +88,8 @@ const METHOD_ANSWERS: ReadonlyMap<string, number> = new Map([
   ['OPTIONS', 200],
 ])
 const ALLOWED_METHODS = 'GET, HEAD, POST, OPTIONS'
+/** How often the right to restore is checked again while the snapshot arrives. */
+const RECHECK_MS = 1000
 
 /** Handles the AdminServer's HTTP requests, whether or not they use TLS. */
 class AdminHttp {
@@ -123,10 +133,6 @@ class AdminHttp {
       return sendWholeAnswer(response, METHOD_ANSWERS.get(method) ?? 501)
     }
     if (name === '' && method !== 'POST') return this.#list(response)
-    if (this.#options.needsLoginForDetails === true) {
-      const refused = this.#refuseDetails(name, request, query)
-      if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
-    }
     if (OWN_COMMANDS.has(name)) return this.#doOwn(name, request, response, query)
     const sources = PROCESS_COMMANDS.includes(name) ? this.#options.process : undefined
     if (sources !== undefined) return this.#lookInside(name, sources, request, response, query)
@@ -148,21 +154,11 @@ class AdminHttp {
     }
     const refused = known?.isChange === true ? this.#refuseRemote(known.name, request) : undefined
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
-    return this.#send(response, runCommand(name, view, query))
+    return this.#send(response, runCommand(name, view, query, this.#visibility(request, query)))
   }
 
-  /** Refuses a command that has only details, and tells other commands to leave theirs out. */
-  #refuseDetails(
-    name: string,
-    request: IncomingMessage,
-    query: Map<string, string>,
-  ): HttpRefusal | undefined {
-    const details = detailsOfCommand(findCommand(name)?.name ?? name)
-    const refused = details && this.#guard.check(request)
-    if (refused === undefined) return undefined
-    if (details === 'all') return { ...refused, error: `${refused.error} (admin.loginForDetails)` }
-    query.set(DETAILS_PARAMETER, 'false')
-    return undefined
+  #visibility(request: IncomingMessage, query: QueryParameters): Visibility {
+    return query.get(DETAILS_PARAMETER) === 'false' ? ONLY_FIGURES : this.#guard.visibility(request)
   }
 
   #send(response: ServerResponse, pieces: TextPieces): Promise<void> {
@@ -219,7 +215,9 @@ class AdminHttp {
     // The memory of a member that has lost files may be the last copy, even without a quorum.
     const isAnswered = view.isServing() || view.lostFiles !== undefined
     if (!isAnswered) return sendAnswer(response, 200, name, NOT_SERVING)
-    const refused = this.#guard.authorize(request)
+    const isStreaming = (query.get('streaming')?.toLowerCase() ?? 'true') === 'true'
+    const right = operation === 'restore' ? 'restore' : isStreaming ? 'download' : undefined
+    const refused = this.#guard.authorize(request, right)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const wanted = operation === 'restore' ? 'POST' : 'GET'
     if (request.method !== wanted) return sendAnswer(response, 500, name, `${name} needs ${wanted}`)
@@ -247,8 +245,7 @@ class AdminHttp {
       return sendAnswer(response, 429, operation, limit)
     }
     if (operation === 'restore') return this.#restore(request, response)
-    const isStreaming = query.get('streaming')?.toLowerCase() ?? 'true'
-    return this.#snapshot(response, isStreaming === 'true')
+    return this.#snapshot(request, response, isStreaming)
   }
 
   async #doOwn(
@@ -257,7 +254,7 @@ class AdminHttp {
     response: ServerResponse,
     query: QueryParameters,
   ): Promise<void> {
-    const refused = this.#refusePost(name, request)
+    const refused = this.#refusePost(name, request, name === 'recover' ? 'recover' : undefined)
     if (refused !== undefined) return sendAnswer(response, refused.status, name, refused.error)
     const outcome = await OWN_COMMANDS.get(name)?.(this.#options.view, query)
     sendAnswer(response, outcome?.status ?? 404, name, outcome?.error ?? null)
@@ -272,10 +269,11 @@ class AdminHttp {
   ): Promise<void> {
     const { view, log } = this.#options
     if (name !== 'profile') {
+      const visibility = this.#visibility(request, query)
       const fields =
         name === 'diagnostics'
-          ? diagnosticsAnswer(view, sources, query)
-          : { lines: sources.recentLog.lines() }
+          ? diagnosticsAnswer(view, sources, visibility)
+          : recentLogAnswer(sources, visibility)
       return this.#send(response, commandAnswer(name, Object.entries(fields), null))
     }
     const refused = this.#refusePost(name, request)
@@ -312,14 +310,18 @@ class AdminHttp {
    * Returns a refusal unless the request uses POST, has valid credentials and is within the rate
    * limit. These rules apply even to requests from this machine.
    */
-  #refusePost(name: string, request: IncomingMessage): HttpRefusal | undefined {
-    const refused = this.#guard.authorize(request)
+  #refusePost(name: string, request: IncomingMessage, right?: DataRight): HttpRefusal | undefined {
+    const refused = this.#guard.authorize(request, right)
     if (refused !== undefined) return refused
     if (request.method !== 'POST') return { status: 405, error: `${name} needs POST` }
     return this.#guard.limit(name, request, this.#options.clock.monotonicMs())
   }
 
-  async #snapshot(response: ServerResponse, isStreaming: boolean): Promise<void> {
+  async #snapshot(
+    request: IncomingMessage,
+    response: ServerResponse,
+    isStreaming: boolean,
+  ): Promise<void> {
     const { view, log } = this.#options
     if (view.lostFiles !== undefined) {
       return isStreaming
@@ -332,6 +334,10 @@ class AdminHttp {
       return errorMessageOf(error)
     })
     if (typeof taken === 'string') return sendAnswer(response, 500, 'snapshot', taken)
+    // The snapshot may contain protected znodes that were created after the first check.
+    const refused = isStreaming ? this.#guard.authorize(request, 'download') : undefined
+    if (refused !== undefined)
+      return sendAnswer(response, refused.status, 'snapshot', refused.error)
     response.setHeader('last_zxid', hex(taken.lastZxid))
     response.setHeader('snapshot_size', taken.sizeBytes)
     if (!isStreaming) return sendAnswer(response, 200, 'snapshot', null)
@@ -372,13 +378,32 @@ class AdminHttp {
 
   async #restore(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { view, log } = this.#options
-    const lastZxid = await view.snapshots.restore(request).catch((error: unknown) => {
-      view.metrics.restore_error_count.value++
-      log.error('restore on request failed', { cause: String(error) })
-      return errorMessageOf(error)
-    })
+    const lastZxid = await view.snapshots
+      .restore(this.#bodyWhileAllowed(request))
+      .catch((error: unknown) => {
+        view.metrics.restore_error_count.value++
+        log.error('restore on request failed', { cause: String(error) })
+        return errorMessageOf(error)
+      })
     if (typeof lastZxid === 'string') return sendAnswer(response, 500, 'restore', lastZxid)
     return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
+  }
+
+  /** A caller could otherwise begin a restore on an open tree, and finish it once that is protected. */
+  async *#bodyWhileAllowed(request: IncomingMessage): AsyncGenerator<Uint8Array> {
+    const { clock } = this.#options
+    let checkedAtMs = clock.monotonicMs()
+    const check = (): void => {
+      if (clock.monotonicMs() - checkedAtMs < RECHECK_MS) return
+      checkedAtMs = clock.monotonicMs()
+      const refused = this.#guard.authorize(request, 'restore')
+      if (refused !== undefined) throw new Error(refused.error)
+    }
+    for await (const chunk of request as AsyncIterable<Buffer>) {
+      check()
+      yield chunk
+    }
+    check()
   }
 }
 

@@ -27,6 +27,8 @@ export interface PodFacts {
   readonly migration?: () => object
 }
 
+export const HEALTH_PATHS = ['/live', '/ready', '/pod'] as const
+
 /** Returns the health page at a path, or undefined if there is none. */
 export function healthPage(
   path: string,
@@ -36,7 +38,7 @@ export function healthPage(
   >,
   pod: PodFacts | undefined,
 ): HealthPage | undefined {
-  switch (path) {
+  switch (HEALTH_PATHS.find(known => known === path)) {
     // The process is alive. The probe succeeds even without a quorum, because restarting the member
     // wouldn't bring the quorum back.
     case '/live':
@@ -72,7 +74,7 @@ export function healthPage(
       }
       return { status: 200, body: `${JSON.stringify(facts)}\n` }
     }
-    default:
+    case undefined:
       return undefined
   }
 }

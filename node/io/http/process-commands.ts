@@ -4,7 +4,7 @@ import { cpus, hostname, loadavg, release, type } from 'node:os'
 import { getHeapStatistics } from 'node:v8'
 import { readSystemFile } from '../../../lib/base/io/control-groups.ts'
 import type { QueryParameters } from '../../admin/command.ts'
-import { DETAILS_HIDDEN, showsDetails } from '../../admin/details.ts'
+import { ALL_HIDDEN, DETAILS_HIDDEN, type Visibility } from '../../admin/details.ts'
 import { identityFields, stateFields } from '../../admin/diagnostics.ts'
 import type { JsonObject } from '../../admin/json.ts'
 import type { AdminView } from '../../admin/view.ts'
@@ -27,14 +27,18 @@ export interface ProcessSources {
 export function diagnosticsAnswer(
   view: AdminView,
   { config }: ProcessSources,
-  query: QueryParameters,
+  visibility: Visibility,
 ): JsonObject {
   return {
     ...identityFields(view),
     process: processFields(),
-    ...(showsDetails(query) ? { settings: shownSettings(config) } : DETAILS_HIDDEN),
-    ...stateFields(view),
+    ...(visibility.showsDetails() ? { settings: shownSettings(config) } : DETAILS_HIDDEN),
+    ...stateFields(view, visibility),
   }
+}
+
+export function recentLogAnswer({ recentLog }: ProcessSources, visibility: Visibility): JsonObject {
+  return visibility.showsDetails() ? { lines: recentLog.lines() } : ALL_HIDDEN
 }
 
 function processFields(): JsonObject {

@@ -17,8 +17,9 @@ import {
 } from '../../../lib/base/metrics.ts'
 import type { Alarm, Clock, Timers } from '../../../lib/base/ports.ts'
 import type { TextPieces, TimeSlicer } from '../../../lib/base/time-slicer.ts'
+import { EVERYTHING, type Visibility, visibilityFor } from '../../admin/details.ts'
 import { FAILURE_METRICS, readFailureMetrics } from '../../admin/failure-metrics.ts'
-import { escapeLabel, prometheusSamples } from '../../admin/mntr.ts'
+import { escapeLabel, prometheusSamples, visibleMetrics } from '../../admin/mntr.ts'
 import { readStopGauges, STOP_GAUGES } from '../../admin/ok-to-stop.ts'
 import {
   DELAY_GAUGES,
@@ -26,9 +27,10 @@ import {
   readStateGauges,
   STATE_GAUGES,
 } from '../../admin/own-metrics.ts'
-import type { AdminView, PrometheusSample, PrometheusView } from '../../admin/view.ts'
+import type { AdminView, PrometheusSample, PrometheusView, Requester } from '../../admin/view.ts'
 import { openDescriptors } from '../process/system-info.ts'
 import type { TlsPort } from '../tls/acceptor.ts'
+import { requesterOf } from './admin-guard.ts'
 import { EventLoopLag, LAG_METRIC_NAMES } from './event-loop-lag.ts'
 import { sendAnswerInPieces, sendWholeAnswer } from './http-answers.ts'
 import { createHttpServer, listen, listenTls, type RunningServer } from './http-listen.ts'
@@ -135,9 +137,10 @@ export class PrometheusExporter implements PrometheusView {
    * The text for a scrape. `names` selects samples by their full names, and an empty list selects
    * all.
    */
-  async scrape(names: readonly string[]): Promise<TextPieces> {
+  async scrape(names: readonly string[], requester: Requester = {}): Promise<TextPieces> {
     await this.collect()
-    return this.#text(new Set(names))
+    const visibility = this.#view === undefined ? EVERYTHING : visibilityFor(this.#view, requester)
+    return this.#text(new Set(names), visibility)
   }
 
   close(): void {
@@ -145,9 +148,9 @@ export class PrometheusExporter implements PrometheusView {
     this.#lag?.close()
   }
 
-  *#text(names: ReadonlySet<string>): TextPieces {
+  *#text(names: ReadonlySet<string>, visibility: Visibility): TextPieces {
     const quantile = (summary: Summary, q: number): number => this.quantile(summary, q)
-    for (const metric of this.#metrics.all) {
+    for (const metric of visibleMetrics(this.#metrics, visibility)) {
       const { name } = metric
       const samples = prometheusSamples(metric, quantile)
       yield* familyText({ name, help: name, type: typeOf(metric), samples }, names)
@@ -348,6 +351,7 @@ async function answer(
 ): Promise<void> {
   const url = parseUrl(request.url ?? '/', 'http://localhost')
   if (url?.pathname !== '/metrics') return sendWholeAnswer(response, 404)
-  const pieces = await exporter.scrape(url.searchParams.getAll('name[]'))
+  const requester = requesterOf(request, { trustsForwardedFor: false })
+  const pieces = await exporter.scrape(url.searchParams.getAll('name[]'), requester)
   await sendAnswerInPieces(slices, response, { contentType: CONTENT_TYPE, pieces })
 }

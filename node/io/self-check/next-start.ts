@@ -111,7 +111,7 @@ export class NextStart {
 
   async #check(isRequested: boolean, hasNewVariables: boolean): Promise<Findings> {
     const config = await this.#config.read()
-    if (config instanceof Error) return findingsOfError(config, this.#running, hasNewVariables)
+    if (config instanceof Error) return findingsOfError(config, this.#server, hasNewVariables)
     const { configPath } = config.auth.kerberos
     if (configPath !== undefined && configPath !== this.#running.auth.kerberos.configPath) {
       return { gap: { kind: 'krb5Conf', text: 'a running process cannot test another krb5.conf' } }
@@ -248,7 +248,7 @@ export function certificateInvalidity(
   return Date.now() < fromMs ? `is not valid before ${new Date(fromMs).toISOString()}` : undefined
 }
 
-function findingsOfError(error: Error, { admin }: Config, hasNewVariables: boolean): Findings {
+function findingsOfError(error: Error, { view }: Server, hasNewVariables: boolean): Findings {
   if (fileErrorKind(error) === 'noDescriptors') throw error
   const all =
     error instanceof ConfigError ? error.details : [{ text: error.message, cause: undefined }]
@@ -260,8 +260,8 @@ function findingsOfError(error: Error, { admin }: Config, hasNewVariables: boole
       ? inLines
       : all.filter(({ cause }) => cause !== 'noJaasFile')
   const [text, ...further] = certain.slice(0, FURTHER_PROBLEMS_MAX).map(each => {
-    // Anyone may read a self-check, and `admin.loginForDetails` protects the values of settings.
-    const key = admin.needsLoginForDetails ? /^([\w.-]+)=/.exec(each.text)?.[1] : undefined
+    // Anyone may read a self-check, but not always the values of settings.
+    const key = view.hasRight('readAll', {}) ? undefined : /^([\w.-]+)=/.exec(each.text)?.[1]
     const shown =
       key === undefined ? each.text : `the value of ${key}, which \`zkcluster --check\` explains`
     return `its configuration has an error (${shown.slice(0, QUOTED_MAX)})`

@@ -23,11 +23,16 @@ export interface WatchdogData {
   readonly isJournal: boolean
 }
 
-/**
- * Tells the watchdog to log the stack now, or gives it the JSON that describes the member to
- * `zk report`. Without that description, the watchdog opens no socket.
- */
-export type MessageToWatchdog = 'stack' | { readonly identity: string }
+/** What the watchdog may tell `zk report`. Without a description, it opens no socket. */
+export interface MemberDescription {
+  /** The member's id and addresses, as JSON. */
+  readonly identity: string
+  /** Set if the log is only for those who have this secret. */
+  readonly logSecret: string | undefined
+}
+
+/** Tells the watchdog to log the stack now, or describes the member. */
+export type MessageToWatchdog = 'stack' | MemberDescription
 
 /** A line that the watchdog has logged, for the main thread's `RecentLog`. */
 export type MessageFromWatchdog = readonly [LogLevel, string]

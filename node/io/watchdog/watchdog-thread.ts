@@ -12,6 +12,7 @@ import {
   HEARTBEAT_MS,
   MainThreadHeartbeats,
   type MainThreadStall,
+  type MemberDescription,
   type MessageFromWatchdog,
   type MessageToWatchdog,
   sharedNowMs,
@@ -22,6 +23,7 @@ import {
   WATCHDOG_SOCKET_PREFIX,
   type WatchdogData,
 } from './protocol.ts'
+import { sealLog } from './sealed-log.ts'
 import { activityDuringStall, ownThreadTimes, signalDetector, threadWait } from './thread-state.ts'
 
 /** How long a line waits for the stack. A thread that runs JavaScript gives it at once. */
@@ -62,7 +64,7 @@ const log = new LineLog({
   },
 })
 
-let identity: string | undefined
+let description: MemberDescription | undefined
 let episode: Episode | undefined
 let reportedFromMs = 0
 let checkedAtMs = sharedNowMs()
@@ -73,7 +75,7 @@ let lateStack: Promise<readonly string[]> | undefined
 
 parentPort?.on('message', (message: MessageToWatchdog) => {
   if (message === 'stack') void logStack()
-  else identity = message.identity
+  else description = message
 })
 setInterval(check, HEARTBEAT_MS)
 
@@ -180,14 +182,16 @@ async function takeLateStack(): Promise<readonly string[] | undefined> {
  * too. Nothing is read from the caller.
  */
 function answerReports(stall: MainThreadStall): Server | undefined {
-  if (identity === undefined || process.platform !== 'linux') return undefined
+  if (description === undefined || process.platform !== 'linux') return undefined
+  const { identity, logSecret } = description
   const server = process.getBuiltinModule('node:net').createServer(socket => {
     socket.on('error', () => undefined).setTimeout(ANSWER_MS, () => socket.destroy())
     void Promise.all([episode?.logged, stackOrNone()]).then(([, stack]) => {
       const lines = sortLinesByTime([
         ...new Set([...new RecentLog(data.recentLog).lines(), ...ownLines]),
       ])
-      const rest = JSON.stringify({ stall: factsOf(stall), stack, lines })
+      const shown = logSecret === undefined ? { lines } : { sealedLog: sealLog(lines, logSecret) }
+      const rest = JSON.stringify({ stall: factsOf(stall), stack, ...shown })
       socket.end(`{"identity":${identity},${rest.slice(1)}`, () => socket.destroy())
     })
   })

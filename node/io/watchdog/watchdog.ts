@@ -8,6 +8,7 @@ import type { RecentLog } from '../log/recent-log.ts'
 import {
   HEARTBEAT_MS,
   MainThreadHeartbeats,
+  type MemberDescription,
   type MessageFromWatchdog,
   type MessageToWatchdog,
   sharedNowMs,
@@ -23,7 +24,7 @@ export class Watchdog {
   readonly #log: Log
   #worker: Worker | undefined = undefined
   #beats: MainThreadHeartbeats | undefined = undefined
-  #identity: string | undefined = undefined
+  #description: MemberDescription | undefined = undefined
 
   /** With a `timeoutMs` of 0, the watchdog is off, and its methods do nothing. */
   constructor(timeoutMs: number, recentLog: RecentLog, log: Log) {
@@ -49,9 +50,9 @@ export class Watchdog {
   }
 
   /** Allows `zk report` to ask the watchdog while the member is stuck. */
-  describe(identity: string): void {
-    this.#identity = identity
-    this.#post({ identity })
+  describe(description: MemberDescription): void {
+    this.#description = description
+    this.#post(description)
   }
 
   #post(message: MessageToWatchdog): void {
@@ -90,7 +91,7 @@ export class Watchdog {
       this.#recentLog.add(level, line),
     )
     this.#worker.unref()
-    if (this.#identity !== undefined) this.describe(this.#identity)
+    if (this.#description !== undefined) this.describe(this.#description)
     beats.beat(sharedNowMs())
     setInterval(() => beats.beat(sharedNowMs()), HEARTBEAT_MS).unref()
   }

@@ -170,7 +170,6 @@ async function createEnsemble(): Promise<void> {
     observers: { replicas: 1 },
     backup: { destination: { claimName: 'zk-archive' }, intervalSeconds: 1 },
     dashboard: { secretName: 'zk-page' },
-    pod: { env: [{ name: 'JVMFLAGS', value: '-Dzookeeper.admin.loginForDetails=true' }] },
     networkPolicy: {
       clients: 'Labelled',
       clientsFrom: [{ ipBlock: { cidr: `${thisMachine}/32` } }],

@@ -1,4 +1,5 @@
 /** An ensemble whose members serve the dashboard, and a browser. */
+import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { build } from 'vite'
@@ -56,6 +57,7 @@ export class Scene {
       maxClientCnxns: 0,
       'fips-mode': false,
       'authProvider.sasl': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+      'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update('super:secret').digest('base64')}`,
       ...moreCfg,
     }
     const plans = ports.map((port, i) => {

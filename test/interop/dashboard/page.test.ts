@@ -235,6 +235,22 @@ void describe('the dashboard in a browser', () => {
     }
   })
 
+  const logInAsSuperUser = async (at: Page): Promise<void> => {
+    await at.getByRole('region', { name: 'Login needed' }).getByRole('button').click()
+    await at.getByLabel('User', { exact: true }).fill('super')
+    await at.getByLabel('Password').fill('secret')
+    await at.getByLabel('Password').press('Enter')
+  }
+
+  void test('Top and Sessions ask for a login, now that some znodes are protected', async () => {
+    for (const name of ['Sessions', 'Top']) {
+      await page.getByRole('link', { name, exact: true }).click()
+      await page.getByText('Your login as bob is not enough.').waitFor()
+    }
+    await logInAsSuperUser(page)
+    await page.getByRole('region', { name: 'Paths' }).waitFor()
+  })
+
   void test('sessions and watches of other members are found', async t => {
     const { id, port } = scene.ensemble.members.find(member => member !== own)!
     const other = await connect(`127.0.0.1:${port}`)
@@ -348,6 +364,7 @@ void describe('the dashboard in a browser', () => {
     const laptop = await scene.browser.newPage({ viewport: { width: 1360, height: 768 } })
     t.after(() => laptop.close())
     await laptop.goto(`${scene.urlOf(own)}/dashboard/#/sessions`)
+    await logInAsSuperUser(laptop)
     const panel = laptop.getByRole('region', { name: 'Sessions' })
     await panel.locator('tbody tr').first().waitFor()
     const user = await panel.getByRole('columnheader', { name: 'User' }).boundingBox()

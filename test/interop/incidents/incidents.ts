@@ -171,7 +171,7 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     plant: site =>
       site.editConfig(site.sick, text => text.replace('tickTime=2000', 'tickTime=2ooo')),
     first: 'Member $sick would not come back.*tickTime=2ooo',
-    // `admin.loginForDetails` protects the values of settings.
+    // An ensemble with a protected znode hides the values of settings.
     firstIfSecured: 'Member $sick would not come back(?!.*2ooo).*the value of tickTime',
   },
   'memory-full': {

@@ -113,6 +113,11 @@ export class Site {
     this.leader = await this.ensemble.leader()
     const others = this.ensemble.members.filter(each => each !== this.leader)
     ;[this.sick, this.other, this.observer] = others as [Member, Member, Member]
+    if (!this.isSecured) return
+    // With a protected znode, the AdminServers show their details only after a login.
+    const zk = await this.session(this.leader)
+    await zk.create('/protected', '', { acl: [{ scheme: 'digest', id: 'ann:hash', perms: 31 }] })
+    await zk.close()
   }
 
   #security(): Settings {
@@ -133,7 +138,6 @@ export class Site {
       'client.portUnification': true,
       'admin.forceHttps': true,
       'admin.needClientAuth': true,
-      'admin.loginForDetails': true,
       'dashboard.credentials': this.file('login'),
       'DigestAuthenticationProvider.superDigest': `super:${digest}`,
     }

@@ -31,11 +31,10 @@ test('a standalone server that is paused does not blame its disk', async t => {
   assert.doesNotMatch(server.log, /slow write|does not end/)
 })
 
-test('admin.loginForDetails hides the log, the settings and the user names', async t => {
+test('an ACL on the root hides the log, the settings and the user names', async t => {
   const [port = 0, adminPort = 0] = await freePorts(2)
   const cfg = {
     'admin.enableServer': true,
-    'admin.loginForDetails': true,
     'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update('super:secret').digest('base64')}`,
     snapCount: 123_456,
   }
@@ -59,7 +58,7 @@ test('admin.loginForDetails hides the log, the settings and the user names', asy
     ['diagnostics', /123456/],
     ['icfg', /123456/],
     ['sysp', /123456/],
-    ['conf', /tick_time/],
+    ['conf', /data_dir/],
     ['env', /host\.name/],
     ['recent_log', /starting/],
   ] as const) {
@@ -75,7 +74,6 @@ test('a refusal and a crash reach zabstate and Prometheus, and the address needs
   const [port = 0, adminPort = 0, metricsPort = 0] = await freePorts(3)
   const cfg = {
     'admin.enableServer': true,
-    'admin.loginForDetails': true,
     'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update('super:secret').digest('base64')}`,
     'metricsProvider.className':
       'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',

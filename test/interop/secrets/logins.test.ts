@@ -153,7 +153,6 @@ void describe('a member on another machine', { skip: checkNamespaceSupport() ?? 
       'client.portUnification': true,
       'ssl.clientAuth': 'none',
       'admin.enableServer': true,
-      'admin.loginForDetails': true,
       'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update(LOGIN).digest('base64')}`,
       ...pemStores('ssl.', 'member', own),
       ...pemStores('ssl.quorum.', 'member', own),
@@ -163,6 +162,9 @@ void describe('a member on another machine', { skip: checkNamespaceSupport() ?? 
     t.after(() => server.stop())
     await server.launch()
     await until('the AdminServer runs', () => server.log.includes('"event":"serving"'), 30_000)
+    // With a protected znode, the member shows its settings only after a login.
+    const protect = ['create', '/protected', 'x', 'digest:ann:hash:cdrwa']
+    await run([...here.prefix, ...ZK, '-server', `${MEMBER}:${port}`, ...protect], {})
     return async (command: string, variables: Record<string, string> = {}, from = here) => {
       const { out } = await run([...from.prefix, ...ZK, '-server', `${MEMBER}:${port}`, command], {
         CLIENT_JVMFLAGS: `${TRUST} -Dzookeeper.client.secure=true`,

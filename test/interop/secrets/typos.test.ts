@@ -168,7 +168,7 @@ function typosOf(right: Record<Source, readonly string[]>, sources: readonly Sou
   )
 }
 
-for (const more of [[], ['admin.loginForDetails=true']]) {
+for (const more of [[], ['enforce.auth.enabled=true', 'enforce.auth.schemes=digest']]) {
   void test(`ok_to_stop names the key of a misplaced password ${more.join()}`, async t => {
     const member = await setUp(t, SECRETS[1]!, more)
     assert.ok(await member.start({}), member.log())
