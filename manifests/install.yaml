@@ -470,7 +470,7 @@ spec:
                           Google Cloud, and `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`
                           for Azure. You can rotate the keys without a restart. If
                           this field is omitted, the cloud identity of the ServiceAccount
-                          `<name>-backup` is used.
+                          is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -482,6 +482,13 @@ spec:
                           such as `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         maxProperties: 16
                         type: object
+                      serviceAccountName:
+                        description: Name of an existing ServiceAccount for the pods
+                          that access the backups, such as one that eksctl has created.
+                          By default, the operator creates `<name>-backup`.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
                       stsEndpoint:
                         description: URL of the Security Token Service (STS) that
                           issues credentials for the cloud identity. Defaults to AWS
@@ -514,6 +521,8 @@ spec:
                       rule: has(self.url) != has(self.claimName)
                     - message: 'path: only with claimName'
                       rule: '!has(self.path) || has(self.claimName)'
+                    - message: 'serviceAccountAnnotations: not together with serviceAccountName'
+                      rule: '!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)'
                     - message: expected either proxy or proxySecretName
                       rule: '!has(self.proxy) || !has(self.proxySecretName)'
                     - message: 'kmsKeyId: not with the encryption AES256'
@@ -597,9 +606,10 @@ spec:
                       rule: self.matches('^([-0-9A-Za-z*/,?#]+( [-0-9A-Za-z*/,?#]+){4}|@(hourly|daily|weekly|monthly))$')
                   takeOver:
                     description: Takes over a destination that holds the backups of
-                      another ensemble. Set it to the timeline ID from the message
-                      of the BackupHealthy condition. The takeover happens only once,
-                      and doesn't delete the other ensemble's backups.
+                      another ensemble. Set it to the timeline ID that the status
+                      names. The takeover happens only once, and doesn't delete the
+                      other ensemble's backups. It also lets a recreated ensemble
+                      start empty beside its earlier backups.
                     maxLength: 32
                     type: string
                     x-kubernetes-validations:
@@ -2334,7 +2344,7 @@ spec:
                           Google Cloud, and `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`
                           for Azure. You can rotate the keys without a restart. If
                           this field is omitted, the cloud identity of the ServiceAccount
-                          `<name>-backup` is used.
+                          is used.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
@@ -2346,6 +2356,13 @@ spec:
                           such as `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
                         maxProperties: 16
                         type: object
+                      serviceAccountName:
+                        description: Name of an existing ServiceAccount for the pods
+                          that access the backups, such as one that eksctl has created.
+                          By default, the operator creates `<name>-backup`.
+                        maxLength: 253
+                        pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                        type: string
                       stsEndpoint:
                         description: URL of the Security Token Service (STS) that
                           issues credentials for the cloud identity. Defaults to AWS
@@ -2378,6 +2395,8 @@ spec:
                       rule: has(self.url) != has(self.claimName)
                     - message: 'path: only with claimName'
                       rule: '!has(self.path) || has(self.claimName)'
+                    - message: 'serviceAccountAnnotations: not together with serviceAccountName'
+                      rule: '!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)'
                     - message: expected either proxy or proxySecretName
                       rule: '!has(self.proxy) || !has(self.proxySecretName)'
                     - message: 'kmsKeyId: not with the encryption AES256'

@@ -90,6 +90,7 @@ const controller: Controller = {
   log,
   upgrades: environment.upgradesMax === 0 ? undefined : upgrades,
   refreshed: new Map(),
+  stuck: new Map(),
   figures: new Map(),
   loginFailures: new Map(),
   onGone: (namespace, cluster) => {

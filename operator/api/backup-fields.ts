@@ -67,7 +67,13 @@ function location(name: string, description: string): ObjectSchema {
           'for S3, `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or ' +
           '`AZURE_STORAGE_SAS_TOKEN` for Azure. ' +
           'You can rotate the keys without a restart. If this field is omitted, the cloud ' +
-          'identity of the ServiceAccount `<name>-backup` is used.',
+          'identity of the ServiceAccount is used.',
+      },
+      serviceAccountName: {
+        ...OBJECT_NAME_SCHEMA,
+        description:
+          'Name of an existing ServiceAccount for the pods that access the backups, such as one ' +
+          'that eksctl has created. By default, the operator creates `<name>-backup`.',
       },
       serviceAccountAnnotations: {
         kind: 'map',
@@ -138,6 +144,10 @@ function location(name: string, description: string): ObjectSchema {
       { rule: 'has(self.url) != has(self.claimName)', message: 'expected either url or claimName' },
       { rule: '!has(self.path) || has(self.claimName)', message: 'path: only with claimName' },
       {
+        rule: '!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)',
+        message: 'serviceAccountAnnotations: not together with serviceAccountName',
+      },
+      {
         rule: '!has(self.proxy) || !has(self.proxySecretName)',
         message: 'expected either proxy or proxySecretName',
       },
@@ -202,8 +212,9 @@ export const BACKUP_SCHEMA: Field = {
     },
     takeOver: timelineField(
       'Takes over a destination that holds the backups of another ensemble. Set it to the ' +
-        'timeline ID from the message of the BackupHealthy condition. The takeover happens only ' +
-        "once, and doesn't delete the other ensemble's backups.",
+        'timeline ID that the status names. The takeover happens only once, and ' +
+        "doesn't delete the other ensemble's backups. It also lets a recreated ensemble start " +
+        'empty beside its earlier backups.',
     ),
     resources: {
       ...RESOURCES_SCHEMA,

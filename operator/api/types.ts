@@ -186,6 +186,11 @@ export interface BackupDestination {
    */
   readonly secretName?: string
   /**
+   * Name of an existing ServiceAccount for the pods that access the backups, such as one
+   * that eksctl has created.
+   */
+  readonly serviceAccountName?: string
+  /**
    * Annotations for the ServiceAccount `<name>-backup`, such as
    * `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.
    */
@@ -258,6 +263,11 @@ export interface RestoreSource {
    * `AZURE_STORAGE_SAS_TOKEN` for Azure.
    */
   readonly secretName?: string
+  /**
+   * Name of an existing ServiceAccount for the pods that access the backups, such as one
+   * that eksctl has created.
+   */
+  readonly serviceAccountName?: string
   /**
    * Annotations for the ServiceAccount `<name>-backup`, such as
    * `eks.amazonaws.com/role-arn` or `azure.workload.identity/client-id`.

@@ -9,6 +9,7 @@ import { readCredentials } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt } from '../api/read.ts'
+import { withAdoptions } from '../controller/adoptions.ts'
 import { checkingEnsemble, checkingKube, foundWork, unlessWorkFound } from '../controller/check.ts'
 import type { ReconcileResult } from '../controller/queue.ts'
 import { writeReadyStatus } from '../controller/write-status.ts'
@@ -93,7 +94,7 @@ export async function reconcileApplications(
     if (checked !== undefined) return checked
     outcome.isWritten = false
     outcome.failure = undefined
-    return await runPass(ports, namespace, name, outcome)
+    return await runPass({ ...ports, kube: withAdoptions(ports.kube) }, namespace, name, outcome)
   } catch (error) {
     if (!outcome.isWritten) outcome.failure = error instanceof Error ? error.message : String(error)
     throw error
@@ -121,7 +122,12 @@ async function check(
   })
   const ensemble = checkingEnsemble(ports.ensemble)
   const tree: TreeApi = { open: (host, as) => ports.tree.open(host, as, foundWork) }
-  return await runPass({ ...ports, kube, ensemble, tree }, namespace, name, outcome)
+  return await runPass(
+    { ...ports, kube: withAdoptions(kube), ensemble, tree },
+    namespace,
+    name,
+    outcome,
+  )
 }
 
 async function runPass(

@@ -32,6 +32,7 @@ import { OLD_CRDS_TEXT } from '../plan/updates/old-crds.ts'
 import type { ObservedState } from '../ports/observed.ts'
 import type { UpgradeQueue } from '../upgrades/stored-queue.ts'
 import { takeUpgradeTurn, withUpgrade } from '../upgrades/take-turn.ts'
+import { withAdoptions } from './adoptions.ts'
 import { refuseBackupRequests, serveBackupRequests } from './backup-requests.ts'
 import {
   checkingEnsemble,
@@ -47,6 +48,7 @@ import { stopOrphans } from './orphans.ts'
 import type { ReconcileResult } from './queue.ts'
 import { keepRecords } from './records.ts'
 import { POD_RETRY_MS, retryRefusedPods } from './retry-pods.ts'
+import { StuckSteps } from './stuck-steps.ts'
 import {
   isDifferentBesideFigures,
   reportUnobservable,
@@ -68,6 +70,8 @@ export interface Controller extends StatusWriter {
    * first real refresh comes REFRESH_MS after the operator has started.
    */
   readonly refreshed: Map<string, number>
+  /** For each cluster, the optional steps that keep coming up. */
+  readonly stuck: Map<string, StuckSteps>
   /** Why a cluster's logins can't be updated, as operator/applications has last found. */
   readonly loginFailures: Map<string, string>
   /** Called when a cluster no longer exists and no worker handles it. */
@@ -114,7 +118,7 @@ export async function reconcile(
   if (cache !== undefined && !expectsWork) {
     const checking: ActPorts = {
       ...ports,
-      kube: checkingKube(ports.kube, cache),
+      kube: withAdoptions(checkingKube(ports.kube, cache)),
       ensemble: checkingEnsemble(ports.ensemble),
       old: { questions: as => ports.old.questions(as), reconfig: refuseChange },
     }
@@ -122,7 +126,8 @@ export async function reconcile(
     const result = await unlessWorkFound(runPass(check, namespace, name))
     if (result !== undefined) return result
   }
-  return await runPass({ ...controller, isCheck: false }, namespace, name)
+  const live = { ...ports, kube: withAdoptions(ports.kube) }
+  return await runPass({ ...controller, ports: live, isCheck: false }, namespace, name)
 }
 
 async function runPass(
@@ -147,6 +152,7 @@ async function runPass(
   })
   if (seen === undefined) {
     controller.refreshed.delete(`${namespace}/${name}`)
+    controller.stuck.delete(`${namespace}/${name}`)
     controller.figures.delete(`${namespace}/${name}`)
     controller.onGone?.(namespace, name)
     await refuseBackupRequests(ports.kube, namespace, name, clock.wallMs())
@@ -202,7 +208,16 @@ async function runPass(
   await deliverCertificates(ports.kube, observed)
   const isDone = isCurrent && isStatusWritten && !hasNewLimits
   const pauseMs = isDone ? againMs(decided, failure) : AGAIN_MS.change
-  const isCopying = await serveBackupRequests(ports, observed)
+  const isCopying = await serveBackupRequests(ports, observed).catch((error: unknown) => {
+    // A failed pass would make the next step of a repair wait for the back-off.
+    if (!(error instanceof KubeError)) throw error
+    controller.log.warn('a ZkBackup cannot be served', {
+      namespace,
+      cluster: name,
+      error: error.message,
+    })
+    return false
+  })
   const isBusy = isCopying || status.room?.limits !== undefined || moves.some(each => each.isActive)
   const afterMs = Math.min(
     pauseMs,
@@ -249,7 +264,9 @@ interface Outcome {
 /**
  * Plans a step and carries it out. If Kubernetes refuses a step that may be skipped, the next step
  * is tried instead. This keeps a small mistake from blocking important work. For example, an
- * invalid Service port must not hold up the repair of a voter that has lost its disk.
+ * invalid Service port must not hold up the repair of a voter that has lost its disk. The same
+ * goes for such a step that is stuck for another reason (stuck-steps.ts). It is tried again after
+ * the later rules, because even the attempt may take so long that the observation becomes too old.
  */
 async function decideAndAct(
   controller: Pass,
@@ -257,23 +274,38 @@ async function decideAndAct(
   desired: DesiredState,
   beganMs: number,
 ): Promise<Outcome | 'examined'> {
-  const refused = new Set<string>()
+  const { namespace, name } = observed.cluster.meta
+  const stuck = controller.stuck.get(`${namespace}/${name}`) ?? new StuckSteps()
+  controller.stuck.set(`${namespace}/${name}`, stuck)
+  const skipped = new Set<string>()
+  const postponed: Plan[] = []
   let refusal: StepFailure | undefined
   for (;;) {
-    const decided = planNextStep(observed, desired, refused)
+    const decided = planNextStep(observed, desired, skipped)
     if (controller.isCheck && isChangingStep(decided.step)) foundWork()
+    skipped.add(decided.rule)
+    if (stuck.has(decided)) {
+      postponed.push(decided)
+      continue
+    }
     const { isExamined = false, ports } = controller
     if (!isExamined && (await examineBefore(ports.ensemble, observed, decided.step))) {
       return 'examined'
     }
     const failure = await tryToAct(controller, decided, observed, beganMs)
-    const canBeSkipped = isRefusal(failure) && decided.isSkippable
-    if (!canBeSkipped) {
-      const failed = failure !== undefined && failure.isTransient !== true
-      return { decided, failure: failure ?? refusal, failed }
+    if (isRefusal(failure) && decided.isSkippable) {
+      refusal ??= { ...failure, isSkipped: true }
+      continue
     }
-    refusal ??= { ...failure, isSkipped: true }
-    refused.add(decided.rule)
+    if (!stuck.count(decided, failure)) stuck.keepOnly(postponed)
+    // After a change, the observation is outdated, and the next pass follows at once.
+    const mayRetry = !isChangingStep(decided.step) || failure !== undefined
+    for (const plan of postponed) {
+      if (mayRetry) stuck.count(plan, await tryToAct(controller, plan, observed, beganMs))
+      refusal ??= stuck.failureOf(plan)
+    }
+    const failed = failure !== undefined && failure.isTransient !== true
+    return { decided, failure: failure ?? refusal, failed }
   }
 }
 

@@ -11,7 +11,7 @@ import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Labels, type Manifest, type ManifestPart } from '../api/manifest.ts'
 import { parseQuantity } from '../api/quantity.ts'
 import { objectAt } from '../api/read.ts'
-import type { BackupDestination, Restore } from '../api/types.ts'
+import type { Backup, BackupDestination, Restore } from '../api/types.ts'
 import { LOGINS_FLAG, LoginsKey, loginsMount, passwordConfig } from './auth.ts'
 import { maxBufferFlag } from './environment.ts'
 import {
@@ -39,6 +39,10 @@ import { PodPath } from './zoo-cfg.ts'
 export const ARCHIVER_TOKEN_KEY = 'server-jvmflags'
 
 export const RESTORE_CONTAINER = 'restore'
+/** The Job of a restore has this container instead if it only looks for backups. */
+export const CHECK_CONTAINER = 'check'
+/** On that Job: the backup that it has found, as JSON. */
+export const FOUND_ANNOTATION = 'zkcluster.dev/found-backup'
 
 /**
  * The environment variable that tells the archiver which cluster owns the archive. The value omits
@@ -53,6 +57,7 @@ function ownerVariable({ cluster: { meta } }: DesiredInput): ManifestPart {
 /** Builds a pod that runs `zk`, with the same image, user and choice of nodes as the members. */
 function podSpec(
   input: DesiredInput,
+  place: BackupDestination,
   mounts: readonly Mount[],
   container: ManifestPart,
   more: ManifestPart,
@@ -61,7 +66,7 @@ function podSpec(
   const { nodeSelector, tolerations, affinity } = spec.placement
   const nodeAffinity = affinity?.['nodeAffinity']
   return {
-    serviceAccountName: names.backup(meta.name),
+    serviceAccountName: place.serviceAccountName ?? names.backup(meta.name),
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: securityContext(input),
@@ -94,11 +99,23 @@ function priorityClass(name: string | undefined): ManifestPart {
   return name === undefined || name === '' ? {} : { priorityClassName: name }
 }
 
-function account(input: DesiredInput, { serviceAccountAnnotations }: BackupDestination): Manifest {
+/** The ServiceAccount that the operator creates, unless the user has named their own. */
+function accounts(input: DesiredInput, place: BackupDestination): readonly Manifest[] {
+  if (place.serviceAccountName !== undefined) return []
   const name = names.backup(input.cluster.meta.name)
-  const extra = { annotations: serviceAccountAnnotations }
-  return ownedManifest(input, KINDS.account, name, { automountServiceAccountToken: false }, extra)
+  const extra = { annotations: place.serviceAccountAnnotations }
+  return [ownedManifest(input, KINDS.account, name, { automountServiceAccountToken: false }, extra)]
 }
+
+/**
+ * Makes a pod's template depend on its ServiceAccount's annotations. The clouds' webhooks read them
+ * only when a pod is created, so a corrected role needs a new pod.
+ */
+function identityAnnotations({ serviceAccountAnnotations: given }: BackupDestination): Labels {
+  return given === undefined ? {} : { [IDENTITY_ANNOTATION]: contentHash(given) }
+}
+
+const IDENTITY_ANNOTATION = 'zkcluster.dev/identity'
 
 /**
  * These short tolerations make Kubernetes move the archiver off a failed node quickly. By default
@@ -110,6 +127,13 @@ const SOON_ELSEWHERE: readonly ManifestPart[] = ['not-ready', 'unreachable'].map
   effect: 'NoExecute',
   tolerationSeconds: 15,
 }))
+
+/**
+ * A Service's Endpoints leave out a pod that has none of the Service's named ports, and kube-dns
+ * then has no record of the pod. So the archiver declares the port that no program looks up through
+ * the headless Service. Nothing listens on it.
+ */
+const PORT_FOR_DNS = { name: 'election', containerPort: PORTS.election, protocol: 'TCP' } as const
 
 /**
  * Returns the archiver's zoo.cfg. The archiver connects to the leader like a member. So when TLS or
@@ -153,7 +177,8 @@ function kerberosMountsOf(setup: KerberosSetup | undefined): readonly Mount[] {
  * the tree. It serves no clients, so it requests less CPU. With a voter's CPU request, it wouldn't
  * fit next to the voters on three small nodes.
  */
-function archiverResources(ofVoters: ManifestPart): ManifestPart {
+function archiverResources({ resources }: Backup, ofVoters: ManifestPart): ManifestPart {
+  if (resources !== undefined) return resources
   const requests = objectAt(ofVoters, 'requests')
   const cpu = requests['cpu'] ?? objectAt(ofVoters, 'limits')['cpu']
   const cores = typeof cpu === 'string' ? parseQuantity(cpu) : Number(cpu ?? 0)
@@ -219,8 +244,11 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       { name: 'ZK_ARCHIVE_TOKEN', valueFrom: token },
       { name: 'ZK_SERVER', value: `${service(meta.name)}:${PORTS.client}` },
     ],
-    ports: [{ name: 'archiver', containerPort: PORTS.admin, protocol: 'TCP' }],
-    resources: backup.resources ?? archiverResources(spec.resources),
+    ports: [
+      { name: 'archiver', containerPort: PORTS.admin, protocol: 'TCP' },
+      ...(tls === undefined ? [] : [PORT_FOR_DNS]),
+    ],
+    resources: archiverResources(backup, spec.resources),
     livenessProbe: {
       httpGet: { path: '/status', port: 'archiver' },
       timeoutSeconds: 10,
@@ -243,11 +271,16 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
       annotations: {
         ...spec.pod.annotations,
         ...kerberosAnnotations(kerberos),
+        ...identityAnnotations(backup.destination),
         [Annotation.credentials]: credentialsUid,
         [Annotation.applied]: contentHash(data),
       },
     },
-    spec: podSpec(input, [...own, ...mounts], container, { ...named, ...priority, tolerations }),
+    spec: podSpec(input, backup.destination, [...own, ...mounts], container, {
+      ...named,
+      ...priority,
+      tolerations,
+    }),
   }
   const replicas =
     input.facts.isStopped === true || input.facts.isArchiverDisplaced === true ? 0 : 1
@@ -255,7 +288,7 @@ export function archiverObjects(input: DesiredInput): readonly Manifest[] {
   // mountable by only one pod at a time.
   const body = { replicas, strategy: { type: 'Recreate' }, revisionHistoryLimit: 0 }
   return [
-    account(input, backup.destination),
+    ...accounts(input, backup.destination),
     ownedManifest(input, KINDS.configMap, name, { data }),
     ownedManifest(input, KINDS.deployment, name, {
       spec: { ...body, selector: { matchLabels: selector }, template },
@@ -272,18 +305,19 @@ export function hasFixedRestoreTarget({ at, before, timeline, snapshot }: Restor
 }
 
 export interface DesiredRestore {
-  readonly account: Manifest
-  /** The Job that writes the restored data to the first voter's data PVC. */
+  readonly accounts: readonly Manifest[]
   readonly job: Manifest
 }
 
-/** The objects of a restore, or undefined without spec.restore. */
+/**
+ * The objects of a restore, whose Job writes the restored data to the first voter's data PVC.
+ * Undefined without spec.restore.
+ */
 export function restoreObjects(input: DesiredInput): DesiredRestore | undefined {
   const { meta, spec } = input.cluster
   const { restore, backup } = spec
   const source = restore?.source ?? backup?.destination
   if (restore === undefined || source === undefined) return undefined
-  const { location, labels, env, mounts } = accessTo(source)
   const { at, before, timeline, snapshot } = restore
   // Allow an empty archive if the cluster restores the newest data from its own backup destination.
   // Otherwise such a cluster could never be created for the first time, because it has no backups
@@ -298,7 +332,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
     '--if-missing',
     `--myid=${voterId(input.cluster, 0)}`,
     '--report=/dev/termination-log',
-    location,
+    accessTo(source).location,
     dataDirOn(PodPath.data, spec.adoptFrom),
   ]
   const claimName = names.claim('data', podName(names.voters(meta.name), 0))
@@ -307,22 +341,51 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
     mountPath: PodPath.data,
     source: { persistentVolumeClaim: { claimName } },
   }
+  return jobObjects(input, source, [data], { name: RESTORE_CONTAINER, args })
+}
+
+/**
+ * The objects that look for earlier backups of a new ensemble (plan/recovery/archive-check.ts).
+ * Undefined if the spec has no backups, or takes its data from somewhere.
+ */
+export function archiveCheckObjects(input: DesiredInput): DesiredRestore | undefined {
+  const { backup, restore, adoptFrom, migrateFrom, storage, resources } = input.cluster.spec
+  const hasSource = (restore ?? adoptFrom ?? migrateFrom ?? storage.data.restoreFrom) !== undefined
+  // Ephemeral storage can't be restored, so there would be no remedy.
+  if (backup === undefined || hasSource || storage.ephemeral) return undefined
+  return jobObjects(input, backup.destination, [], {
+    name: CHECK_CONTAINER,
+    args: ['backups', '--report=/dev/termination-log', accessTo(backup.destination).location],
+    resources: archiverResources(backup, resources),
+  })
+}
+
+function jobObjects(
+  input: DesiredInput,
+  place: BackupDestination,
+  own: readonly Mount[],
+  container: ManifestPart,
+): DesiredRestore {
+  const { meta, spec } = input.cluster
+  const { labels, env, mounts } = accessTo(place)
+  const annotations = { ...spec.pod.annotations, ...identityAnnotations(place) }
   const template = {
     metadata: {
       labels: { ...podLabels(spec), ...labels, ...backupSelector(meta.name, 'restore') },
-      ...omitUndefined({ annotations: spec.pod.annotations }),
+      ...(Object.keys(annotations).length === 0 ? {} : { annotations }),
     },
     spec: podSpec(
       input,
-      [data, ...mounts],
-      { name: RESTORE_CONTAINER, args, env: [...env, ownerVariable(input)] },
+      place,
+      [...own, ...mounts],
+      { ...container, env: [...env, ownerVariable(input)] },
       { restartPolicy: 'OnFailure', ...priorityClass(spec.placement.priorityClassName) },
     ),
   }
   // Retry without limit, because a store may be unavailable for any length of time.
   const body = { spec: { backoffLimit: 2 ** 31 - 1, template } }
   return {
-    account: account(input, source),
+    accounts: accounts(input, place),
     job: ownedManifest(input, KINDS.job, names.restore(meta.name), body),
   }
 }

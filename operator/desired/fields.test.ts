@@ -35,7 +35,7 @@ function render(
     desired.archiver,
     desired.voterSet(3),
     desired.pools[0]!.set(1),
-    desired.restore ? [desired.restore.job, desired.restore.account] : [],
+    desired.restore ? [desired.restore.job, ...desired.restore.accounts] : [],
   ].flat()
   const get = (key: string) => objects.find(each => `${each.kind}/${each.metadata.name}` === key)
   const template = (key: string) => objectAt(get(key), 'spec', 'template')

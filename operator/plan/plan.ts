@@ -40,6 +40,7 @@ import {
   observersReady,
 } from './observers/observers.ts'
 import { afterPendingPodsWithdrawn, awaitRoom } from './placement/room.ts'
+import { checkArchive, maySkipArchiveCheck } from './recovery/archive-check.ts'
 import { endLingeringRestore, restoreBackup, startArchiver } from './recovery/backups.ts'
 import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recovery/recover.ts'
 import { restoreFromVolumeSnapshot } from './recovery/restore.ts'
@@ -151,8 +152,9 @@ const PREPARE: Rules = {
   refuseMovedLog: always(refuseMovedLog),
   restore: always(restoreFromVolumeSnapshot),
   restoreBackup: always(restoreBackup),
+  checkArchive: always(checkArchive, { skippable: maySkipArchiveCheck }),
   foundation: always(applyPrerequisites),
-  endLingeringRestore: always(endLingeringRestore),
+  endLingeringRestore: always(endLingeringRestore, { skippable: hasMembers }),
   extras: always(applyExtraObjects, { skippable: hasMembers }),
   awaitSecrets: always(awaitSecrets),
   awaitLogins: always(awaitLogins),

@@ -284,11 +284,30 @@ export interface ObservedArchiver {
   readonly address: string | undefined
   /** The archiver's status, or undefined if it doesn't answer. */
   readonly answer: ArchiverStatus | undefined
+  readonly pod?: BackupPod | undefined
   /** Why the archiver isn't running, as Kubernetes reports it. */
   readonly problem: string | undefined
 }
 
+/** The current pod of the archiver or of the restore Job. */
+export interface BackupPod extends ObservedObject {
+  readonly createdMs: number
+}
+
+/** The restore Job while it only looks for earlier backups (plan/recovery/archive-check.ts). */
+export interface ObservedArchiveCheck {
+  readonly createdMs: number
+  readonly hasFailed: boolean
+  readonly isComplete: boolean
+  /** The latest backup of this cluster, if the Job has found one. */
+  readonly found: Pick<RestoreStatus, 'timeline' | 'time'> | undefined
+  /** True once an annotation of the Job has `found`, so that it outlasts the Job's pod. */
+  readonly isRecorded: boolean
+}
+
 export interface ObservedRestore {
+  /** The pod, if its last attempt has failed and the next one hasn't begun. */
+  readonly failedPod?: BackupPod | undefined
   /** True if the restore Job has a pod. That pod may be using the PVC that is being restored. */
   readonly hasPod: boolean
   /**
@@ -307,6 +326,7 @@ export interface ObservedBackups {
   readonly requests: readonly ZkBackup[]
   readonly archiver?: ObservedArchiver
   readonly restore?: ObservedRestore
+  readonly check?: ObservedArchiveCheck | undefined
 }
 
 /** The Secret with the passwords of `spec.auth`. */

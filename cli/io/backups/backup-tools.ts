@@ -63,12 +63,16 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       await (await import('./archive-command.ts')).runArchive(given, world),
   },
   backups: {
-    usage: '[--verify] [--max-age duration] [--timeline name] [archive]',
+    usage: '[--verify] [--max-age duration] [--timeline name] [--report file] [archive]',
     does: 'lists the periods that you can restore from an archive, and checks the latest backup',
     options: {
       verify: flagOption('test-restores every backup in memory'),
       'max-age': valueOption('duration', 'fails if the latest backup is older than this'),
       timeline: valueOption('name', 'uses this timeline of the archive'),
+      report: valueOption(
+        'file',
+        'only writes the timeline and time of the latest backup of ZK_ARCHIVE_OWNER to this file, as JSON',
+      ),
       from: valueOption('archive', 'another way to name the archive; default: ZK_ARCHIVE'),
     },
     words: [0, 1],

@@ -2,6 +2,7 @@
  * `zk backups` shows which states an archive can restore, and fails if the archive's newest state
  * can't be restored.
  */
+import { writeFileSync } from 'node:fs'
 import {
   type ArchiveCatalog,
   CLOCK_SKEW_MS,
@@ -33,6 +34,7 @@ import { formatDuration } from '../../../lib/base/amounts.ts'
 import { escapeName, escapeText } from '../../../lib/base/escape-text.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
+import { CommandError } from '../../errors.ts'
 import { historyLocation, parseDurationOption, timelineChoiceOf } from './history-source.ts'
 
 export async function runBackups(given: CommandArgs): Promise<CommandResult> {
@@ -40,9 +42,14 @@ export async function runBackups(given: CommandArgs): Promise<CommandResult> {
   const verifies = given.flags.has('verify')
   const sinceMs =
     maxAge === undefined ? undefined : Date.now() - parseDurationOption('--max-age', maxAge)
+  if (given.values.has('report') && (verifies || maxAge !== undefined)) {
+    throw new CommandError('--report checks nothing', 'use --verify and --max-age without it')
+  }
   const store = await openStore(given.words[0] ?? historyLocation(given), process.env)
   const catalog = await readCatalog(store)
   const choice = timelineChoiceOf(given)
+  const report = given.values.get('report')
+  if (report !== undefined) return reportLatest(catalog, choice, report)
   const lines: string[] = []
   const timelines = []
   for (const timeline of matchingTimelines(catalog, { timeline: choice.timeline })) {
@@ -60,6 +67,24 @@ export async function runBackups(given: CommandArgs): Promise<CommandResult> {
     json: { timelines, strays, newest },
     exitCode: isDamaged || !newest.healthy ? 1 : 0,
   }
+}
+
+/**
+ * Writes which backup this owner could restore. It isn't checked, because a damaged backup still
+ * shows that the ensemble had data.
+ */
+function reportLatest(
+  { location, timelines }: ArchiveCatalog,
+  { owner }: TimelineChoice,
+  file: string,
+): CommandResult {
+  const isOwn = ({ header }: Timeline): boolean =>
+    owner === undefined || (header?.owner ?? owner) === owner
+  const head = headTimelines(timelines).findLast(isOwn)
+  const json = { timeline: head?.name, time: head?.untilMs ? timeText(head.untilMs) : undefined }
+  writeFileSync(file, JSON.stringify(json))
+  const found = head === undefined ? 'no backup of this ensemble' : `the timeline ${head.name}`
+  return { text: escapeName(`${location} holds ${found}`), json }
 }
 
 async function checkNewest(

@@ -1,6 +1,6 @@
 /** `zk backups` as a cron job runs it. */
 import { equal, match } from 'node:assert/strict'
-import { cpSync, globSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, globSync, readFileSync, renameSync, rmSync } from 'node:fs'
 import { test } from 'node:test'
 import { Stage } from '../../../archive/io/testing/archiver-setup.ts'
 import { typed } from '../testing/run.ts'
@@ -48,4 +48,25 @@ test('a window that has vanished stays visible after the new copy', {
   const { out, exitCode } = await typed('127.0.0.1:1', [`backups ${stage.folder}`])
   match(out, lost)
   equal(exitCode, 1)
+})
+
+test("--report names the latest backup, unless there is none or it is another owner's", async t => {
+  await using stage = new Stage()
+  t.after(() => delete process.env['ZK_ARCHIVE_OWNER'])
+  const reportFor = async (owner: string): Promise<unknown> => {
+    process.env['ZK_ARCHIVE_OWNER'] = owner
+    const file = `${stage.folder}/report`
+    const { err, exitCode } = await typed('127.0.0.1:1', [
+      `backups --report ${file} ${stage.folder}`,
+    ])
+    equal(exitCode, 0, err)
+    return JSON.parse(readFileSync(file, 'utf8')).timeline
+  }
+  equal(await reportFor('apps/zk'), undefined)
+  const running = stage.archive(await stage.serve(), { owner: 'apps/zk' })
+  const { timeline } = await running.reaches(0n)
+  await running.stop()
+  for (const file of globSync(`${stage.folder}/**/copies/*`)) rmSync(file)
+  equal(await reportFor('apps/zk'), timeline, 'a damaged backup counts')
+  equal(await reportFor('staging/zk'), undefined)
 })

@@ -65,6 +65,8 @@ export class TestWorld {
   /** Replaces parts of the operator, as its upgrade does. */
   operator: Partial<Pick<Controller, 'settings' | 'upgrades'>> = {}
   #watches: TestWatches | undefined
+  /** The latest backup in the store, or undefined if the store can't be reached. */
+  archive: { timeline?: string; time?: string } | undefined = {}
   /** How far the operator's clock is ahead of all others. */
   clockErrorMs = 0
   /**
@@ -127,6 +129,7 @@ export class TestWorld {
       clock: { wallMs: () => kube.nowMs + this.clockErrorMs, monotonicMs: () => kube.nowMs },
       log: { trace: silent, debug: silent, info: silent, warn: silent, error: silent },
       refreshed: new Map(),
+      stuck: new Map(),
       figures: new Map(),
       loginFailures: this.loginFailures,
       onGone: (_namespace, cluster) => this.gone.push(cluster),
@@ -186,6 +189,7 @@ export class TestWorld {
     this.ensemble.nowMs = this.kube.nowMs
     this.kube.collectGarbage()
     this.#workloads.runSets()
+    this.#workloads.runArchiveChecks(this.archive)
     this.kube.runClaims()
     if (this.nodes.areModelled) {
       this.#workloads.runDeployments()

@@ -1,6 +1,7 @@
-/** A model of the StatefulSet and Deployment controllers, which create the pods of kube.ts. */
+/** A model of the controllers that create the pods of kube.ts. */
 import { canonicalJson, contentHash, type OwnerReference } from '../../api/manifest.ts'
 import { listAt, numberAt, objectAt, textAt } from '../../api/read.ts'
+import { CHECK_CONTAINER } from '../../desired/backup.ts'
 import { POD_NAME_LABEL } from '../../desired/labels.ts'
 import { type Mutable, structured, type TestKube } from './kube.ts'
 
@@ -41,6 +42,35 @@ export class TestWorkloads {
         const isLeft = pod.startsWith(`${set.metadata.name}-`) && !this.#kube.find('Pod', pod)
         if (isLeft && deletionTimestamp !== undefined) this.#kube.delete(claim)
       }
+    }
+  }
+
+  /**
+   * Runs the Jobs that look for backups. `report` is their answer, and undefined if they fail. Their
+   * pods end at once, so they need no node.
+   */
+  runArchiveChecks(report: object | undefined): void {
+    for (const job of this.#kube.all('Job')) {
+      const template = objectAt(job, 'spec', 'template')
+      const name = textAt(listAt(template, 'spec', 'containers')[0], 'name')
+      if (name !== CHECK_CONTAINER || job.status !== undefined) continue
+      this.#kube.setStatus(job, {})
+      const terminated = { exitCode: 0, message: JSON.stringify(report) }
+      const status = report
+        ? { phase: 'Succeeded', containerStatuses: [{ name, state: { terminated } }] }
+        : { phase: 'Running', containerStatuses: [{ name, restartCount: 1 }] }
+      const metadata = {
+        ...objectAt(template, 'metadata'),
+        name: `${job.metadata.name}-${job.metadata.uid}`,
+        namespace: job.metadata.namespace,
+        ownerReferences: [{ ...ownerOf(job), kind: 'Job' }],
+      }
+      this.#kube.create({ apiVersion: 'v1', kind: 'Pod', metadata, status })
+    }
+    for (const pod of this.#kube.all('Pod')) {
+      const isCheck =
+        textAt(listAt(pod, 'status', 'containerStatuses')[0], 'name') === CHECK_CONTAINER
+      if (isCheck && pod.metadata.deletionTimestamp !== undefined) this.#kube.delete(pod)
     }
   }
 

@@ -5,6 +5,7 @@
  */
 import { KINDS } from '../../api/kinds.ts'
 import { type Manifest, type ObjectKey, objectKeyOf, shortKey } from '../../api/manifest.ts'
+import { archiveCheckObjects } from '../../desired/backup.ts'
 import type { DesiredState } from '../../desired/desired.ts'
 import { names, podName, volumeName } from '../../desired/names.ts'
 import { claimedVolumes } from '../../desired/pod.ts'
@@ -43,12 +44,20 @@ function reportTaken(
   const other = keys.find(key => ownerOfName(observed, key) === 'other')
   if (other !== undefined) {
     const what = `${shortKey(other)} exists and does not belong to this cluster`
-    return refusedStep('NameTaken', `${what}: ${effect}`)
+    return refusedStep('NameTaken', `${what}: ${effect}${accountAdvice(observed, other)}`)
   }
   const left = keys.find(key => ownerOfName(observed, key) === 'earlier')
   if (left === undefined) return undefined
   const message = `${shortKey(left)} is being deleted with an earlier cluster or pool of this name`
   return waitStep('ObjectDeleting', message)
+}
+
+/** Tools such as eksctl create a ServiceAccount under the name that the cloud's role trusts. */
+function accountAdvice({ cluster }: ObservedState, { kind, name }: ObjectKey): string {
+  if (kind !== KINDS.account.kind) return ''
+  const isForBackups = name === names.backup(cluster.meta.name)
+  const field = isForBackups ? 'backup.destination or restore.source' : 'spec.pod'
+  return `. To use it, set serviceAccountName: ${name} in ${field}`
 }
 
 /**
@@ -77,9 +86,9 @@ export function allObjects(observed: ObservedState, desired: DesiredState): read
  * PVCs of the voters.
  */
 export function neededKeys(observed: ObservedState, desired: DesiredState): readonly ObjectKey[] {
-  const { restore } = desired
+  const restore = desired.restore ?? archiveCheckObjects(desired.input)
   const restoring =
-    restore === undefined || hasMembers(observed) ? [] : [restore.account, restore.job]
+    restore === undefined || hasMembers(observed) ? [] : [...restore.accounts, restore.job]
   const keys = [
     ...[...allObjects(observed, desired), ...restoring].map(objectKeyOf),
     ...requiredKeys(observed, desired),

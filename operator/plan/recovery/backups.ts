@@ -2,11 +2,11 @@
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { KINDS, type Kind } from '../../api/kinds.ts'
 import { shortKey } from '../../api/manifest.ts'
-import type { BackupStatus, Condition } from '../../api/types.ts'
+import type { BackupDestination, BackupStatus, Condition } from '../../api/types.ts'
 import { archiverObjects, hasFixedRestoreTarget } from '../../desired/backup.ts'
 import { names } from '../../desired/names.ts'
 import { claimForBackup, FROM_BACKUP_PREFIX } from '../../desired/restored-claims.ts'
-import type { ObservedObject, ObservedState } from '../../ports/observed.ts'
+import type { BackupPod, ObservedObject, ObservedState } from '../../ports/observed.ts'
 import {
   applyOutdated,
   hasMembers,
@@ -24,7 +24,7 @@ import {
 } from '../context.ts'
 import type { Step } from '../steps.ts'
 
-function own(
+export function ownObject(
   { objects, cluster }: ObservedState,
   { kind }: Kind,
   name: string,
@@ -41,6 +41,7 @@ function own(
 export const restoreBackup: PlanRule = ({ observed, desired }) => {
   const { cluster, claims, backups } = observed
   if (hasBegun(observed) || hasMembers(observed)) return undefined
+  if (cluster.spec.restore === undefined && backups.check !== undefined) return undefined
   const [wanted, objects, { restore }] = [
     claimForBackup(desired.input),
     desired.restore,
@@ -49,7 +50,7 @@ export const restoreBackup: PlanRule = ({ observed, desired }) => {
   const claim = claims.find(
     each => each.restored === cluster.meta.uid && each.restoredFrom?.startsWith(FROM_BACKUP_PREFIX),
   )
-  const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
+  const job = ownObject(observed, KINDS.job, names.restore(cluster.meta.name))
   const old = claims.find(each => each !== claim)
   if (old !== undefined) {
     // An earlier cluster has left PVCs behind. They hold newer data than any backup, so don't
@@ -98,7 +99,15 @@ export const restoreBackup: PlanRule = ({ observed, desired }) => {
       message: 'restoring the first voter from a backup',
     }
   }
-  return applyOutdated(observed, [objects.account, objects.job]) ?? awaitJob(observed)
+  return (
+    applyOutdated(observed, [...objects.accounts, objects.job]) ??
+    renewIdentity(
+      observed,
+      restore?.source ?? cluster.spec.backup?.destination,
+      backups.restore?.failedPod,
+    ) ??
+    awaitJob(observed)
+  )
 }
 
 /**
@@ -111,13 +120,46 @@ export const endLingeringRestore: PlanRule = ({ observed }) => {
   const { cluster, backups } = observed
   if (backups.restore?.isLingering !== true || cluster.status.restore === undefined)
     return undefined
-  const job = own(observed, KINDS.job, names.restore(cluster.meta.name))
+  const job = ownObject(observed, KINDS.job, names.restore(cluster.meta.name))
   if (job === undefined || !hasBegun(observed)) return undefined
   return { step: 'remove', object: job, message: 'the restore is complete: stopping its sidecars' }
 }
 
-function hasBegun(observed: ObservedState): boolean {
-  return own(observed, KINDS.configMap, names.ensemble(observed.cluster.meta.name)) !== undefined
+export function hasBegun(observed: ObservedState): boolean {
+  return (
+    ownObject(observed, KINDS.configMap, names.ensemble(observed.cluster.meta.name)) !== undefined
+  )
+}
+
+/** How long a pod tries to reach the store with one set of credentials. */
+const IDENTITY_RETRY_MS = 180_000
+
+/**
+ * Replaces a pod that can't reach the store with its cloud identity. The clouds' webhooks give a
+ * pod its identity when it is created, so a restart of the container doesn't help if the identity
+ * came late or was corrected. An association of EKS Pod Identity leaves no trace in Kubernetes, so
+ * we can only try.
+ */
+function renewIdentity(
+  { nowMs }: ObservedState,
+  place: BackupDestination | undefined,
+  pod: BackupPod | undefined,
+): Step | undefined {
+  const usesIdentity = place?.url !== undefined && place.secretName === undefined
+  if (!usesIdentity || pod === undefined || nowMs - pod.createdMs < IDENTITY_RETRY_MS) {
+    return undefined
+  }
+  const message = `replacing ${pod.name}, which keeps failing, in case its cloud identity has changed`
+  return { step: 'remove', object: pod, message }
+}
+
+/**
+ * The archiver's pod, if it has never been able to use the store. Any other archiver may hold
+ * transactions in memory that a restart would lose.
+ */
+function lockedOutArchiver({ backups: { archiver } }: ObservedState): BackupPod | undefined {
+  const { reason, timeline } = archiver?.answer ?? {}
+  return reason === 'StoreFails' && timeline === undefined ? archiver?.pod : undefined
 }
 
 function awaitJob({ backups: { restore }, cluster }: ObservedState): Step | undefined {
@@ -153,19 +195,20 @@ function provenImage({ observed, desired }: PlanContext): string | undefined {
 export const startArchiver: PlanRule = world => {
   const { observed, desired } = world
   const { name } = observed.cluster.meta
-  const job = own(observed, KINDS.job, names.restore(name))
+  const job = ownObject(observed, KINDS.job, names.restore(name))
   if (job !== undefined) return { step: 'remove', object: job, message: 'the restore is complete' }
   if (desired.archiver.length > 0) {
     const { input } = desired
     if (input.facts.keepsArchiver === true) return undefined
     const heldImage = provenImage(world) ?? input.facts.heldImage
-    return applyOutdated(
-      observed,
-      archiverObjects({ ...input, facts: { ...input.facts, heldImage } }),
+    const objects = archiverObjects({ ...input, facts: { ...input.facts, heldImage } })
+    return (
+      applyOutdated(observed, objects) ??
+      renewIdentity(observed, input.cluster.spec.backup?.destination, lockedOutArchiver(observed))
     )
   }
   const object = [KINDS.deployment, KINDS.configMap]
-    .map(kind => own(observed, kind, names.archiver(name)))
+    .map(kind => ownObject(observed, kind, names.archiver(name)))
     .find(found => found !== undefined)
   return object && { step: 'remove', object, message: 'the spec no longer asks for backups' }
 }

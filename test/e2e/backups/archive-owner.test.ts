@@ -109,10 +109,10 @@ void describe('the owner of an archive', () => {
     await assertProductionReturns()
   })
 
-  void test('stays when all disks are lost, and the ensemble starts empty', async () => {
+  void test('stays when all disks are lost, and the manifest has no restore', async () => {
     await deleteNamespace(PRODUCTION)
     await applyAll(PRODUCTION, { retention: '1m' }, { restore: undefined })
-    await awaitRefusal(PRODUCTION)
+    await production.awaitStatus('zk', each => has(each, 'Degraded', 'BackupExists'))
     assert.equal((await owners()).length, 2)
   })
 

@@ -47,7 +47,7 @@ void describe('Kubernetes 1.29', () => {
     JSON.parse(await server.retry(`get -o json ${what}`))
 
   before(async () => {
-    await server.start()
+    await server.start(['--enable-admission-plugins=OwnerReferencesPermissionEnforcement'])
     await server.kubectl('create namespace apps')
   })
   after(() => server.stop())
@@ -146,6 +146,14 @@ void describe('Kubernetes 1.29', () => {
     const headless = await get('-n apps service zk-headless')
     deepEqual(listAt(headless, 'spec', 'ipFamilies'), ['IPv4', 'IPv6'])
     await server.kubectl('-n apps wait zkcluster/zk --for=condition=Ready=false')
+  })
+
+  void test('the operator adopts a Secret whose owner it may not change, as on OpenShift', async () => {
+    const patch = JSON.stringify({ metadata: { ownerReferences: null } })
+    await server.kubectl(`-n apps patch secret zk-operator --type=merge -p ${patch}`)
+    const isAdopted = async (): Promise<boolean> =>
+      JSON.stringify(await get('-n apps secret zk-operator')).includes('"ZkCluster/zk/')
+    await until('an annotation names the owner', isAdopted, 120_000, 1000)
   })
 
   void test("the operator issues and replaces the members' certificates", async () => {

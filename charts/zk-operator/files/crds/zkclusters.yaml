@@ -779,7 +779,14 @@ spec:
                             `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
                             `AZURE_STORAGE_SAS_TOKEN` for Azure. You can rotate the keys without a
                             restart. If this field is omitted, the cloud identity of the
-                            ServiceAccount `<name>-backup` is used.
+                            ServiceAccount is used.
+                        serviceAccountName:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          maxLength: 253
+                          description: Name of an existing ServiceAccount for the pods that access the backups, such as one
+                            that eksctl has created. By default, the operator creates
+                            `<name>-backup`.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -853,6 +860,8 @@ spec:
                           message: expected either url or claimName
                         - rule: "!has(self.path) || has(self.claimName)"
                           message: "path: only with claimName"
+                        - rule: "!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)"
+                          message: "serviceAccountAnnotations: not together with serviceAccountName"
                         - rule: "!has(self.proxy) || !has(self.proxySecretName)"
                           message: expected either proxy or proxySecretName
                         - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
@@ -895,8 +904,9 @@ spec:
                       type: string
                       maxLength: 32
                       description: Takes over a destination that holds the backups of another ensemble. Set it to the
-                        timeline ID from the message of the BackupHealthy condition. The takeover
-                        happens only once, and doesn't delete the other ensemble's backups.
+                        timeline ID that the status names. The takeover happens only once, and
+                        doesn't delete the other ensemble's backups. It also lets a recreated
+                        ensemble start empty beside its earlier backups.
                       x-kubernetes-validations:
                         - rule: self.matches('^[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}$')
                           message: expected a timeline such as 20261125T140500Z-1f3a9c07
@@ -977,7 +987,14 @@ spec:
                             `credentials.json` for Google Cloud, and `AZURE_STORAGE_KEY` or
                             `AZURE_STORAGE_SAS_TOKEN` for Azure. You can rotate the keys without a
                             restart. If this field is omitted, the cloud identity of the
-                            ServiceAccount `<name>-backup` is used.
+                            ServiceAccount is used.
+                        serviceAccountName:
+                          type: string
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          maxLength: 253
+                          description: Name of an existing ServiceAccount for the pods that access the backups, such as one
+                            that eksctl has created. By default, the operator creates
+                            `<name>-backup`.
                         serviceAccountAnnotations:
                           type: object
                           maxProperties: 16
@@ -1053,6 +1070,8 @@ spec:
                           message: expected either url or claimName
                         - rule: "!has(self.path) || has(self.claimName)"
                           message: "path: only with claimName"
+                        - rule: "!has(self.serviceAccountName) || !has(self.serviceAccountAnnotations)"
+                          message: "serviceAccountAnnotations: not together with serviceAccountName"
                         - rule: "!has(self.proxy) || !has(self.proxySecretName)"
                           message: expected either proxy or proxySecretName
                         - rule: "!has(self.kmsKeyId) || !has(self.encryption) || self.encryption != 'AES256'"
