@@ -18,7 +18,7 @@ import type { Database } from '../node/tree/database.ts'
 import { newestStatChange } from '../node/tree/last-write.ts'
 import { digestOfTxn, type EpochBoundary, EpochBoundaryFinder, isHole } from './epoch-boundaries.ts'
 import { ArchiveError, damagedObjectError, isDamageError, rethrowUnlessDamage } from './errors.ts'
-import type { HistoryEnd, HistoryReader, PastState, PastStateSource } from './history.ts'
+import type { HistoryEnd, HistoryReader, PastState, SalvageableSource } from './history.ts'
 import { decodeTxnAt, loadSnapshot, newDatabase, TxnReplay } from './replay.ts'
 import { TreeScope, WHOLE_TREE } from './scope.ts'
 import {
@@ -60,7 +60,7 @@ const NO_LOG: Log = { trace: ignore, debug: ignore, info: ignore, warn: ignore, 
 const NAME_THE_LOGS =
   "--logs names the member's dataLogDir. `zk restore` and `zk snapshot` also take one snapshot file, without the writes after it"
 
-export class DirectoryHistory implements PastStateSource {
+export class DirectoryHistory implements SalvageableSource {
   readonly #of: Directories
 
   constructor(directories: Directories) {
@@ -97,6 +97,27 @@ export class DirectoryHistory implements PastStateSource {
     if (target.kind === 'newest') return await this.#newest(scope)
     if (target.kind === 'time') return await this.#atTime(target, scope)
     return await this.#restore(target, scope, target.zxid)
+  }
+
+  async salvage(target: RestoreTarget, scope: TreeScope): Promise<PastState> {
+    const files = await this.#snapshots()
+    const zxids = files.map(file => file.zxid)
+    for (const file of files) {
+      const loaded = await this.#load(file, scope).catch(rethrowUnlessDamage)
+      if (loaded === undefined) continue
+      const { database, exactAt } = loaded
+      if (isAfterTarget(target, exactAt, database.lastWrite().timeMs)) continue
+      const replay = new TxnReplay(database, target, scope)
+      const take = (txn: Txn, place: string): boolean =>
+        txn.zxid <= database.lastZxid ||
+        (!isHole(database.lastZxid, txn.zxid, zxids) && replay.take(txn, place))
+      await this.#scan(zxid(file.zxid + 1n), take).catch(rethrowUnlessDamage)
+      // A fuzzy snapshot may show transactions that the log lacks.
+      if (database.lastZxid < exactAt) database.lastZxid = exactAt
+      return { database, timeMs: replay.timeMs, timeline: undefined }
+    }
+    const remedy = '`zk snapshot --export` saves the readable part of a damaged one'
+    throw outside(target, `${this.#of.snapshots} holds no readable snapshot before it; ${remedy}`)
   }
 
   /**
@@ -391,7 +412,7 @@ export class DirectoryHistory implements PastStateSource {
    */
   #mixed(what: string): ArchiveError {
     const remedy = `check that ${this.#of.logs} has the whole log of this member. Only if it has, move that snapshot away`
-    return new ArchiveError('target', `${what}; ${remedy}`)
+    return new ArchiveError('target', `${what}; ${remedy}`, this.#of.logs)
   }
 
   #hole(after: Zxid, next: Zxid): ArchiveError {

@@ -60,6 +60,11 @@ export function isDamageError(error: unknown): error is ArchiveError {
   return error instanceof ArchiveError && error.kind === 'damaged'
 }
 
+/** Whether an error is about damaged data, even if no older copy may be tried in its place. */
+export function concernsDamage(error: unknown): error is ArchiveError {
+  return isDamageError(error) || (error instanceof ArchiveError && error.object !== undefined)
+}
+
 export function rethrowUnlessDamage(error: unknown): undefined {
   if (isDamageError(error)) return undefined
   throw error

@@ -65,3 +65,13 @@ export interface PastStateSource {
    */
   read(reader: HistoryReader, sinceMs?: number): Promise<void>
 }
+
+/** A source that can also restore damaged data, for users who have no better copy. */
+export interface SalvageableSource extends PastStateSource {
+  /**
+   * Returns the last state that can be read, at or before the target. It begins with the newest
+   * readable snapshot, and ends before the first damaged or missing transaction. No digest of a
+   * transaction is compared, so the tree may be wrong.
+   */
+  salvage(target: RestoreTarget, scope: TreeScope): Promise<PastState>
+}

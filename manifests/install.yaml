@@ -2238,6 +2238,11 @@ spec:
                   were restored to, it reports `ClaimInTheWay`. Set at most one of
                   `at`, `before` and `snapshot`. A restore needs persistent storage.
                 properties:
+                  acceptDamage:
+                    description: Restores as much of a damaged backup as can be read,
+                      although the data may be old or wrong. Set it only if the restore
+                      fails and you have no better copy, and remove it afterwards.
+                    type: boolean
                   at:
                     description: The point in time to restore, as a timestamp or a
                       zxid. The transaction with that zxid is included.

@@ -21,7 +21,7 @@ import type {
   HistoryReader,
   OriginEnsemble,
   PastState,
-  PastStateSource,
+  SalvageableSource,
 } from '../history.ts'
 import { type FullCopy, type LogSegment, objectKeyOf, snapshotOfCopy } from '../object-names.ts'
 import { decodeTxnAt, TxnReplay } from '../replay.ts'
@@ -207,7 +207,7 @@ function originOf(catalog: ArchiveCatalog, name: string): OriginEnsemble | undef
   return { text, owner: timeline.header?.owner, members }
 }
 
-export class ArchiveHistory implements PastStateSource {
+export class ArchiveHistory implements SalvageableSource {
   readonly #store: ObjectStore
   readonly #choice: TimelineChoice
   readonly #warn: (message: string) => void
@@ -257,6 +257,29 @@ export class ArchiveHistory implements PastStateSource {
       }
     }
     throw first
+  }
+
+  async salvage(target: RestoreTarget, scope: TreeScope): Promise<PastState> {
+    const store = this.#store
+    const catalog = await readCatalog(store)
+    const windows =
+      target.kind === 'newest'
+        ? newestTimeline(catalog, this.#choice).windows
+        : [windowForTarget(catalog, target, this.#choice)]
+    for (const window of windows.toReversed()) {
+      for (const { copy, segments } of chainsToTarget(window, target)) {
+        const database = await readCopy(store, copy, scope).catch(rethrowUnlessDamage)
+        if (database === undefined) continue
+        const replay = new TxnReplay(database, target, scope)
+        const take = (txn: Txn, place: string): boolean => replay.take(txn, place)
+        await walkTransactions(store, copy.zxid, segments, take).catch(rethrowUnlessDamage)
+        const { timeline } = window
+        const timeMs = replay.timeMs || copy.timeMs
+        return { database, timeMs, timeline, origin: originOf(catalog, timeline) }
+      }
+    }
+    const remedy = 'try an earlier timeline, or a snapshot file of the archive with --snapshot'
+    throw new ArchiveError('target', `no full copy of the timeline can be read; ${remedy}`)
   }
 
   /** Reads the transactions of the newest timeline and of its predecessors. */

@@ -5,9 +5,11 @@
 
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
+import { lostZnodesText } from '../../lib/wire/lost-acl.ts'
 import { zlibCompression } from '../../node/io/disk/gzip.ts'
 import { zxidOfName } from '../../node/storage/file-names.ts'
 import { unnamedSnapshotSource } from '../../node/storage/snapshots/snapshot.ts'
+import { findLostAcls } from '../../node/tree/lost-acls.ts'
 import { ArchiveError, damagedObjectError } from '../errors.ts'
 import type { PastState } from '../history.ts'
 import { loadSnapshot } from '../replay.ts'
@@ -15,14 +17,14 @@ import { type TreeScope, WHOLE_TREE } from '../scope.ts'
 import { fullObjectName, type ObjectStore } from '../store.ts'
 
 /**
- * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `warn` if the tree
- * changed while the snapshot was being written. Such a fuzzy snapshot is consistent only together
- * with the transaction log that follows it.
+ * Loads a snapshot, and rejects with ArchiveError if it is unreadable. Calls `onDamage` if the tree
+ * changed while the snapshot was being written, or if ACLs are missing. Such a fuzzy snapshot is
+ * consistent only together with the transaction log that follows it.
  */
 export async function readSnapshotObject(
   store: ObjectStore,
   key: string,
-  warn: (message: string) => void,
+  onDamage: (message: string) => void,
   scope: TreeScope = WHOLE_TREE,
 ): Promise<PastState> {
   const place = fullObjectName(store, key)
@@ -47,7 +49,9 @@ export async function readSnapshotObject(
   const stated = digest?.zxid === 0n ? null : (digest?.treeDigest ?? null)
   if (stated !== null && !database.tree.digests.matches(stated)) {
     const what = `parts of transactions before ${hex(database.lastZxid)} may be missing`
-    warn(`${place} was written while its tree changed: ${what}`)
+    onDamage(`${place} was written while its tree changed: ${what}`)
   }
+  const lost = findLostAcls(database.tree)
+  if (lost.count > 0) onDamage(`${place} lacks the ACL of ${lostZnodesText(lost)}`)
   return { database, timeMs, timeline: undefined }
 }

@@ -122,6 +122,8 @@ backup:
   retention: 7d
   # Seconds between uploads of new transactions.
   intervalSeconds: 5
+  # The timeline that the status names, if the destination holds other backups that this ensemble should take over.
+  takeOver: ""
   # Resource requests and limits of the backup pod. Default: the same as for a voter, with a CPU request of at most
   # 100m.
   resources: {}
@@ -142,6 +144,8 @@ restore:
   timeline: ""
   # Restore a single snapshot file instead of a continuous backup. The name is relative to `source`.
   snapshot: ""
+  # Restore as much of a damaged backup as can be read. Set it only if the restore fails and you have no better copy.
+  acceptDamage: false
 
 migrateFrom:
   # Connect string of a running ensemble to migrate into this release (see docs/migrate/live.md).

@@ -1118,6 +1118,11 @@ spec:
                       x-kubernetes-validations:
                         - rule: self.matches('^[A-Za-z0-9_][-A-Za-z0-9_.]*(/[A-Za-z0-9_][-A-Za-z0-9_.]*)*$')
                           message: expected a relative path such as nightly/zk.snapshot
+                    acceptDamage:
+                      type: boolean
+                      description: Restores as much of a damaged backup as can be read, although the data may be old or
+                        wrong. Set it only if the restore fails and you have no better copy, and
+                        remove it afterwards.
                   description: Restores a new ensemble from a backup, by default to the latest state. Clients can
                     connect once the restore has finished. This field has no effect on an existing
                     ensemble. If PVCs of this cluster already exist, the operator keeps their data

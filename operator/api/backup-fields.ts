@@ -276,6 +276,12 @@ export const RESTORE_SCHEMA: Field = {
       'Restores a single snapshot file from zkcluster or Apache ZooKeeper. The path is ' +
         'relative to `source`.',
     ),
+    acceptDamage: {
+      kind: 'boolean',
+      description:
+        'Restores as much of a damaged backup as can be read, although the data may be old or ' +
+        'wrong. Set it only if the restore fails and you have no better copy, and remove it afterwards.',
+    },
   },
   rules: [
     {

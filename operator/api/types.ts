@@ -307,6 +307,11 @@ export interface Restore {
   readonly timeline?: string
   /** Restores a single snapshot file from zkcluster or Apache ZooKeeper. */
   readonly snapshot?: string
+  /**
+   * Restores as much of a damaged backup as can be read, although the data may be old or
+   * wrong.
+   */
+  readonly acceptDamage?: boolean
 }
 
 /**

@@ -329,6 +329,7 @@ export function restoreObjects(input: DesiredInput): DesiredRestore | undefined 
       each => `--${each.join('=')}`,
     ),
     ...(mayBeEmpty ? ['--or-empty'] : []),
+    ...(restore.acceptDamage === true ? ['--accept-damage'] : []),
     '--if-missing',
     `--myid=${voterId(input.cluster, 0)}`,
     '--report=/dev/termination-log',

@@ -60,7 +60,7 @@ export function claimForBackup(input: DesiredInput): RestoredClaim | undefined {
   const { spec } = input.cluster
   const [data] = claimedVolumes(spec)
   if (spec.restore === undefined || data === undefined) return undefined
-  const { source: _source, ...moment } = spec.restore
+  const { source: _source, acceptDamage: _accepts, ...moment } = spec.restore
   const from = FROM_BACKUP_PREFIX + contentHash(moment)
   return { from, manifest: firstClaim(input, data, { [Annotation.restoredFrom]: from }, {}) }
 }

@@ -100,6 +100,9 @@ spec:
   {{- end }}
   backup:
     {{- toYaml (pick . "destination" "schedule" "retention" "intervalSeconds") | nindent 4 }}
+    {{- with .takeOver }}
+    takeOver: {{ . | quote }}
+    {{- end }}
     {{- if kindIs "string" .priorityClassName }}
     priorityClassName: {{ .priorityClassName | quote }}
     {{- end }}

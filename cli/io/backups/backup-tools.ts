@@ -79,7 +79,7 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
     run: async given => await (await import('./backups-command.ts')).runBackups(given),
   },
   restore: {
-    usage: `[${AT} | --snapshot name] [--timeline name] [--logs dataLogDir] [--keep-sessions] [--myid id] [--or-empty] [--if-missing] [--report file] archive|dataDir|snapshot newDataDir`,
+    usage: `[${AT} | --snapshot name] [--timeline name] [--logs dataLogDir] [--keep-sessions] [--myid id] [--accept-damage] [--or-empty] [--if-missing] [--report file] archive|dataDir|snapshot newDataDir`,
     does:
       'restores a backup into the data directory of a new ensemble, by default to the latest ' +
       'state',
@@ -90,6 +90,9 @@ export const BACKUP_TOOLS: Readonly<Record<string, Tool>> = {
       logs: valueOption(
         'dataLogDir',
         'the directory of the transaction logs, if it is separate from the data directory',
+      ),
+      'accept-damage': flagOption(
+        'restores as much of a damaged backup as can be read, although the data may be old or wrong',
       ),
       'keep-sessions': flagOption('keeps the client sessions in the backup until they expire'),
       myid: valueOption('id', 'also writes the file myid'),

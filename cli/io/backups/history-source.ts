@@ -5,7 +5,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { DirectoryHistory } from '../../../archive/directory-history.ts'
-import type { PastState, PastStateSource } from '../../../archive/history.ts'
+import type { PastState, SalvageableSource } from '../../../archive/history.ts'
 import { ArchiveHistory } from '../../../archive/io/archive-history.ts'
 import { isUrl, openStore } from '../../../archive/io/open-store.ts'
 import { TIMELINES_PREFIX } from '../../../archive/object-names.ts'
@@ -55,7 +55,7 @@ export async function openHistory(
   location: string,
   { values }: CommandArgs,
   warn: (line: string) => void,
-): Promise<PastStateSource> {
+): Promise<SalvageableSource> {
   const snapshots = isUrl(location) ? undefined : dataIn(location)
   if (snapshots === undefined || existsSync(join(location, TIMELINES_PREFIX))) {
     if (snapshots !== undefined)

@@ -42,10 +42,13 @@ function fuzzySnapshot(stage: Stage) {
   return { file, log }
 }
 
-test('a restore names the znodes without an ACL, and only the super user has access', async () => {
+test('znodes without an ACL are restored only on request, and only the super user has access', async () => {
   await using stage = new Stage()
   const { file } = fuzzySnapshot(stage)
-  const restored = await offline(`restore ${file} ${stage.folder}/data`)
+  const refused = await offline(`restore ${file} ${stage.folder}/data`)
+  match(refused.err, /lacks the ACL of .*--accept-damage/)
+  deepEqual([refused.exitCode, globSync(`${stage.folder}/data`)], [1, []])
+  const restored = await offline(`restore --accept-damage ${file} ${stage.folder}/data`)
   const [snapshot = ''] = globSync(`${stage.folder}/data/version-2/snapshot.*`)
   const member = new TestMember({ database: (await readSnapshot(snapshot)).database })
   const [anonymous, root] = [member.connect(), member.connect()]

@@ -23,6 +23,7 @@ import { lostAclWarning } from '../../disk/snapshot-file.ts'
 import { CommandError } from '../../errors.ts'
 import { memoryGuardedScope } from '../memory-guard.ts'
 import type { ToolContext } from '../tool.ts'
+import { damageReporter, stateOrSalvage } from './damage.ts'
 import {
   archiveOwner,
   historySourceText,
@@ -113,12 +114,13 @@ async function stateOf(
   scope: TreeScope,
 ): Promise<PastState> {
   const target = targetFromOptions(given)
+  const onDamage = damageReporter(given, warn)
   const isFile = !isUrl(location) && statSync(location).isFile()
   const snapshot = isFile ? basename(location) : given.values.get('snapshot')
   if (snapshot !== undefined) {
     if (target !== undefined) throw new CommandError('A snapshot holds only one moment')
     const store = await openStore(isFile ? dirname(location) : location, process.env)
-    return await readSnapshotObject(store, snapshot, warn, scope)
+    return await readSnapshotObject(store, snapshot, onDamage, scope)
   }
   const history = await openHistory(location, given, warn)
   const isNamed = target !== undefined || given.values.has('timeline')
@@ -133,5 +135,5 @@ async function stateOf(
       return { database: newDatabase(), timeMs: 0, timeline: undefined }
     }
   }
-  return await history.stateAt(target ?? NEWEST_TARGET, scope)
+  return await stateOrSalvage(history, target ?? NEWEST_TARGET, scope, onDamage)
 }

@@ -20,6 +20,7 @@ import { ArchiveError } from '../../../archive/errors.ts'
 import type { PastStateSource } from '../../../archive/history.ts'
 import type { RestoreSummary } from '../../../archive/io/data-directory.ts'
 import { FolderStore } from '../../../archive/io/folder-store.ts'
+import { writeCopy } from '../../../archive/io/objects.ts'
 import { readSnapshotObject } from '../../../archive/io/snapshot-object.ts'
 import {
   backUp,
@@ -166,6 +167,54 @@ test("a member's files are read with the logs of --logs", async () => {
       hex(z(n)),
     )
   }
+})
+
+test('a damaged archive is restored only with --accept-damage, as far as it can be read', async () => {
+  const cases: Record<string, readonly [damage: (store: FolderStore) => unknown, last: number]> = {
+    'a missing segment': [store => store.remove(objectKeyOf(segmentAfter(5))), 5],
+    'an unreadable segment': [store => store.write(objectKeyOf(segmentAfter(7)), []), 7],
+    'a foreign segment': [store => writeSegment(store, creations('/other'), 7), 7],
+    'a wrong digest': [store => writeCopy(store, copyAt(5), LEDGER.treeAt(4)), 9],
+  }
+  for (const [label, [damage, last]] of Object.entries(cases)) {
+    const store = new FolderStore(fresh())
+    await backUp(store, LEDGER)
+    await damage(store)
+    await refused(`restore ${store.location} ${root}/never`, /--accept-damage/)
+    const { zxid, database } = await restore(`--accept-damage ${store.location}`)
+    deepEqual([zxid, database.tree.find('/app') >= 0], [hex(z(last)), true], label)
+  }
+  equal((await restore(`--accept-damage ${archive}`)).zxid, hex(z(9)))
+  await refused(`restore --accept-damage --at 0x999999999 ${archive} ${root}/never`, /outside/)
+})
+
+test("a member's damaged files are restored only with --accept-damage", async () => {
+  const other = new Ledger(['/a', '/b'].map(path => create(path)))
+  for (const [label, tree, logged, last] of [
+    ['a hole', LEDGER.treeAt(2), [3, 4, 6], 4],
+    ['a wrong digest', other.treeAt(2), [3, 4, 5, 6], 6],
+  ] as const) {
+    const files = new FolderStore(fresh())
+    const log = new SegmentLog(z(2))
+    for (const n of logged) log.add(z(n), LEDGER.entry(n))
+    await files.write(`version-2/${logName(z(3))}`, [log.bytes])
+    await files.write(`version-2/${snapshotName(z(2), 'plain')}`, snapshotBytes(tree))
+    await refused(`restore ${files.location} ${root}/never`, /--accept-damage/)
+    const { zxid, database } = await restore(`--accept-damage ${files.location}`)
+    deepEqual([zxid, database.tree.find('/app/a') >= 0], [hex(z(last)), true], label)
+  }
+})
+
+test('a snapshot that changed while it was written needs --accept-damage', async () => {
+  const database = LEDGER.treeAt(4)
+  database.tree.setData(database.tree.find('/app'), new Uint8Array(300_000), 1)
+  const chunks = snapshotBytes(database)
+  const head = [chunks.next().value, chunks.next().value]
+  database.tree.setData(database.tree.find('/app'), new Uint8Array(1), 2)
+  const folder = fresh()
+  await new FolderStore(folder).write('fuzzy', [...head, ...chunks])
+  await refused(`restore ${folder}/fuzzy ${root}/never`, /while its tree changed.*--accept-damage/)
+  ok((await restore(`--accept-damage ${folder}/fuzzy`)).database.tree.find('/app/a') >= 0)
 })
 
 test('backups fails for an archive that is too old, of another owner, or damaged', async t => {

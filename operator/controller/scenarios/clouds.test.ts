@@ -79,6 +79,16 @@ test("a restore uses the user's ServiceAccount, and creates none", async () => {
   deepEqual(world.kube.all('ServiceAccount'), [])
 })
 
+test('a restore accepts damage only if the spec says so', async () => {
+  const world = new TestWorld(1, { backup, restore: {} })
+  for (const acceptDamage of [false, true]) {
+    world.edit({ restore: { acceptDamage } })
+    await run(world)
+    const [container] = listAt(templateOf(world, 'Job', 'zk-restore'), 'spec', 'containers')
+    equal(listAt(container, 'args').includes('--accept-damage'), acceptDamage)
+  }
+})
+
 test('a corrected role replaces the pods of the archiver and of a restore', async () => {
   const withRole = (arn: string) => ({
     destination: {
