@@ -124,7 +124,7 @@ void describe('zk report', () => {
       )
       assert.match(files[`members/${id}/heap.heapprofile`]!, /^\{"head":\{"callFrame"/)
     }
-    assert.match((await typed(server, ['top --once'])).out, /USER\n(.+\n)*.* {2}ann\n/)
+    assert.match((await typed(server, ['top --once'], AS_SUPER)).out, /USER\n(.+\n)*.* {2}ann\n/)
   })
 
   void test('a profile needs the permission to change the member', async () => {

@@ -50,7 +50,7 @@ test('an ACL on the root hides the log, the settings and the user names', async 
     const headers = authorization === undefined ? {} : { authorization }
     return (await fetch(`http://127.0.0.1:${adminPort}/commands/${command}`, { headers })).text()
   }
-  await ask('top')
+  await ask('top', 'digest super:secret')
   await pause(1100)
   for (const [command, detail] of [
     ['top', /alice/],
