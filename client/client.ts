@@ -51,6 +51,9 @@ export interface Identity {
   readonly user: string
 }
 
+/** Gives `read-each.ts` the session of a client. It isn't part of the package's API. */
+export let driverOf: (zk: ZkClient) => SessionDriver
+
 /**
  * A client with one session on a ZooKeeper ensemble. Create it with `connect`. You can send many
  * requests without waiting for their answers, and the server executes them in the order of the
@@ -61,6 +64,10 @@ export class ZkClient {
   readonly #driver: SessionDriver
   readonly #chroot: Chroot
   readonly #watching: WatchRegistrar
+
+  static {
+    driverOf = zk => zk.#driver
+  }
 
   constructor(driver: SessionDriver, chroot: string = '') {
     this.#driver = driver

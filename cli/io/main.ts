@@ -56,7 +56,8 @@ async function run(
     )
     return 0
   }
-  if (command.length === 0 || WALKS.includes(command[0] ?? '')) spareMember()
+  if (command.length === 0 || WALKS.includes(command[0] ?? '')) growHeapSlowly()
+  if (command[0] !== 'archive') spareMember()
   const settings: ConnectionSettings = await readConnectionSettings(given, process.env)
   LOCAL_SECRETS.useUnlessOverridden(process.env)
   const isJson = given.flags.has('json')
@@ -111,11 +112,14 @@ async function runCommand(
   return exitCode
 }
 
-function spareMember(): void {
-  // Make the heap grow slowly. By default, V8 sizes it for the whole container, and lets it reach
-  // several times the size of the live data.
+function growHeapSlowly(): void {
+  // By default, V8 sizes the heap for the whole container, and lets it reach several times the size
+  // of the live data.
   setFlagsFromString('--semi-space-growth-factor=1')
   setFlagsFromString('--heap-growing-percent=30')
+}
+
+function spareMember(): void {
   try {
     // When memory runs out, make the kernel kill zk instead of the largest process, which is the
     // member (proc_pid_oom_score_adj(5)). This does not help on Kubernetes with cgroup v2, where

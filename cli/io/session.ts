@@ -35,12 +35,14 @@ import {
 } from './command-catalog.ts'
 import { decompress } from './decompress.ts'
 import { openTextFile, readBytes, writeNewFile } from './files.ts'
+import { dateText } from './local-dates.ts'
 import { takeWithheldLogins } from './members/admin-login.ts'
+import { memoryGuard } from './memory-guard.ts'
 import { PACE_CLOCK } from './pace-clock.ts'
 import { CommandRun } from './run.ts'
 import type { ConnectionSettings } from './settings.ts'
 import { acceptsSize, checkSize, type ProbedEnsemble, REQUEST_MAX_BYTES } from './size-probe.ts'
-import { dateText, type Terminal } from './terminal.ts'
+import type { Terminal } from './terminal.ts'
 import { TOOLS } from './tools.ts'
 
 export interface SessionOptions {
@@ -378,6 +380,7 @@ export class CliSession {
       note: line => terminal.printError(line),
       progress: (what, done, total) => run.progress(what, done, total),
       skip: (path, reason) => run.warnSkipped(path, reason),
+      checkMemory: memoryGuard(),
       confirm: this.#asker(run),
       watch: this.#watch,
       printEvent: (type, path) => {
