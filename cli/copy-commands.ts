@@ -1,6 +1,6 @@
 /** Commands that copy subtrees: to and from files, and within and between ensembles. */
 import type { ZkClient } from '../client/client.ts'
-import { countDeletable, deleteUnchanged } from '../client/subtree/delete.ts'
+import { checkDeletable, deleteUnchanged } from '../client/subtree/delete.ts'
 import {
   type ExportedZnode,
   printExport,
@@ -172,7 +172,6 @@ async function move(given: CommandArgs, world: CommandContext): Promise<CommandR
   if (!given.flags.has('overwrite') && (await znodeExists(zk, to))) {
     refuse(`${to} exists`, 'name the new path of the znode itself; --overwrite merges the subtrees')
   }
-  await countDeletable(world, from)
   const skip = (path: string): never => refuse(`You may not read all of ${path}`, 'log in first')
   const onEphemeral = (path: string): never => {
     return refuse(`${path} is ephemeral, and belongs to a live session`, 'stop its client first')
@@ -180,6 +179,7 @@ async function move(given: CommandArgs, world: CommandContext): Promise<CommandR
   const batches: (readonly ReadZnode[])[] = []
   for await (const batch of readZnodes({ ...world, skip }, from, onEphemeral)) batches.push(batch)
   const znodes = batches.flat()
+  await checkDeletable(zk, znodes)
   const result = await write({ ...world, skip }, moved(batches, from, to), given).catch(
     (error: unknown) => {
       throw errorWithOutcome(

@@ -3,11 +3,12 @@
  * anything is written.
  */
 import type { ZkClient } from '../client/client.ts'
+import { readEach, type Unread } from '../client/read-each.ts'
 import { hasErrorCode, ignoreErrorCode } from '../client/retry.ts'
 import type { ExportedZnode } from '../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../client/subtree/job.ts'
-import { isDigestHidden } from '../client/subtree/read.ts'
-import { type Batch, ignoreDeletedZnode, mapAll, rebatched } from '../client/subtree/requests.ts'
+import { aclEntriesOf, isDigestHidden } from '../client/subtree/read.ts'
+import { type Batch, ignoreDeletedZnode, rebatched } from '../client/subtree/requests.ts'
 import { lowestCounterAfter, sequenceCounterOf } from '../client/subtree/sequence.ts'
 import { pipelined } from '../client/subtree/window.ts'
 import { isSameAclList } from '../client/subtree/znode-json.ts'
@@ -145,7 +146,7 @@ class Planner {
       return { znode, parent: above === undefined ? undefined : parent, state, reached: 0 }
     })
     const open = comparisons.filter(({ state }) => state !== 'missing')
-    await mapAll(open, each => compare(this.#job.zk, each))
+    await compareAll(this.#job.zk, open)
     for (const { znode, state } of open) states.set(znode.path, state)
     return comparisons
   }
@@ -273,36 +274,48 @@ export function parentOrRoot(path: string): string {
   return parentOf(path) || '/'
 }
 
-/** Compares a znode with the one at the same path in the ensemble, and fills in the result. */
-async function compare(zk: ZkClient, comparison: Comparison): Promise<void> {
-  const wanted = comparison.znode
-  const { path } = wanted
-  try {
-    const stat = await zk.exists(path)
-    if (stat === undefined || stat.ephemeralOwner !== 0n) {
-      comparison.state = stat === undefined ? 'missing' : 'ephemeral'
-      return
-    }
-    const mayBeSame = stat.dataLength === (wanted.data?.length ?? 0)
-    const [value, { acl }] = await Promise.all([
-      mayBeSame ? zk.getData(path) : undefined,
-      zk.getAcl(path),
-    ])
-    // The server hides the digest hashes in an ACL from users who may not change that ACL. If the
-    // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
-    // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
-    // may already have set that ACL.
-    const hasAcl = isSameAcl(acl, acl.some(isDigestHidden) ? wanted.acl.map(hidden) : wanted.acl)
+/** Compares znodes with those at the same paths in the ensemble, and fills in the results. */
+async function compareAll(zk: ZkClient, all: readonly Comparison[]): Promise<void> {
+  const pathsOf = (some: readonly Comparison[]): string[] => some.map(({ znode }) => znode.path)
+  const found = await readEach(zk, 'getAcl', pathsOf(all), ({ acl, stat }, i) => {
+    const comparison = all[i]!
+    if (stat.ephemeralOwner !== 0n) return 'ephemeral'
     comparison.reached = sequenceCounterOf(stat)
-    if (value === undefined || !isSameBytes(value.data, wanted.data)) {
-      comparison.state = hasAcl ? 'otherData' : 'otherBoth'
-    } else if (!hasAcl) comparison.state = isUnfinished(acl) ? 'unfinished' : 'otherAcl'
-  } catch (error) {
-    if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
-    if (error.code === 'noAuth' && grantsToEveryone(wanted.acl, Perms.read))
-      throw unreadableError(path)
-    comparison.state = error.code === 'noNode' ? 'missing' : 'unreadable'
-  }
+    const state = stateByAcl(aclEntriesOf(acl), comparison.znode.acl)
+    return stat.dataLength === (comparison.znode.data?.length ?? 0) ? state : WITH_OTHER_DATA[state]
+  })
+  for (const [i, each] of all.entries()) setState(each, found[i]!)
+  const alike = all.filter(({ state }) => Object.hasOwn(WITH_OTHER_DATA, state))
+  const states = await readEach(zk, 'getData', pathsOf(alike), ({ data }, i) => {
+    const { state, znode } = alike[i]!
+    return isSameBytes(data, znode.data) ? state : WITH_OTHER_DATA[state as AclState]
+  })
+  for (const [i, each] of alike.entries()) setState(each, states[i]!)
+}
+
+/** The states of a znode whose data is the same. */
+type AclState = 'same' | 'unfinished' | 'otherAcl'
+
+const WITH_OTHER_DATA: Readonly<Record<AclState, ZnodeCopyState>> = {
+  same: 'otherData',
+  unfinished: 'otherBoth',
+  otherAcl: 'otherBoth',
+}
+
+function stateByAcl(acl: readonly AclEntry[], wanted: readonly AclEntry[]): AclState {
+  // The server hides the digest hashes in an ACL from users who may not change that ACL. If the
+  // hashes are hidden, compare the ACLs without them. Hidden hashes don't prove that the ACLs
+  // differ, because the ACL being copied may itself forbid this user to change it. An earlier run
+  // may already have set that ACL.
+  if (isSameAcl(acl, acl.some(isDigestHidden) ? wanted.map(hidden) : wanted)) return 'same'
+  return isUnfinished(acl) ? 'unfinished' : 'otherAcl'
+}
+
+function setState(comparison: Comparison, found: ZnodeCopyState | Unread): void {
+  const { path, acl } = comparison.znode
+  if (found === 'noAuth' && grantsToEveryone(acl, Perms.read)) throw unreadableError(path)
+  if (found === 'noNode') comparison.reached = 0
+  comparison.state = found === 'noNode' ? 'missing' : found === 'noAuth' ? 'unreadable' : found
 }
 
 function isUnfinished(acl: readonly AclEntry[]): boolean {

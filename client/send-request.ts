@@ -123,7 +123,7 @@ function promise<T>(
         try {
           resolve(resultOf(request, err, reader))
         } catch (error) {
-          reject(error instanceof ZkError ? error : unreadable(request, error))
+          reject(error instanceof ZkError ? error : unreadableAnswerError(request, error))
         }
       },
       failed: error => {
@@ -140,7 +140,10 @@ function resultOf<T>(request: Request<T>, err: number, reader: Reader): T {
   throw replyError(err, request)
 }
 
-function unreadable(request: Asked & { readonly isWrite: boolean }, error: unknown): ZkError {
+export function unreadableAnswerError(
+  request: Asked & { readonly isWrite: boolean },
+  error: unknown,
+): ZkError {
   const reason = `the answer cannot be read: ${errorMessageOf(error)}`
   return new ZkError('marshallingError', request, { reason, mayHaveHappened: request.isWrite })
 }

@@ -137,9 +137,12 @@ test('a branch without permission stops rm and mv, and cp reports that it is lef
   await create('/part/a', '/part/m/child', '/part/z')
   for (const acl of [[...PRIVATE, { ...OPEN[0]!, perms: 1 }], PRIVATE]) {
     await zk.setAcl('/part/m', acl)
-    for (const line of ['rm /part', 'mv /part /moved']) await refused(line, /nothing was deleted/)
+    await refused('rm /part', /nothing was deleted/)
+    await refused('mv /part /moved', /nothing was moved/)
     equal((await typed(at, ['cp /part /partial'])).exitCode, EXIT_SKIPPED)
   }
+  await zk.setAcl('/part/m', [{ ...OPEN[0]!, perms: 23 }])
+  await refused('mv /part /moved', /\/part\/m\/child; nothing was deleted/)
   deepEqual(await dataOf('/part/a', '/part/z', '/moved', '/partial/m'), [
     '/part/a',
     '/part/z',

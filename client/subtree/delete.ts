@@ -44,12 +44,8 @@ export async function countDeletable(
   { zk, progress }: SubtreeWalkOptions,
   top: string,
 ): Promise<number> {
-  if (top === '/' || RESERVED.includes(zk.chroot + top)) {
-    throw new SubtreeError(`${top} cannot be deleted`, 'name a znode below it')
-  }
   const needsTry = triesOfAcls()
-  const above = await ignoreErrorCode('noAuth', ignoreDeletedZnode(zk.getAcl(parentOf(top) || '/')))
-  const outside = { needsTry: above === undefined || needsTry(above.acl) }
+  const outside = { needsTry: await checkTop(zk, top, needsTry) }
   let count = 0
   await walkSubtree<typeof outside>(top, {
     enter: async (path, parent = outside) => {
@@ -61,13 +57,7 @@ export async function countDeletable(
       count++
       if (parent.needsTry || found === 'denied') {
         parent.needsTry = false
-        const failure = await probeWrite(zk, op.delete(path))
-        // The user can delete a znode without permission to read it, but only if the znode has no
-        // children.
-        if (failure === 'noAuth' || (failure === 'notEmpty' && found === 'denied')) {
-          const error = new ZkError('noAuth', { operation: 'delete', path })
-          throw new UnfinishedError(error, 'nothing was deleted')
-        }
+        await tryDelete(zk, path, found === 'denied')
       }
       if (found === 'denied' || found.children === undefined) return undefined
       return { state: { needsTry: needsTry(found.acl) }, children: found.children }
@@ -75,6 +65,54 @@ export async function countDeletable(
     progress: done => progress?.('checking', done, undefined),
   })
   return count
+}
+
+/**
+ * Rejects if the user cannot delete all of these znodes, which are a whole subtree with parents
+ * first. It sends one request for each ACL of a parent that doesn't let everyone delete.
+ */
+export async function checkDeletable(
+  zk: ZkClient,
+  znodes: readonly { readonly path: string; readonly acl: readonly AclEntry[] }[],
+): Promise<void> {
+  const top = znodes[0]!.path
+  const needsTry = triesOfAcls()
+  const tries = (await checkTop(zk, top, needsTry)) ? [top] : []
+  const untried = new Map<string, readonly AclEntry[]>()
+  for (const { path, acl } of znodes) {
+    const above = untried.size === 0 ? undefined : untried.get(parentOf(path))
+    if (above !== undefined && untried.delete(parentOf(path)) && needsTry(above)) tries.push(path)
+    if (!grantsToEveryone(acl, Perms.delete)) untried.set(path, acl)
+  }
+  await mapConcurrently(tries, path => tryDelete(zk, path, false))
+}
+
+/** Throws SubtreeError if `top` is a znode that can never be deleted. */
+function refuseReserved(zk: ZkClient, top: string): void {
+  if (top === '/' || RESERVED.includes(zk.chroot + top)) {
+    throw new SubtreeError(`${top} cannot be deleted`, 'name a znode below it')
+  }
+}
+
+/** Returns whether the deletion of `top` itself must be tried. */
+async function checkTop(
+  zk: ZkClient,
+  top: string,
+  needsTry: (acl: readonly AclEntry[]) => boolean,
+): Promise<boolean> {
+  refuseReserved(zk, top)
+  const above = await ignoreErrorCode('noAuth', ignoreDeletedZnode(zk.getAcl(parentOf(top) || '/')))
+  return above === undefined || needsTry(above.acl)
+}
+
+async function tryDelete(zk: ZkClient, path: string, isUnreadable: boolean): Promise<void> {
+  const failure = await probeWrite(zk, op.delete(path))
+  // The user can delete a znode without permission to read it, but only if the znode has no
+  // children.
+  if (failure === 'noAuth' || (failure === 'notEmpty' && isUnreadable)) {
+    const error = new ZkError('noAuth', { operation: 'delete', path })
+    throw new UnfinishedError(error, 'nothing was deleted')
+  }
 }
 
 async function readFamily(

@@ -1,8 +1,13 @@
 /** The paths of a subtree, in memory. */
+import { RingQueue } from '../../lib/base/ring.ts'
 import { baseNameOf } from '../../lib/wire/paths.ts'
-import { walkSubtree } from '../walk.ts'
+import { childPathOf } from '../chroot.ts'
+import { ZkError } from '../errors.ts'
+import { readEach, type Unread } from '../read-each.ts'
+import { hasErrorCode } from '../retry.ts'
 import type { Watcher } from '../watches.ts'
-import { ignoreSkippedZnode, type SubtreeWalkOptions } from './job.ts'
+import type { SubtreeWalkOptions } from './job.ts'
+import { mapAll, visitQueue } from './requests.ts'
 
 export interface SubtreeBranch {
   readonly path: string
@@ -29,31 +34,61 @@ export async function readSubtree(
   path: string,
   { watch, depth = Number.POSITIVE_INFINITY }: Reading = {},
 ): Promise<SubtreeBranch> {
-  interface Growing extends SubtreeBranch {
-    readonly level: number
-    readonly children: Growing[]
+  const top: Growing = { path, name: baseNameOf(path), level: 0, children: NO_CHILDREN }
+  const queue = new RingQueue<Growing>()
+  if (depth > 0) queue.push(top)
+  const list = async (branches: readonly Growing[]) => {
+    const paths = branches.map(each => each.path)
+    return { branches, lists: await childLists(walk, paths, watch) }
   }
-  const top: Growing = { path, name: baseNameOf(path), level: 0, children: [] }
-  let characters = 0
-  await walkSubtree<Growing>(path, {
-    enter: async (path, parent) => {
-      const state = parent
-        ? { path, name: baseNameOf(path), level: parent.level + 1, children: [] }
-        : top
-      characters += path.length
-      parent?.children.push(state)
-      if (state.level >= depth) return undefined
-      const request = walk.zk.getChildren(path, { watch })
-      const found = await (state === top ? request : ignoreSkippedZnode(walk, path, request))
-      return { state, children: found?.children.toSorted() }
-    },
-    progress: count => {
-      walk.checkMemory?.()
-      walk.progress?.('listing', count, undefined)
-    },
-  })
+  let [count, characters] = [0, 0]
+  for await (const { branches, lists } of visitQueue(queue, each => each.path.length, list)) {
+    for (const [i, branch] of branches.entries()) {
+      const names = lists[i]!
+      if (typeof names === 'string') {
+        if (branch === top || (names === 'noAuth' && walk.skip === undefined)) {
+          throw new ZkError(names, { operation: 'getChildren', path: branch.path })
+        }
+        if (names === 'noAuth') walk.skip?.(branch.path)
+      } else if (names.length > 0) {
+        const level = branch.level + 1
+        branch.children = names.toSorted().map(name => {
+          const child = { path: childPathOf(branch.path, name), name, level, children: NO_CHILDREN }
+          if (level < depth) queue.push(child)
+          characters += child.path.length
+          return child
+        })
+      }
+    }
+    count += branches.length
+    walk.checkMemory?.()
+    walk.progress?.('listing', count, undefined)
+  }
   walk.checkMemory?.(LIST_COPIES * characters)
   return top
+}
+
+interface Growing extends SubtreeBranch {
+  readonly level: number
+  children: readonly SubtreeBranch[]
+}
+
+const NO_CHILDREN: readonly never[] = []
+
+async function childLists(
+  { zk }: SubtreeWalkOptions,
+  paths: readonly string[],
+  watch: Watcher | undefined,
+): Promise<readonly (readonly string[] | Unread)[]> {
+  if (watch === undefined) return await readEach(zk, 'getChildren', paths, names => names ?? [])
+  return await mapAll(paths, async path => {
+    try {
+      return (await zk.getChildren(path, { watch })).children
+    } catch (error) {
+      if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
+      return error.code as Unread
+    }
+  })
 }
 
 /** Returns all paths, with parents before their children. */

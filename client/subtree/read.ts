@@ -12,25 +12,26 @@ import {
   SYSTEM_PATH,
 } from '../../lib/wire/paths.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
+import type { AclResponse } from '../../lib/wire/records/proto.ts'
 import { childPathOf } from '../chroot.ts'
 import type { ZkClient } from '../client.ts'
+import { ZkError } from '../errors.ts'
 import type { QuotaLimits } from '../quota.ts'
+import { readEach, type Unread } from '../read-each.ts'
 import { hasErrorCode } from '../retry.ts'
 import type { AclEntry } from '../znodes.ts'
 import { type ExportedZnode, toFullPath, toRelativePath } from './export-file.ts'
 import { SubtreeError, type SubtreeJob } from './job.ts'
 import { readSubtree, subtreePaths } from './paths.ts'
 import {
-  BATCH_BYTES,
-  BATCH_COUNT,
   type Batch,
   ignoreDeletedZnode,
-  mapAll,
   mapConcurrently,
   rebatched,
+  visitQueue,
 } from './requests.ts'
 import { sequenceCounterOf } from './sequence.ts'
-import { pipelined, RequestWindow } from './window.ts'
+import { pipelined } from './window.ts'
 import { isSameAclList } from './znode-json.ts'
 
 export interface ReadZnode extends ExportedZnode {
@@ -52,8 +53,7 @@ export async function* readZnodes(
   const quotas = await readableQuotas(job, top)
   const listing = new Listing(zk, top)
   const leftOut = new Set<string>()
-  const read = ({ items }: Batch<Listed>): Promise<(ReadZnode | Omitted)[]> =>
-    mapAll(items, listed => readZnode(zk, listed, quotas.get(listed.path)))
+  const read = ({ items }: Batch<Listed>) => readData(zk, items, quotas)
   let done = 0
   progress('reading', done, undefined)
   for await (const batch of pipelined(rebatched(listing.batches(), bytesToRead), read)) {
@@ -66,7 +66,7 @@ export async function* readZnodes(
       else if (znode.obstacle === 'ephemeral') onEphemeral(path)
       else {
         leftOut.add(path)
-        if (znode.obstacle === 'denied') skip(path)
+        if (znode.obstacle === 'noAuth') skip(path)
         if (znode.obstacle === 'hidden') skip(path, 'its ACL is partly hidden')
       }
     }
@@ -77,22 +77,24 @@ export async function* readZnodes(
   }
 }
 
-type Obstacle = 'gone' | 'ephemeral' | 'denied' | 'hidden'
+type Obstacle = Unread | 'ephemeral' | 'hidden'
+
+/** A znode whose data is still to be read. */
+interface Listed {
+  readonly path: string
+  /** The ACL, or the reason why the znode is left out. */
+  acl: readonly AclEntry[] | Obstacle
+  readonly czxid: bigint
+  readonly aversion: number
+  readonly dataLength: number
+  readonly hasChildren: boolean
+  children: readonly string[] | undefined
+}
 
 interface Omitted {
   readonly path: string
   readonly obstacle: Obstacle
 }
-
-/** A znode whose data is still to be read. */
-interface Described {
-  readonly path: string
-  readonly acl: readonly AclEntry[]
-  readonly stat: Stat
-  readonly children: readonly string[] | undefined
-}
-
-type Listed = Described | Omitted
 
 /**
  * With at most this many znodes to visit, the listing asks for their children before it knows
@@ -109,71 +111,77 @@ class Listing {
   count = 1
   readonly #zk: ZkClient
   readonly #top: string
-  readonly #unvisited = new RingQueue<string>()
   #lastAcl: readonly AclEntry[] = []
 
   constructor(zk: ZkClient, top: string) {
     this.#zk = zk
     this.#top = top
-    this.#unvisited.push(top)
   }
 
   async *batches(): AsyncGenerator<readonly Listed[]> {
-    const window = new RequestWindow<readonly Listed[]>()
-    try {
-      while (this.#unvisited.length > 0 || !window.isEmpty) {
-        const next = this.#peekBatch()
-        if (next.count === 0 || !window.accepts(next)) {
-          yield this.#addChildren(await window.take())
-          continue
+    const queue = new RingQueue<string>()
+    queue.push(this.#top)
+    const visit = (paths: readonly string[], isAlone: boolean): Promise<readonly Listed[]> =>
+      this.#visit(paths, isAlone && paths.length <= NARROW_COUNT)
+    for await (const batch of visitQueue(queue, path => path.length, visit)) {
+      for (const { path: parent, children } of batch) {
+        if (children === undefined) continue
+        for (const name of children) {
+          const path = childPathOf(parent, name)
+          if (parent === '/' && !isIncludedInCopy(path, this.#top)) continue
+          queue.push(path)
+          this.count++
         }
-        const isNarrow = window.isEmpty && next.count <= NARROW_COUNT
-        const paths = Array.from({ length: next.count }, () => this.#unvisited.shift()!)
-        window.add(
-          next,
-          mapAll(paths, path => this.#describe(path, isNarrow)),
-        )
       }
-    } finally {
-      await window.settled()
+      yield batch
     }
   }
 
-  #peekBatch(): { count: number; bytes: number } {
-    const countMax = Math.min(this.#unvisited.length, BATCH_COUNT)
-    let [count, bytes] = [0, 0]
-    while (count < countMax && bytes < BATCH_BYTES) bytes += this.#unvisited.at(count++)!.length
-    return { count, bytes }
-  }
-
-  #addChildren(batch: readonly Listed[]): readonly Listed[] {
-    for (const listed of batch) {
-      if ('obstacle' in listed || listed.children === undefined) continue
-      for (const name of listed.children) {
-        const path = childPathOf(listed.path, name)
-        if (listed.path === '/' && !isIncludedInCopy(path, this.#top)) continue
-        this.#unvisited.push(path)
-        this.count++
-      }
+  async #visit(paths: readonly string[], isNarrow: boolean): Promise<readonly Listed[]> {
+    const zk = this.#zk
+    const listAll = (some: readonly string[]): Promise<(readonly string[] | Unread)[]> =>
+      readEach(zk, 'getChildren', some, names => names?.toSorted() ?? [])
+    const [found, early] = await Promise.all([
+      readEach(zk, 'getAcl', paths, (answer, i) => this.#describe(paths[i]!, answer)),
+      isNarrow ? listAll(paths) : undefined,
+    ])
+    const batch = found.map((each, i) =>
+      typeof each === 'string' ? unread(paths[i]!, each) : each,
+    )
+    const parents = isNarrow ? batch : batch.filter(each => each.hasChildren)
+    const lists = early ?? (await listAll(parents.map(({ path }) => path)))
+    for (const [i, parent] of parents.entries()) {
+      const names = lists[i]!
+      if (typeof names === 'string') parent.acl = names
+      else if (typeof parent.acl !== 'string') parent.children = names
     }
     return batch
   }
 
-  async #describe(path: string, isNarrow: boolean): Promise<Listed> {
-    const zk = this.#zk
-    try {
-      const both = isNarrow ? await Promise.all([zk.getChildren(path), zk.getAcl(path)]) : undefined
-      const { acl, stat } = both?.[1] ?? (await zk.getAcl(path))
-      const obstacle = obstacleOf(acl, stat)
-      if (obstacle !== undefined) return { path, obstacle }
-      const list = both?.[0] ?? (stat.numChildren === 0 ? undefined : await zk.getChildren(path))
-      // Neighbours mostly have the same ACL, and sharing it saves memory and later work.
-      if (!isSameAclList(acl, this.#lastAcl)) this.#lastAcl = acl
-      return { path, acl: this.#lastAcl, stat, children: list?.children.toSorted() }
-    } catch (error) {
-      if (path === this.#top) throw error
-      return omittedBy(error, path)
-    }
+  #describe(path: string, answer: AclResponse): Listed {
+    const { czxid, aversion, dataLength, numChildren } = answer.stat
+    const entries = aclEntriesOf(answer.acl)
+    // Neighbours mostly have the same ACL, and sharing it saves memory and later work.
+    if (!isSameAclList(entries, this.#lastAcl)) this.#lastAcl = entries
+    const acl = obstacleOf(entries, answer.stat) ?? this.#lastAcl
+    const hasChildren = numChildren > 0
+    return { path, acl, czxid, aversion, dataLength, hasChildren, children: undefined }
+  }
+}
+
+export function aclEntriesOf(acl: AclResponse['acl']): readonly AclEntry[] {
+  return (acl ?? []).map(({ perms, scheme, id }) => ({ perms, scheme: scheme ?? '', id: id ?? '' }))
+}
+
+function unread(path: string, acl: Unread): Listed {
+  return {
+    path,
+    acl,
+    czxid: 0n,
+    aversion: 0,
+    dataLength: 0,
+    hasChildren: false,
+    children: undefined,
   }
 }
 
@@ -182,38 +190,65 @@ function obstacleOf(acl: readonly AclEntry[], stat: Stat): Obstacle | undefined 
   return acl.some(isDigestHidden) ? 'hidden' : undefined
 }
 
-function omittedBy(error: unknown, path: string): Omitted {
-  if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
-  return { path, obstacle: error.code === 'noNode' ? 'gone' : 'denied' }
+function bytesToRead({ path, dataLength }: Listed): number {
+  return path.length + dataLength
 }
 
-function bytesToRead(listed: Listed): number {
-  return listed.path.length + ('obstacle' in listed ? 0 : listed.stat.dataLength)
-}
-
-async function readZnode(
+async function readData(
   zk: ZkClient,
-  listed: Listed,
-  quota: QuotaLimits | undefined,
-): Promise<ReadZnode | Omitted> {
-  if ('obstacle' in listed) return listed
-  const { path } = listed
-  try {
-    const { data, stat } = await zk.getData(path)
+  batch: readonly Listed[],
+  quotas: ReadonlyMap<string, QuotaLimits>,
+): Promise<readonly (ReadZnode | Omitted)[]> {
+  const wanted = batch.filter(({ acl }) => typeof acl !== 'string')
+  const paths = wanted.map(({ path }) => path)
+  const found = await readEach(zk, 'getData', paths, ({ data, stat }, i) => {
+    const { path, acl, czxid, aversion } = wanted[i]!
+    const isCurrent = stat.czxid === czxid && stat.aversion === aversion
+    if (typeof acl === 'string' || !isCurrent) return 'changed'
+    return znodeOf(path, data, acl, stat, quotas)
+  })
+  const znodes: (ReadZnode | Omitted)[] = []
+  let at = 0
+  for (const { path, acl } of batch) {
+    let znode = typeof acl === 'string' ? acl : found[at++]!
     // Since the listing, the znode may have been protected and given a secret value. That value
     // must not be copied with the earlier ACL.
-    const isCurrent = stat.czxid === listed.stat.czxid && stat.aversion === listed.stat.aversion
-    const { acl } = isCurrent ? listed : await zk.getAcl(path)
-    const obstacle = isCurrent ? undefined : obstacleOf(acl, stat)
-    if (obstacle !== undefined) return { path, obstacle }
-    const sequence = sequenceCounterOf(stat) || undefined
-    return { path, data, acl: orLostAcl(acl), sequence, quota, version: stat.version }
+    if (znode === 'changed') znode = await readAgain(zk, path, quotas)
+    znodes.push(typeof znode === 'string' ? { path, obstacle: znode } : znode)
+  }
+  return znodes
+}
+
+async function readAgain(
+  zk: ZkClient,
+  path: string,
+  quotas: ReadonlyMap<string, QuotaLimits>,
+): Promise<ReadZnode | Obstacle> {
+  try {
+    const [{ data, stat }, { acl }] = await Promise.all([zk.getData(path), zk.getAcl(path)])
+    return obstacleOf(acl, stat) ?? znodeOf(path, data, acl, stat, quotas)
   } catch (error) {
-    return omittedBy(error, path)
+    if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
+    return error.code as Unread
   }
 }
 
-function topError(top: string, obstacle: Obstacle): SubtreeError {
+function znodeOf(
+  path: string,
+  data: Uint8Array | null,
+  acl: readonly AclEntry[],
+  stat: Stat,
+  quotas: ReadonlyMap<string, QuotaLimits>,
+): ReadZnode {
+  const sequence = sequenceCounterOf(stat) || undefined
+  const quota = quotas.size === 0 ? undefined : quotas.get(path)
+  return { path, data, acl: orLostAcl(acl), sequence, quota, version: stat.version }
+}
+
+function topError(top: string, obstacle: Obstacle): Error {
+  if (obstacle === 'noNode' || obstacle === 'noAuth') {
+    return new ZkError(obstacle, { operation: 'getData', path: top })
+  }
   if (obstacle !== 'hidden') return new SubtreeError(`${escapeName(top)} is ephemeral, or has gone`)
   return new SubtreeError(
     `The ACL of ${escapeName(top)} is partly hidden: a copy would lock its users out`,

@@ -3,11 +3,13 @@
  * time.
  */
 
+import type { RingQueue } from '../../lib/base/ring.ts'
 import type { ZkClient } from '../client.ts'
 import type { ZkErrorCode } from '../errors.ts'
 import { MultiError, op, type WriteOp } from '../multi.ts'
+import { readEach } from '../read-each.ts'
 import { ignoreErrorCode } from '../retry.ts'
-import { type BatchSize, pipelined } from './window.ts'
+import { type BatchSize, pipelined, RequestWindow } from './window.ts'
 import type { WritePace } from './write-pace.ts'
 
 /** The number of znodes in a batch of single requests. Several batches fit into the window. */
@@ -68,6 +70,37 @@ export async function* paced<B extends BatchSize>(
 }
 
 /**
+ * Takes batches from the queue until it is empty, and yields the results of `visit` in order. The
+ * caller adds the children that it finds to the queue, and so walks a subtree level by level.
+ * `isAlone` says that no other batch is in flight.
+ */
+export async function* visitQueue<T, R>(
+  queue: RingQueue<T>,
+  sizeOf: (item: T) => number,
+  visit: (items: readonly T[], isAlone: boolean) => Promise<R>,
+): AsyncGenerator<R> {
+  const window = new RequestWindow<R>()
+  try {
+    while (queue.length > 0 || !window.isEmpty) {
+      const countMax = Math.min(queue.length, BATCH_COUNT)
+      const next = { count: 0, bytes: 0 }
+      while (next.count < countMax && next.bytes < BATCH_BYTES) {
+        next.bytes += sizeOf(queue.at(next.count++)!)
+      }
+      if (next.count === 0 || !window.accepts(next)) {
+        yield await window.take()
+        continue
+      }
+      const items: T[] = []
+      while (items.length < next.count) items.push(queue.shift()!)
+      window.add(next, visit(items, window.isEmpty))
+    }
+  } finally {
+    await window.settled()
+  }
+}
+
+/**
  * Calls `read` for each path, and yields the number of finished paths after each batch. It asks for
  * the sizes first, so that the values in flight take little memory.
  */
@@ -76,13 +109,14 @@ export async function* readValues(
   paths: readonly string[],
   read: (path: string) => Promise<void>,
 ): AsyncGenerator<number> {
-  const measure = async (path: string): Promise<{ path: string; bytes: number }> => {
-    const stat = await ignoreErrorCode('noAuth', zk.exists(path))
-    return { path, bytes: path.length + (stat?.dataLength ?? 0) }
+  const measure = async ({ items }: Batch<string>): Promise<{ path: string; bytes: number }[]> => {
+    const sizes = await readEach(zk, 'exists', items, stat => stat.dataLength)
+    return sizes.map((size, i) => {
+      const path = items[i]!
+      return { path, bytes: path.length + (typeof size === 'number' ? size : 0) }
+    })
   }
-  const sized = pipelined(batchesOf(paths, BATCH_COUNT, pathLengthOf), ({ items }) =>
-    mapAll(items, measure),
-  )
+  const sized = pipelined(batchesOf(paths, BATCH_COUNT, pathLengthOf), measure)
   const batches = rebatched(sized, ({ bytes }) => bytes)
   let done = 0
   for await (const some of pipelined(batches, ({ items }) =>

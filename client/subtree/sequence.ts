@@ -2,18 +2,12 @@
 
 import type { Stat } from '../../lib/wire/records/data.ts'
 import { childPathOf } from '../chroot.ts'
-import type { ZkError } from '../errors.ts'
+import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
+import { readEach } from '../read-each.ts'
 import { hasErrorCode } from '../retry.ts'
 import type { SubtreeWalkOptions } from './job.ts'
-import {
-  BATCH_BYTES,
-  type Batch,
-  ignoreDeletedZnode,
-  mapAll,
-  mapConcurrently,
-  paced,
-} from './requests.ts'
+import { BATCH_BYTES, BATCH_COUNT, type Batch, batchesOf, mapAll, paced } from './requests.ts'
 import { pipelined } from './window.ts'
 
 /**
@@ -64,28 +58,39 @@ export async function raiseSequenceCounters(
 ): Promise<ReadonlyMap<string, ZkError>> {
   const { zk, pace, progress } = job
   const refusals = new Map<string, ZkError>()
-  const noteRefusal = (path: string, error: unknown): undefined => {
-    if (!hasErrorCode(error, 'noAuth', 'quotaExceeded')) throw error
-    refusals.set(path, error)
-  }
-  const measure = async (path: string): Promise<Raise> => {
-    const stat = await zk.exists(path).catch((error: unknown) => noteRefusal(path, error))
-    return { path, steps: stat === undefined ? 0 : wanted.get(path)! - sequenceCounterOf(stat) }
+  const measure = async ({ items }: Batch<string>): Promise<readonly Raise[]> => {
+    const counters = await readEach(zk, 'exists', items, sequenceCounterOf)
+    return items.map((path, i) => {
+      const counter = counters[i]!
+      if (counter === 'noAuth')
+        refusals.set(path, new ZkError(counter, { operation: 'exists', path }))
+      return { path, steps: typeof counter === 'string' ? 0 : wanted.get(path)! - counter }
+    })
   }
   const name = `zk-${zk.uuid().slice(0, 8)}`
   // Each znode gets its own multi, so that a refusal doesn't affect the others.
   const raise = async ({ path, steps }: Raise): Promise<void> => {
     const child = childPathOf(path, name)
     const [create, remove] = [op.create(child), op.delete(child)]
-    const changes = Array.from({ length: 2 * steps }, (_, i) => (i % 2 === 0 ? create : remove))
-    await ignoreDeletedZnode(zk.multi(changes)).catch((error: unknown) => noteRefusal(path, error))
+    const changes = [create, remove]
+    while (changes.length < 2 * steps) changes.push(create, remove)
+    try {
+      await zk.multi(changes)
+    } catch (error) {
+      if (hasErrorCode(error, 'noAuth', 'quotaExceeded')) refusals.set(path, error)
+      else if (!hasErrorCode(error, 'noNode')) throw error
+    }
   }
   const send = ({ items, count }: Batch<Raise>): Promise<number> =>
     mapAll(items, raise).then(() => count)
   let lastTotal = Number.POSITIVE_INFINITY
   for (let attempt = 1; ; attempt++) {
-    const onMeasured = (done: number): void => progress?.('comparing', done, wanted.size)
-    const raises = await mapConcurrently([...wanted.keys()], measure, onMeasured)
+    const raises: Raise[] = []
+    const paths = batchesOf(wanted.keys(), BATCH_COUNT, path => path.length)
+    for await (const some of pipelined(paths, measure)) {
+      raises.push(...some)
+      progress?.('comparing', raises.length, wanted.size)
+    }
     const total = raises.reduce((sum, { steps }) => sum + Math.max(0, steps), 0)
     if (total < lastTotal) attempt = 1
     lastTotal = total

@@ -62,7 +62,7 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
       assert.equal(exitCode, 3)
     }
     const { err } = await typed(at, ['mv /w /w3', 'stat /w3'])
-    assert.match(err, /nothing was deleted[^]*Node does not exist: \/w3/)
+    assert.match(err, /nothing was moved[^]*Node does not exist: \/w3/)
   })
 
   item('ACLs are set last, also by the run after an interruption', async ({ server }) => {
