@@ -201,7 +201,7 @@ async function readData(
 ): Promise<readonly (ReadZnode | Omitted)[]> {
   const wanted = batch.filter(({ acl }) => typeof acl !== 'string')
   const paths = wanted.map(({ path }) => path)
-  const found = await readEach(zk, 'getData', paths, ({ data, stat }, i) => {
+  const found = await readEach(zk, 'getData', paths, ({ data, stat }, i): ReadZnode | 'changed' => {
     const { path, acl, czxid, aversion } = wanted[i]!
     const isCurrent = stat.czxid === czxid && stat.aversion === aversion
     if (typeof acl === 'string' || !isCurrent) return 'changed'
@@ -210,7 +210,7 @@ async function readData(
   const znodes: (ReadZnode | Omitted)[] = []
   let at = 0
   for (const { path, acl } of batch) {
-    let znode = typeof acl === 'string' ? acl : found[at++]!
+    let znode: ReadZnode | Obstacle | 'changed' = typeof acl === 'string' ? acl : found[at++]!
     // Since the listing, the znode may have been protected and given a secret value. That value
     // must not be copied with the earlier ACL.
     if (znode === 'changed') znode = await readAgain(zk, path, quotas)
