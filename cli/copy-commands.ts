@@ -20,7 +20,15 @@ import { flagOption, valueOption } from './options.ts'
 import { atRate, RATE_OPTION, RATE_USAGE } from './rate-option.ts'
 import type { WritingJob } from './request-size.ts'
 import { writeZnodes } from './transfer.ts'
-import { type ZnodeSource, znodeExists } from './transfer-plan.ts'
+import { type TransferPlan, type ZnodeSource, znodeExists } from './transfer-plan.ts'
+import {
+  breaksSequenceOrder,
+  type CounterChange,
+  counterChanges,
+  DRY_RUN_REFUSAL,
+  refuseBrokenOrder,
+  verifySequenceOrder,
+} from './undo-counters.ts'
 import { resolvePath } from './working-path.ts'
 
 /**
@@ -41,8 +49,16 @@ async function write(
     values.get('counters') ?? DEFAULT_COUNTER_STEPS_MAX,
     0,
   )
-  const options = { overwrites: flags.has('overwrite'), isDry, stepsMax }
+  let counters: readonly CounterChange[] = []
+  const checkPlan = (plan: TransferPlan): void => {
+    if (flags.has('restart-counters')) return
+    counters = counterChanges(plan, job.zk.chroot, stepsMax)
+    if (!isDry) refuseBrokenOrder(counters)
+    else if (counters.some(breaksSequenceOrder)) job.note(DRY_RUN_REFUSAL)
+  }
+  const options = { overwrites: flags.has('overwrite'), isDry, stepsMax, checkPlan }
   const { created, changed, same } = await writeZnodes(job, source, options)
+  if (!isDry) await verifySequenceOrder(job, counters, '(or accept that with --restart-counters)')
   const would = isDry ? 'would be ' : ''
   const lines = isDry
     ? [...created.map(path => `create ${path}`), ...changed.map(path => `change ${path}`)]
@@ -193,8 +209,27 @@ async function move(given: CommandArgs, world: CommandContext): Promise<CommandR
   if (given.flags.has('dry-run')) {
     return { text: `${result.text}\n${znodes.length} would be moved`, json }
   }
+  await checkQuotasMoved(zk, znodes, from, to)
   await deleteOriginals(world, znodes, to)
   return { text: `${znodes.length} moved`, json }
+}
+
+/** Rejects if the copy lacks a quota, which would be lost together with the original. */
+async function checkQuotasMoved(
+  zk: ZkClient,
+  znodes: readonly ReadZnode[],
+  from: string,
+  to: string,
+): Promise<void> {
+  for (const { path, quota } of znodes) {
+    if (quota === undefined) continue
+    const copied = await zk.getQuota(toFullPath(to, toRelativePath(path, from)))
+    if (JSON.stringify(copied?.limits) === JSON.stringify(quota)) continue
+    throw new CommandError(
+      `The copy in ${escapeName(to)} lacks the quota of ${escapeName(path)}, so ${escapeName(from)} was kept`,
+      'to move it without that quota, remove the quota with delquota, and repeat the command with --overwrite',
+    )
+  }
 }
 
 async function deleteOriginals(
@@ -223,13 +258,16 @@ function valueChecker({ zk, checkSize, checkMemory }: WritingJob): ValueCheck {
   }
 }
 
-const USAGE = `[--dry-run] [--overwrite] [--counters steps] ${RATE_USAGE}`
+const USAGE = `[--dry-run] [--overwrite] [--counters steps] [--restart-counters] ${RATE_USAGE}`
 const OPTIONS = {
   'dry-run': flagOption('lists what would change, without changing anything'),
   overwrite: flagOption('overwrites existing znodes that have different data or a different ACL'),
   counters: valueOption(
     'steps',
     'the most that a sequence counter may be advanced; default: 10 million',
+  ),
+  'restart-counters': flagOption(
+    'continues if a counter exceeds --counters, even though that can reorder a queue',
   ),
   ...RATE_OPTION,
 } as const

@@ -54,6 +54,8 @@ export interface WriteOptions {
    * further behind is left unchanged.
    */
   readonly stepsMax: number
+  /** Gets the plan before the first write, and may throw to refuse it. */
+  readonly checkPlan?: (plan: TransferPlan) => void
 }
 
 /**
@@ -88,6 +90,7 @@ export async function writeZnodes(
       `nothing was changed; --overwrite replaces ${replaced.join(', and ')}; --dry-run lists the changes`,
     )
   }
+  options.checkPlan?.(plan)
   await checkWritable(job, plan, source, options)
   if (otherAcl.length > 0) {
     const verb = options.isDry ? 'would be' : 'is'

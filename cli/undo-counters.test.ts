@@ -59,6 +59,9 @@ test('an undo fails if a counter could not be raised past the restored znodes', 
     ({
       zk: { exists: async () => ({ cversion: count, numChildren: count }) },
     }) as unknown as SubtreeJob
-  await rejects(verifySequenceOrder(at(5), changesOf([5], 1e6)), /children of \/q will sort before/)
-  await verifySequenceOrder(at(6), changesOf([5], 1e6))
+  await rejects(
+    verifySequenceOrder(at(5), changesOf([5], 1e6), ''),
+    /children of \/q will sort before/,
+  )
+  await verifySequenceOrder(at(6), changesOf([5], 1e6), '')
 })

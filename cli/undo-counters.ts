@@ -1,5 +1,5 @@
 /**
- * Plans how an undo raises the sequence counters of parent znodes back to their earlier values. No
+ * Plans how an undo or a copy raises the sequence counters of parents to their original values. No
  * request can set a counter, so raising one takes many writes. But if a counter stays too low, new
  * sequential children sort before the restored ones, which breaks the order of a queue.
  */
@@ -109,8 +109,11 @@ export function describeCounterChanges(
   ]
 }
 
+export const DRY_RUN_REFUSAL =
+  'A real run would change nothing, unless you raise --counters or add --restart-counters.'
+
 /**
- * Refuses an undo after which new sequential znodes would sort before the restored ones. The user
+ * Refuses a plan after which new sequential znodes would sort before the restored ones. The user
  * can override this with an option. An interactive question wouldn't be enough, because `zk` asks
  * no questions when a script runs it.
  */
@@ -126,20 +129,21 @@ export function refuseBrokenOrder(changes: readonly CounterChange[]): void {
 }
 
 /**
- * Checks after the undo that the sequence counters were raised. An ACL or a quota can forbid the
- * writes that raise a counter, and the undo plan can't foresee that.
+ * Checks afterwards that the sequence counters were raised. An ACL or a quota can forbid the writes
+ * that raise a counter, and the plan can't foresee that. `howToRepeat` ends the advice.
  */
 export async function verifySequenceOrder(
   { zk }: SubtreeJob,
   changes: readonly CounterChange[],
+  howToRepeat: string,
 ): Promise<void> {
   const queues = changes.filter(({ from, highest }) => from <= highest)
   await mapConcurrently(queues, async ({ path, highest }) => {
     const stat = await ignoreErrorCode('noAuth', zk.exists(path))
     if (stat === undefined || sequenceCounterOf(stat) > highest) return
     throw new CommandError(
-      `The znodes are back, but new children of ${escapeName(path)} will sort before the restored ones`,
-      'let its ACL and quota permit creating and deleting a child, and repeat the command with --at and the zxid of this plan',
+      `The znodes are written, but new children of ${escapeName(path)} will sort before them`,
+      `let its ACL and quota permit creating and deleting a child, and repeat the command ${howToRepeat}`,
     )
   })
 }

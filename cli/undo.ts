@@ -25,6 +25,7 @@ import {
   breaksSequenceOrder,
   type CounterChange,
   counterChanges,
+  DRY_RUN_REFUSAL,
   describeCounterChanges,
   refuseBrokenOrder,
   verifySequenceOrder,
@@ -136,9 +137,10 @@ export async function restorePastSubtree(
     plan.created = plan.created.filter(path => !taken.has(path))
     plan.taken = [...plan.taken, ...taken]
     if (prunes) await prune(world, newer)
-    if (!restartsCounters) await verifySequenceOrder(world, plan.counters)
+    if (!restartsCounters)
+      await verifySequenceOrder(world, plan.counters, 'with --at and the zxid of this plan')
   } else if (!restartsCounters && plan.counters.some(breaksSequenceOrder)) {
-    show('A real run would change nothing, unless you raise --counters or add --restart-counters.')
+    show(DRY_RUN_REFUSAL)
   }
   return { text: summaryText(plan, isDry), json: plan }
 }

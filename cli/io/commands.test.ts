@@ -650,3 +650,19 @@ test('cp says that an existing znode becomes the copy, and what --overwrite repl
     'cp /cpa /cpc': /^1 created, 0 changed, 0 as they are\s*$/,
   })
 })
+
+test('a copy reorders a queue only on request, and mv loses no quota', async () => {
+  await run('create /ordered')
+  for (let i = 0; i < 4; i++) await run('create -s /ordered/n')
+  await run('delete /ordered/n0000000000')
+  for (const command of ['cp', 'mv']) {
+    await refused(`${command} --counters 0 /ordered /reordered`, /break the order.*--restart-c/s)
+  }
+  await refused('ls /reordered', /does not exist/)
+  await run('cp --counters 0 --restart-counters /ordered /reordered')
+
+  for (const path of ['/ordered', '/reordered']) await run(`setquota -n 99 ${path}`)
+  await refused('mv /ordered /reordered/nested', /lacks the quota of \/ordered, so .* was kept/)
+  await run('mv /ordered /relocated')
+  match(await run('listquota /relocated'), /count=99/)
+})

@@ -36,7 +36,7 @@ suite('zk with subtrees', { jvm: { 'zookeeper.enforceQuota': 'true' } }, item =>
     assert.equal(out.match(/countHardLimit=50\n.*count=4,/g)?.length, 3, out)
     assert.match(out, /\[q1, q2, q3\]/)
     assert.equal(exitCode, 0)
-    const nested = await typed(at, ['cp --counters 3 /q1 /q2/in'])
+    const nested = await typed(at, ['cp --counters 3 --restart-counters /q1 /q2/in'])
     assert.match(nested.err, /counter of \/q2\/in is left out.*\nThe quota of \/q2\/in is left out/)
   })
 
