@@ -52,7 +52,7 @@ test('the same name in another scheme is another client, also for a later entry'
   assert.equal(fixer.fixUp(raw, [address, { ...ANN, scheme: 'other' }]), INVALID_ACL)
 })
 
-test('an ACL for a certificate without a subject is stored, with one warning', () => {
+test('an ACL for the empty certificate subject is stored, with one warning', () => {
   const warnings: string[] = []
   const fixer = new AclFixer(SCHEMES, 1000, { warn: event => warnings.push(event) })
   const fixFor = (subject: string) =>
@@ -62,6 +62,6 @@ test('an ACL for a certificate without a subject is stored, with one warning', (
   assert.deepEqual(fixFor(''), [{ perms: 31, id: { scheme: 'x509', id: '' } }])
   fixFor('')
   assert.deepEqual(warnings, [
-    'an ACL gives access to every client whose certificate has no subject',
+    'an ACL names the empty certificate subject, which matches no client',
   ])
 })

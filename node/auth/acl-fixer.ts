@@ -40,7 +40,7 @@ export class AclFixer {
     const last = this.#last
     if (last?.raw === raw && (last.ids === undefined || areSame(last.ids, ids))) return last.fixed
     const fixed = fixUpAcl(this.#schemes, raw, ids, this.#maxBytes)
-    if (typeof fixed !== 'string') this.#warnOfSharedIdentity(fixed)
+    if (typeof fixed !== 'string') this.#warnOfEmptySubject(fixed)
     if (raw !== null && Math.max(raw.length, fixed.length) <= REMEMBERED_MAX_ENTRIES) {
       const hasAuth = raw.some(({ scheme }) => scheme === 'auth')
       this.#last = { raw, ids: hasAuth ? [...ids] : undefined, fixed }
@@ -48,11 +48,11 @@ export class AclFixer {
     return fixed
   }
 
-  /** Certificates that name their holder only in an alternative name, as SPIFFE's do, look alike. */
-  #warnOfSharedIdentity(acl: readonly Acl[]): void {
+  /** The entry is stored all the same, so that existing znodes can be copied with their ACLs. */
+  #warnOfEmptySubject(acl: readonly Acl[]): void {
     if (this.#hasWarned || !acl.some(({ id }) => id.scheme === X509 && id.id === '')) return
     this.#hasWarned = true
-    this.#log.warn('an ACL gives access to every client whose certificate has no subject', {
+    this.#log.warn('an ACL names the empty certificate subject, which matches no client', {
       remedy: 'Issue certificates with a subject, or log in with SASL.',
     })
   }

@@ -18,6 +18,9 @@ export function x509Scheme(superUser: string | undefined): AuthScheme {
     userName: id => id,
     authenticate: (_credentials, { subject }) => {
       if (subject === undefined) return { outcome: 'failed' }
+      // Some certificates, such as SPIFFE's, name their holder only in an alternative name. Their
+      // empty subject would give all of them the same identity.
+      if (subject === '') return { outcome: 'ok', ids: [] }
       const ids: Id[] = [{ scheme: X509, id: subject }]
       if (subject === superUser) ids.unshift({ scheme: 'super', id: subject })
       return { outcome: 'ok', ids }
