@@ -112,6 +112,11 @@ export interface ClientLogins {
  */
 export interface JaasFile {
   readClients(readFile: ReadFile): ClientLogins
+  /**
+   * Lists the clients' users even if their section has a mistake, and never throws. Returns
+   * undefined if the file is incomplete.
+   */
+  readClientNames(readFile: ReadFile): ReadonlySet<string> | undefined
   readMembers(readFile: ReadFile): QuorumSaslConfig
 }
 

@@ -31,6 +31,12 @@ export class JaasFileReader implements JaasFile {
     })
   }
 
+  readClientNames(readFile: ReadFile): ReadonlySet<string> | undefined {
+    const { path, section } = this.#settings.auth.sasl
+    const sections = new SaslSections(path, readFile, this.#propertyOf, new ConfigFindings())
+    return sections.userNamesOf(section)
+  }
+
   readMembers(readFile: ReadFile): QuorumSaslConfig {
     return this.#read(readFile, sections => buildQuorumSasl(this.#settings, sections))
   }

@@ -141,6 +141,14 @@ export class SaslSections {
     return users
   }
 
+  /** Lists the users of a section with passwords. Returns undefined if there is no such section. */
+  userNamesOf(section: string): ReadonlySet<string> | undefined {
+    if (!this.has(section) || this.isKerberos(section)) return undefined
+    const options = [...this.#presentOptions(section).keys()]
+    const users = options.filter(name => name.startsWith(USER_PREFIX))
+    return new Set(users.map(name => name.slice(USER_PREFIX.length)))
+  }
+
   /** Reads `previous_<name>="<password>"`, which Apache ignores. */
   previousPasswordsOf(section: string): SaslUsers {
     return this.#passwordsOf(section, PREVIOUS_PREFIX)

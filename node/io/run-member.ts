@@ -192,9 +192,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   collectAfterDeletions(() => server.pipeline.database.tree.footprintBytes, memberTimers, log)
   server.view.certificate = security.certificate
   logins.onChange(users => {
-    if (config.auth.sasl.closesRemovedUsers) {
-      closeRemovedUsers(server.pipeline, user => users.has(user))
-    }
+    closeRemovedUsers(server.pipeline, user => users.has(user))
     updateConfinements(server.pipeline)
   })
   memberTimers.every(TREND_SAMPLE_MS, () => server.view.sampleGrowth())

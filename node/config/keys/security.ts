@@ -107,11 +107,6 @@ class ClientSaslKeys {
    * zkcluster.
    */
   rootUsers: Key<readonly string[]> = property('sasl.rootUsers', listValue())
-  /**
-   * Whether the member closes a user's connections when you remove that user from the JAAS file.
-   * Specific to zkcluster.
-   */
-  closesRemovedUsers: Key<boolean> = property('sasl.closeRemovedUsers', booleanValue(false))
 }
 
 class KerberosKeys {

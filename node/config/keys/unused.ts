@@ -47,6 +47,8 @@ Set the realm and its KDCs in krb5.conf instead.
   jvm java.security.krb5.realm java.security.krb5.kdc
 Members renew their tickets after a quarter of the ticket lifetime, and don't run kinit.
   property kerberos.minReLoginTimeMs=60000 kinit=/usr/bin/kinit
+Members always close the connections of a user who was removed from the JAAS file.
+  property sasl.closeRemovedUsers=true
 Members always use OpenSSL for TLS.
   property ssl.sslProvider=JDK ssl.quorum.sslProvider=JDK
 The scheme is always x509, because custom Java classes cannot be loaded.

@@ -44,7 +44,7 @@ test('users are added to and removed from the JAAS file while the member runs', 
   equal(passwordOf?.('eve'), undefined)
   match(told.pop() ?? '', /SASL users changed.*"users":2/)
 
-  for (const broken of ['Server {', 'Client {\n};\n', jaas({})]) {
+  for (const broken of ['Server {', 'Client {\n};\n']) {
     writeFileSync(users, broken)
     tick()
     tick()
@@ -122,4 +122,36 @@ test('previous passwords, the revision and the login of members follow the file'
   write('revision="5"', 'fourth')
   tick()
   deepEqual([revision(), ofMembers()?.login?.password.reveal()], [4, 'fourth'])
+})
+
+test('only a complete file removes a user, and it does so even if it has a mistake', t => {
+  const folder = mkdtempSync(join(tmpdir(), 'sasl-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const [path, cfg] = [join(folder, 'jaas.conf'), join(folder, 'zoo.cfg')]
+  const whole = `Client { m required; };\n${jaas({ bob: 'one', eve: 'two' })}`.trimEnd()
+  writeFileSync(path, whole)
+  writeFileSync(cfg, `dataDir=${folder}\nclientPort=2181\n`)
+  const flags = `-Djava.security.auth.login.config=${path}`
+  const { config } = loadMemberConfig([cfg], new Map([['SERVER_JVMFLAGS', flags]]))
+  let tick = (): void => undefined
+  const every: Timers['every'] = (_ms, callback) => {
+    tick = callback
+    return { cancel: () => undefined }
+  }
+  const log = { trace() {}, debug() {}, info() {}, warn() {}, error() {} }
+  const { passwordOf, onChange } = watchSaslUsers(config, { every }, log)
+  let connected = ['bob', 'eve']
+  onChange(users => (connected = connected.filter(name => users.has(name))))
+  const connectedWith = (text: string): readonly string[] => {
+    writeFileSync(path, text)
+    tick()
+    return connected
+  }
+  for (let length = 0; length <= whole.length; length++) {
+    deepEqual(connectedWith(whole.slice(0, length)), ['bob', 'eve'], `${length} characters`)
+  }
+  deepEqual(connectedWith('Server { Krb5LoginModule required; };'), ['bob', 'eve'])
+  deepEqual(connectedWith('Server { m required user_bob="new" subtrees_eve="/e"; };'), ['bob'])
+  deepEqual([passwordOf?.('bob'), passwordOf?.('eve')], ['one', undefined])
+  deepEqual(connectedWith(jaas({})), [])
 })

@@ -21,7 +21,8 @@ export interface CurrentLogins {
 
 /**
  * Watches the JAAS file. It is read again when it changes, so a new password needs no restart. If
- * the sections for clients or for members are invalid, their previous passwords stay in force.
+ * the sections for clients or for members are invalid, their previous passwords stay in force,
+ * except for clients that a complete file no longer lists.
  */
 export function watchSaslUsers(
   { auth, quorum, jaasFile }: Config,
@@ -33,8 +34,18 @@ export function watchSaslUsers(
   let members = quorum?.sasl
   let changed: (users: SaslUsers) => void = () => {}
   const reloadClients: Reload = text => {
-    clients = jaasFile.readClients(() => text)
-    if (clients.users !== undefined) changed(clients.users)
+    try {
+      clients = jaasFile.readClients(() => text)
+    } catch (error) {
+      // Removing a user can itself make the section invalid: it may have been the last user, or its
+      // `subtrees_` option may be left. That must not keep the user logged in.
+      const names = jaasFile.readClientNames(() => text)
+      const kept = [...(clients.users ?? [])].filter(([name]) => names?.has(name) ?? true)
+      clients = { ...clients, users: new Map(kept) }
+      throw error
+    } finally {
+      if (clients.users !== undefined) changed(clients.users)
+    }
   }
   const reloadMembers: Reload = text => {
     const read = jaasFile.readMembers(() => text)

@@ -30,7 +30,6 @@ function serverOf(myid: number): Server {
     syncLimit: 15,
     standaloneEnabled: false,
     reconfigEnabled: true,
-    'sasl.closeRemovedUsers': true,
     ...(myid === PINNED_OBSERVER && { peerType: 'observer', 'observer.pinned': true }),
     ...Object.fromEntries(lines),
   }
