@@ -156,19 +156,27 @@ test('oversized packets are refused before they arrive', () => {
   }
 })
 
-test('a principal is a member if its host is in a server line, or it is the own one', () => {
-  const isMember = (principal: string): boolean => {
-    return 'user' in admitMember(principal, 'zk/shared@R', ['Zk1.example'])
-  }
-  deepEqual(['zk/zk1.example@R', 'zk/shared@R'].map(isMember), [true, true])
+test("a member has the host of a server line, and this member's service and realm", () => {
+  const own = { learner: 'zk/shared@R', server: 'quorum/zk2.example@R', listed: [] }
+  const admitted = (principals: readonly string[], listed: readonly string[] = []) =>
+    principals.filter(each => 'user' in admitMember(each, { ...own, listed }, ['Zk1.example']))
+  const members = ['zk/zk1.example@R', 'quorum/ZK1.example@R', 'zk/shared@R']
+  deepEqual(admitted(members), members)
   const strangers = [
-    'zk/zk2.example@R',
+    'hbase/zk1.example@R',
+    'zk/zk1.example@X',
+    'zk/zk3.example@R',
+    'zk/_HOST@X',
     'zk1.example@R',
     'other/shared@R',
     'zk/shared@X',
-    'a/zk1.example/b@R',
+    'zk/zk1.example/b@R',
   ]
-  deepEqual(strangers.filter(isMember), [])
+  deepEqual(admitted(strangers), [])
+  deepEqual(admitted(strangers, ['zk/_HOST@X', 'other/shared@R']), [
+    'zk/zk1.example@X',
+    'other/shared@R',
+  ])
 })
 
 function twice(bytes: Uint8Array): Uint8Array {

@@ -61,22 +61,44 @@ const PACKET_FIXED_BYTES = 16
 /** The reason that the connecting side gives when the accepting side has reported a failure. */
 export const AUTH_REFUSED_REASON = 'refused'
 
+/** The Kerberos principals from which a member learns who its peers are. All have their realm. */
+export interface MemberPrincipals {
+  /** The principal that this member logs in as, if that is known yet. */
+  readonly learner: string | undefined
+  /** The principal under which this member accepts logins. */
+  readonly server: string
+  /** The value of `quorum.auth.kerberos.memberPrincipals`. */
+  readonly listed: readonly string[]
+}
+
 /**
- * Checks whether a Kerberos principal belongs to a member. As in Apache ZooKeeper, the principal's
- * host must be one of `hosts`, and its service and realm are not checked. `own` is this member's
- * principal. A peer with that same principal is admitted whatever its host, because it has proved
- * that it holds this member's Kerberos key.
+ * Checks whether a Kerberos principal belongs to a member. Its host must be one of `hosts`, and its
+ * service and realm must be those of one of this member's own principals. Apache ZooKeeper checks
+ * only the host, which admits every other service on a member's machine.
+ *
+ * A peer with this member's own login is admitted whatever its host, because it has proved that it
+ * holds this member's key.
  */
 export function admitMember(
   principal: string,
-  own: string | undefined,
+  { learner, server, listed }: MemberPrincipals,
   hosts: readonly string[],
 ): PrincipalAdmission {
-  const host = parsePrincipal(principal)?.host?.toLowerCase()
-  if (principal === own || hosts.some(each => each.toLowerCase() === host)) {
-    return { user: principal }
+  const own = [learner ?? server, server].flatMap(each => parsePrincipal(each) ?? [])
+  const patterns = new Set([
+    ...own.map(({ service, realm }) => `${service}/_HOST@${realm}`),
+    ...listed,
+  ])
+  const { service, host, realm } = parsePrincipal(principal) ?? {}
+  const isOnMemberHost = hosts.some(each => each.toLowerCase() === host?.toLowerCase())
+  const isAdmitted = isOnMemberHost && patterns.has(`${service}/_HOST@${realm}`)
+  const isNamed = principal === learner || (host !== '_HOST' && listed.includes(principal))
+  if (isAdmitted || isNamed) return { user: principal }
+  return {
+    reason:
+      `${principal} is no member; expected ${[...patterns].join(' or ')}, where _HOST is the ` +
+      'host of a server line. To admit it, add it to quorum.auth.kerberos.memberPrincipals',
   }
-  return { reason: `${principal} is no member; expected service/host with a host of a server line` }
 }
 
 /** The side that connected. */

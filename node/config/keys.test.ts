@@ -114,6 +114,8 @@ const OWN: ReadonlySet<string> = new Set([
   'observer.pinned',
   'sasl.closeRemovedUsers',
   'sasl.rootUsers',
+  'quorum.firewalled',
+  'quorum.auth.kerberos.memberPrincipals',
   'ruok.failsInConflict',
   'metricsProvider.httpsPort',
   ...keysInTable(KEY_TABLES.metricsTls).map(key => key.name),

@@ -3,6 +3,7 @@ import { type ConfigValues, isKey, isKeyFamily, type Key, type KeyType, type Uni
 import { UNUSED_KEYS } from './keys/unused.ts'
 import { findKey } from './keys.ts'
 import { type ConfigFindings, formatSetting } from './problems.ts'
+import { isProtective } from './protective-keys.ts'
 import { Secret } from './secret.ts'
 
 /**
@@ -89,7 +90,9 @@ export class SettingsReader {
   #boolean(key: Key, text: string, otherwise: boolean): boolean {
     const word = text.toLowerCase()
     if (word === 'true' || word === 'false') return word === 'true'
-    if (isProperty(key)) {
+    // Apache reads any other word as `otherwise`. That must not turn a protection off unasked.
+    const saysOtherwise = (otherwise ? /^(yes|on|1)$/ : /^(no|off|0)$/).test(word)
+    if (isProperty(key) && (saysOtherwise || !isProtective(key))) {
       this.#findings.warn(
         `${formatSetting(key.name, text)} is treated as ${otherwise}; expected true or false`,
       )

@@ -6,7 +6,7 @@ import type { DigestAlgorithm } from '../../lib/base/ports.ts'
 import { hasProvider } from './build-security.ts'
 import type { Config } from './config.ts'
 import type { ParsedSettings } from './keys.ts'
-import type { ConfigFindings } from './problems.ts'
+import { type ConfigFindings, formatSetting } from './problems.ts'
 import { JAAS_KEY } from './sasl-users.ts'
 
 export function validateSecurity(
@@ -15,6 +15,7 @@ export function validateSecurity(
   findings: ConfigFindings,
 ): void {
   quorumSaslFlags(read, findings)
+  memberPrincipals(read, findings)
   fipsMode(config, findings)
   keyStores(config, findings)
   enforcedSchemes(config, read, findings)
@@ -31,6 +32,16 @@ function quorumSaslFlags({ quorumSasl }: ParsedSettings, findings: ConfigFinding
     )
   } else if (learnerRequired && !enabled) {
     findings.problem('quorum.auth.learnerRequireSasl=true: expected quorum.auth.enableSasl=true')
+  }
+}
+
+function memberPrincipals({ quorumSasl }: ParsedSettings, findings: ConfigFindings): void {
+  for (const principal of quorumSasl.memberPrincipals) {
+    if (/^[^/@\s*]+(\/[^/@\s*]+)?@[^/@\s*]+$/.test(principal)) continue
+    findings.problem(
+      `${formatSetting('quorum.auth.kerberos.memberPrincipals', principal)}: expected ` +
+        'principals with their realm between commas, such as zookeeper/_HOST@EXAMPLE.COM',
+    )
   }
 }
 
@@ -77,7 +88,14 @@ function keyStores(config: Config, findings: ConfigFindings): void {
     if (stores.keyStore === undefined) {
       findings.problem(`${setting}: expected ${prefix}keyStore.location`)
     }
-    if (stores.trustStore === undefined && stores.clientAuth !== 'none') {
+    if (stores.trustStore !== undefined) continue
+    if (setting === 'sslQuorum=true') {
+      findings.problem(
+        'sslQuorum=true: expected ssl.quorum.trustStore.location, with the CA that has issued the ' +
+          "members' certificates. Without it, anyone with a certificate from a public CA could " +
+          'pose as a member',
+      )
+    } else if (stores.clientAuth !== 'none') {
       const outcome = stores.trustsPublicAuthorities
         ? 'certificates of all authorities that the runtime trusts are accepted'
         : 'every certificate is refused'

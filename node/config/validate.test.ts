@@ -53,7 +53,15 @@ const REFUSED: readonly (readonly [string, RegExp])[] = [
   [`${LIMITS}${THREE}clientPort=2181\nclientPortAddress=h`, /say h:2181, server.1 says/],
   [`${BASE}quorum.auth.serverRequireSasl=true`, /expected quorum.auth.learnerRequireSasl/],
   [`${BASE}quorum.auth.learnerRequireSasl=true`, /expected quorum.auth.enableSasl/],
-  [`${LIMITS}${THREE}sslQuorum=true`, /^sslQuorum=true: expected ssl.quorum.keyStore/],
+  [
+    `${LIMITS}${THREE}sslQuorum=true\nssl.quorum.trustStore.location=/t.pem`,
+    /^sslQuorum=true: expected ssl.quorum.keyStore/,
+  ],
+  [
+    `${LIMITS}${THREE}sslQuorum=true\nssl.quorum.keyStore.location=/k.pem`,
+    /^sslQuorum=true: expected ssl.quorum.trustStore/,
+  ],
+  [`${BASE}quorum.auth.kerberos.memberPrincipals=zk/_HOST@R,hbase`, /=hbase: expected principals/],
   [`${BASE}client.portUnification=true`, /^client.portUnification=true: expected ssl.key/],
   [`${BASE}client.tlsRequired=true`, /^client.tlsRequired=true: expected secureClientPort/],
   [`${BASE}ssl.keyStore.location=/k.txt`, /^ssl.keyStore.location=\/k.txt: the file name/],

@@ -17,6 +17,7 @@ import { KEY_TABLES } from './keys.ts'
 import { isOrdinaryKey, mergeConfigSources } from './merge-sources.ts'
 import { ConfigError, ConfigFindings } from './problems.ts'
 import { keyLineNumbers, parseProperties, redactProperties } from './properties.ts'
+import { refuseProtectiveTypos } from './protective-typos.ts'
 import { SaslSections } from './sasl-users.ts'
 import { REDACTED_TEXT } from './secret.ts'
 import { quotableName, soundsSecret } from './secret-typos.ts'
@@ -81,6 +82,7 @@ export function parseZooCfg(
     if (strays.has(key)) continue
     findings.warn(`${quotableName(key)} occurs more than once; the last value is used`)
   }
+  refuseProtectiveTypos(entries, flags, given, findings)
   checkUnusedKeys(given, findings)
   const read = new SettingsReader(given, findings, entries).read(KEY_TABLES)
   const ensemble = readEnsemble({ ...input, entries, read }, findings)

@@ -54,9 +54,10 @@ The file \`java.env\` is read by the [drop-in images](../migrate/image.md) and b
 You can set most keys either in zoo.cfg or with \`-Dzookeeper.<key>\`. If you set both, zoo.cfg wins.
 Keys that are marked (zoo.cfg) work only in that file, and keys that begin with \`-D\` work only as flags.
 
-If a key is unknown, the member logs a warning and suggests a similar key. If no key is similar, the
-member gives only the line number and hides the line from its AdminServer, because the line may be a
-piece of a password. If a key appears twice,
+A [typo in a security setting](security.md#typos-in-security-settings) prevents the start.
+If another key is unknown, the member logs a warning and suggests a similar key. If no key is
+similar, the member gives only the line number and hides the line from its AdminServer, because the
+line may be a piece of a password. If a key appears twice,
 the last value applies. A comment must be on its own line. Integer properties can also be written
 in hexadecimal or octal. Configuration files can be in UTF-8 or UTF-16, and can have up to 1,048,576
 characters.

@@ -11,6 +11,8 @@ export interface TicketRequest {
 export interface Ticket {
   /** The principal, with its realm. */
   readonly service: string
+  /** The principal that the ticket was issued to, with its realm. */
+  readonly client: string
   readonly tickets: PackedTickets
   /** When the ticket expires. This is wall-clock time, which the library also uses. */
   readonly endsAtMs: number

@@ -32,7 +32,8 @@ function fullName(service: string): string {
 function ticketFor(first: PackedTickets, service: string): Ticket {
   const context = new ClientContext(first, service)
   context.step(new Uint8Array(0))
-  return { service, tickets: context.tickets, endsAtMs: Date.now() + context.lifeMs }
+  const { client, tickets, lifeMs } = context
+  return { service, client, tickets, endsAtMs: Date.now() + lifeMs }
 }
 
 function failureOf(error: unknown): { readonly failure: string } {

@@ -95,6 +95,11 @@ export class TicketCache {
     this.#report = report
   }
 
+  /** The principal that the tickets belong to, or undefined until the first one has arrived. */
+  get principal(): string | undefined {
+    return [...this.#entries.values()].find(entry => entry.ticket !== undefined)?.ticket?.client
+  }
+
   /**
    * Starts fetching the tickets that are missing or due for renewal, without waiting for the KDC.
    */

@@ -4,6 +4,7 @@ import {
   choiceValue,
   integerValue,
   type Key,
+  listValue,
   membershipLine,
   optionalValue,
   PORT_RANGE,
@@ -174,6 +175,13 @@ export class QuorumKeys {
   connectLimitTicks: Key<number> = zooCfg('connectToLearnerMasterLimit', integerValue(0, 'ticks'))
   /** Whether the member listens on all local addresses for quorum and election connections. */
   listenOnAllIps: Key<boolean> = zooCfg('quorumListenOnAllIPs', booleanValue(false))
+  /**
+   * Whether a firewall lets only members and archivers reach the quorum and election ports. Without
+   * this key, a member whose clients need a login or a certificate
+   * [refuses to start](security.md#the-ports-between-members) unless members need one too. Specific
+   * to zkcluster.
+   */
+  isFirewalled: Key<boolean> = property('quorum.firewalled', booleanValue(false))
   /** File that holds the server, group and weight lines instead of zoo.cfg. */
   dynamicConfigPath: Key<string | undefined> = zooCfg('dynamicConfigFile', optionalValue('path'))
   /**
@@ -233,6 +241,15 @@ export class QuorumSaslKeys {
   servicePrincipal: Key<string> = zooCfg(
     'quorum.auth.kerberos.servicePrincipal',
     textValue('zkquorum/localhost'),
+  )
+  /**
+   * Further Kerberos principals that may join the ensemble, such as `zk/_HOST@OTHER.REALM`. `_HOST`
+   * stands for any host in a `server.N` line. You don't need to list the service and realm of this
+   * member's own principals. Specific to zkcluster.
+   */
+  memberPrincipals: Key<readonly string[]> = zooCfg(
+    'quorum.auth.kerberos.memberPrincipals',
+    listValue(),
   )
   /** Whether the members' Kerberos principals use canonical host names from reverse DNS. */
   canonicalizesHosts: Key<boolean> = property('kerberos.canonicalizeHostNames', booleanValue(false))

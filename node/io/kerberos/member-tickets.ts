@@ -12,7 +12,7 @@ import type { GssAcceptor } from '../../../lib/kerberos/ports.ts'
 import { type GssapiClientStart, GssapiServer } from '../../../lib/kerberos/sasl-gssapi.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import type { SaslSide } from '../../../lib/wire/digest-md5.ts'
-import { admitMember } from '../../auth/quorum-auth.ts'
+import { admitMember, type MemberPrincipals } from '../../auth/quorum-auth.ts'
 import type { QuorumConfig } from '../../config/config.ts'
 import { memberTimers, systemClock } from '../clock.ts'
 
@@ -53,14 +53,14 @@ export class MemberTickets implements LinkKerberos {
   readonly #quorum: QuorumConfig
   readonly #acceptor: GssAcceptor | undefined
   readonly #tickets: TicketCache | undefined
-  /** The principal that this member logs in as. */
-  readonly #own: string | undefined
+  readonly #principals: MemberPrincipals
   readonly #names = new Map<string, CanonicalName>()
   #known: () => readonly Membership[]
   #alarm: Alarm | undefined = undefined
 
   constructor(quorum: QuorumConfig, acceptor: GssAcceptor | undefined, log: Log) {
     const { kerberosLogin: login, learnerRequired } = quorum.sasl
+    const { service, servicePrincipal, memberPrincipals } = quorum.sasl
     const warnings = new WarningLimiter(log, systemClock)
     const report = (services: readonly string[], reason: string | undefined): void => {
       if (reason === undefined) log.info('Kerberos tickets received', { services })
@@ -70,7 +70,12 @@ export class MemberTickets implements LinkKerberos {
     this.#acceptor = acceptor
     this.#tickets =
       login !== undefined && learnerRequired ? new TicketCache(login, report) : undefined
-    this.#own = login?.principal === undefined ? undefined : withDefaultRealm(login.principal)
+    this.#principals = {
+      learner: login?.principal === undefined ? undefined : withDefaultRealm(login.principal),
+      // With `principal="*"`, only the name by which the other members ask for this one is known.
+      server: withDefaultRealm(service?.principal ?? servicePrincipal),
+      listed: memberPrincipals,
+    }
     this.#known = () => [quorum.membership]
   }
 
@@ -89,7 +94,9 @@ export class MemberTickets implements LinkKerberos {
     return new GssapiServer(this.#acceptor.begin(), principal => {
       const hosts = this.#members.flatMap(({ addresses }) => addresses.map(({ host }) => host))
       const names = hosts.map(host => this.#names.get(host)?.name ?? host)
-      return admitMember(principal, this.#own, [...hosts, ...names])
+      // A section that takes its tickets from a cache need not name their principal.
+      const learner = this.#principals.learner ?? this.#tickets?.principal
+      return admitMember(principal, { ...this.#principals, learner }, [...hosts, ...names])
     })
   }
 

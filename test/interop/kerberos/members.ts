@@ -14,7 +14,7 @@ import {
 import { writeSome } from '../ensemble/faults.ts'
 import { KNOWS_SUPER, superClient } from '../ensemble/super-user.ts'
 import { ok } from '../harness/client.ts'
-import { Kdc, withKeytab } from '../harness/kdc.ts'
+import { Kdc, REALM, withKeytab } from '../harness/kdc.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
 
@@ -138,10 +138,36 @@ export async function useCanonicalNames(): Promise<void> {
       return { kind, cfg: { 'quorum.auth.learner.saslLoginContext': kind } }
     })
     const options = {
-      cfg: REQUIRED,
+      cfg: { ...REQUIRED, 'quorum.auth.kerberos.memberPrincipals': `apache/_HOST@${REALM}` },
       jvm: { ...jvm, 'zookeeper.kerberos.canonicalizeHostNames': true },
     }
     await withEnsemble(plans, options, ensemble => writeSome(ensemble.member(1), '/canonical'))
+  })
+}
+
+/**
+ * Member 3 has the keytab of another service on the members' host, and must stay out. The other two
+ * learn their own principal only from their tickets.
+ */
+export async function refuseOtherServices(): Promise<void> {
+  await Kdc.during({}, async kdc => {
+    const names = ['zkquorum', 'learner', 'hbase'].map(service => `${service}/127.0.0.1`)
+    const [server = '', learner = '', hbase = ''] = names
+    const keytab = await kdc.add(server, learner, hbase)
+    const jvm = kdc.properties({
+      QuorumServer: withKeytab(server, keytab),
+      QuorumLearner: { useTicketCache: 'true', ticketCache: await kdc.kinit(learner, keytab) },
+      hbase: withKeytab(hbase, keytab),
+    })
+    const stranger = { ...OURS, cfg: { 'quorum.auth.learner.saslLoginContext': 'hbase' } }
+    const ensemble = await Ensemble.prepare([OURS, OURS, stranger], { cfg: REQUIRED, jvm })
+    await ensemble.during(async () => {
+      for (const member of ensemble.members) await member.server.launch()
+      const members = [ensemble.member(1), ensemble.member(2)]
+      await writeSome(await ensemble.awaitServing(members), '/members')
+      await awaitLine(members, /hbase\/127.0.0.1\S+ is no member.*memberPrincipals/)
+      assert.equal(await ensemble.member(3).srvr(), undefined)
+    })
   })
 }
 
