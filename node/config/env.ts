@@ -14,6 +14,7 @@ import {
 } from './image/layout.ts'
 import { officialLayout } from './image/official.ts'
 import { checkProtections, warnOfAnonymous } from './image/protections.ts'
+import { newEnsembleDefaults } from './new-ensemble.ts'
 import { ConfigFindings, formatSetting } from './problems.ts'
 import { quotableName } from './secret-typos.ts'
 import { parseZooCfg } from './zoo-cfg.ts'
@@ -24,6 +25,11 @@ interface EnvironmentInput {
   readonly javaProperties: ReadonlyMap<string, string>
   /** Reads an existing file, such as a mounted zoo.cfg or the myid of an earlier start. */
   readonly readFile: ReadFile
+  /**
+   * Finds out whether the member has data. Leave it out unless the member is about to start,
+   * because a script may still copy the data of an existing ensemble to the volume.
+   */
+  readonly list?: ListFolder | undefined
 }
 
 export interface EnvironmentSetup {
@@ -35,6 +41,8 @@ export interface EnvironmentSetup {
   readonly directories: readonly string[]
   /** Files that are missing and must be written before the start: zoo.cfg, myid. */
   readonly files: readonly NewFile[]
+  /** Whether zoo.cfg comes from the variables, and not from the user. */
+  readonly isGenerated: boolean
 }
 
 const SERVER_ID = '1'
@@ -57,23 +65,29 @@ export function configFromEnvironment(input: EnvironmentInput): EnvironmentSetup
   // An existing zoo.cfg takes precedence over the variables, so warn that they are ignored. No
   // warning is needed if the file equals the text that we would generate, because then an earlier
   // start has written it from the same variables.
-  if (text !== generated) warnIgnored(layout, environment, findings)
+  const isGenerated = text === generated
+  if (!isGenerated) warnIgnored(layout, environment, findings)
   warnUnread(layout, environment, findings)
   const id = serverId(layout, readFile, findings)
   if (id !== undefined) files.push(id)
+  // A stand-in image keeps the defaults of the image that it replaces.
+  const list = imitatedImage(environment) === undefined ? input.list : undefined
+  const defaults = newEnsembleDefaults({ text, isGenerated }, readFile, list)
+  if (defaults.file !== undefined) files.push(defaults.file)
   const config = parseZooCfg(
     {
       text,
       path,
       systemProperties: new Map([
         ...input.javaProperties,
+        ...defaults.properties,
         ...withStandInDefaults(environment, layout.systemProperties),
       ]),
       readFile: wanted => files.find(file => file.path === wanted)?.text ?? readFile(wanted),
     },
     findings,
   )
-  return { config, directories: layout.directories, files }
+  return { config, directories: layout.directories, files, isGenerated }
 }
 
 /**

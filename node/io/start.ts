@@ -1,11 +1,12 @@
 /** Parses the command line, and starts a member, a trial ensemble or a command. */
 
 import { readFileSync } from 'node:fs'
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { CpuLimit } from '../../lib/base/io/control-groups.ts'
 import { imitatedImage } from '../config/image/layout.ts'
+import { restrictNewFiles, tightenExistingFiles } from './disk/file-modes.ts'
 import { pathInPackage } from './package-root.ts'
 import { EXIT_DATA_DIR, EXIT_INVALID } from './process/exit-codes.ts'
 import { environmentAsMap, loadMemberConfig, type MemberSettings } from './process/member-config.ts'
@@ -34,6 +35,8 @@ Hands the leadership over, to member 2 or to any synchronised voter (credentials
   ${NAME} --hand-over 127.0.0.1:8081,127.0.0.1:8082,127.0.0.1:8083 [--to 2]
 Checks a configuration without changing anything, also beside a running server:
   ${NAME} --check path/to/zoo.cfg
+Creates the passwords of a new ensemble's super user and members, as files in a folder:
+  ${NAME} --generate-passwords folder
 Whether a member serves, by its configuration or as that of this container (exit code 0 or 1):
   ${NAME} --health [path/to/zoo.cfg]
 `
@@ -65,6 +68,14 @@ if (values.check) {
     process.stdout.write(`${reason}\n`)
     process.exitCode = 1
   }
+} else if (values['generate-passwords'] !== undefined) {
+  const { generatePasswords } = await import('./process/generate-passwords.ts')
+  try {
+    process.stdout.write(generatePasswords(values['generate-passwords']))
+  } catch (error) {
+    process.stderr.write(`The passwords were not generated: ${(error as Error).message}\n`)
+    process.exitCode = EXIT_INVALID
+  }
 } else if (values.prepare) {
   prepareFiles()
 } else if (values['hand-over'] !== undefined) {
@@ -90,6 +101,7 @@ if (values.check) {
     print: line => void process.stdout.write(`${line}\n`),
   })
 } else if (values.laptop && !(values.voters === '1' && Number(values.observers ?? 0) === 0)) {
+  restrictNewFiles()
   const { runLaptop } = await import('./dev/laptop.ts')
   await runLaptop({
     voters: Number(values.voters),
@@ -97,12 +109,14 @@ if (values.check) {
     dataDir: values.data,
   })
 } else {
+  restrictNewFiles()
   const environment = environmentAsMap(process.env)
   const settings = values.laptop
     ? loadMemberConfig(['--laptop', values.data], environment)
     : values.pod
       ? await loadPodConfig(environment)
       : await loadOwnConfig(argumentsOf(positionals), environment)
+  tightenExistingFiles(settings.config, settings.pod && dirname(settings.pod.configPath))
   await runMember(settings, packageVersion())
 }
 
@@ -120,6 +134,7 @@ function parseOrExplain() {
         prepare: { type: 'boolean', default: false },
         check: { type: 'boolean', default: false },
         health: { type: 'boolean', default: false },
+        'generate-passwords': { type: 'string' },
         'hand-over': { type: 'string' },
         to: { type: 'string' },
         help: { type: 'boolean', short: 'h', default: false },

@@ -39,8 +39,10 @@ void test('a fresh installation is set up, upgraded and removed', async t => {
     assert.match(await zk1('journalctl -u zkcluster -p err'), /zoo.cfg: no such file/)
   })
 
-  const [configure = ''] = commandBlocks(SYSTEMD, '2. Configure each member')
+  const [generate, configure = ''] = commandBlocks(SYSTEMD, '2. Configure each member')
   const [start] = commandBlocks(SYSTEMD, '3. Start the service')
+  const passwords = await zk1(`(${generate}) > /dev/null; tar -cz passwords | base64 -w0`)
+  await machines.onAll(`echo ${passwords.trim()} | base64 -d | tar -xz`)
   await machines.onAll(configure.replace('id=1', `id=${OWN_ID}`))
   await t.test('the first member starts without a quorum, and logs with priorities', async () => {
     await zk1(`echo tickTim=1 >> /etc/zkcluster/zoo.cfg\n${start}`)
@@ -66,7 +68,8 @@ void test('a fresh installation is set up, upgraded and removed', async t => {
     )
   })
   await t.test('an upgrade restarts each member', async () => {
-    const [upgrade = ''] = commandBlocks(SYSTEMD, 'Upgrade')
+    const [check, upgrade = ''] = commandBlocks(SYSTEMD, 'Upgrade')
+    assert.match(await zk1(check), /zoo.cfg is valid/)
     const before = await machines.onAll(MAIN_PID)
     // dpkg takes the same steps for a reinstallation as for a new version.
     const commands = upgrade.replace('apt install', 'apt install --reinstall')

@@ -8,6 +8,7 @@ import { closeSync, openSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
+import { NEW_ENSEMBLE_LINES } from '../../config/new-ensemble.ts'
 import { DirectoryLocks } from '../disk/directory-lock.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { EXIT_DATA_DIR } from '../process/exit-codes.ts'
@@ -147,6 +148,7 @@ function zooCfg(member: LaptopMember, serverLines: readonly string[]): string {
     'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
     'metricsProvider.httpHost=127.0.0.1',
     `metricsProvider.httpPort=${portOf(member, 'metrics')}`,
+    ...NEW_ENSEMBLE_LINES,
     ...serverLines,
     '',
   ].join('\n')

@@ -7,6 +7,7 @@ import { readdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { Config } from '../../config/config.ts'
 import { keptMembersPaths } from '../../config/kept-members.ts'
+import { ENSEMBLE_DEFAULTS_FILE } from '../../config/new-ensemble.ts'
 import { type Disk, writeAtomically } from '../../storage/disk.ts'
 
 /**
@@ -47,7 +48,11 @@ export class StartFiles {
 
   async #paths(): Promise<readonly string[]> {
     const { configPath, dataDir, dataLogDir } = this.#places
-    const paths = [join(dataDir, 'myid'), join(dataLogDir, LOG_MARK)]
+    const paths = [
+      join(dataDir, 'myid'),
+      join(dataDir, ENSEMBLE_DEFAULTS_FILE),
+      join(dataLogDir, LOG_MARK),
+    ]
     if (configPath === undefined) return paths
     const kept = keptMembersPaths(configPath, dataDir)
     if (kept !== undefined) return [...paths, kept.committed]

@@ -17,11 +17,15 @@ import {
   type EnvironmentSetup,
 } from '../../config/env.ts'
 import { BitnamiVariables } from '../../config/image/bitnami-variables.ts'
+import type { ListFolder } from '../../config/image/known-places.ts'
 import { type Environment, imitatedImage, withStandInDefaults } from '../../config/image/layout.ts'
 import { systemPropertiesOf } from '../../config/jvm-flags.ts'
+import { checkMemberPorts } from '../../config/member-ports.ts'
+import { NEW_ENSEMBLE_LINES } from '../../config/new-ensemble.ts'
 import { ConfigError, ConfigFindings } from '../../config/problems.ts'
 import { CONFIG_TEXT_MAX } from '../../config/properties.ts'
 import { type ConfigInput, parseStartArguments, parseZooCfg } from '../../config/zoo-cfg.ts'
+import { FILE_MODE, tighten } from '../disk/file-modes.ts'
 import { makeDirs } from '../disk/make-dirs.ts'
 import { decodeText } from '../disk/text-file.ts'
 import { writeWholeFile } from '../disk/whole-file.ts'
@@ -82,7 +86,9 @@ export function loadMemberConfig(
       return content
     }
     let config =
-      args.length === 0 ? writeImageFiles(withFlags) : readConfig(args, withFlags, readAndKeep)
+      args.length === 0
+        ? writeImageFiles(withFlags, listFolder)
+        : readConfig(args, withFlags, readAndKeep)
     if (imitatedImage(environment) === undefined) {
       // Warn that the shell scripts next to zoo.cfg are ignored, unless the tarball's zkServer.sh
       // has already run them.
@@ -91,15 +97,17 @@ export function loadMemberConfig(
         : shellFilesBeside(config.configPath)
       config = { ...config, warnings: [...config.warnings, ...unread] }
     } else if (args.length > 0) config = checked(config, environment)
+    const toStartWith = (read: Config): Config =>
+      adaptConfigToOlderNode(checkMemberPorts(read, environment))
     return {
-      config: adaptConfigToOlderNode(config),
+      config: toStartWith(config),
       isLaptop: args[0] === '--laptop',
       logLevel: bitnamiLogLevel(environment),
       reread: source => {
         const next = readConfig(args, withFlags, source)
-        if (args.length === 0) return adaptConfigToOlderNode(checked(next, withFlags))
+        if (args.length === 0) return toStartWith(checked(next, withFlags))
         const isStandIn = imitatedImage(environment) !== undefined
-        return adaptConfigToOlderNode(isStandIn ? checked(next, environment) : next)
+        return toStartWith(isStandIn ? checked(next, environment) : next)
       },
       filesAtStart,
     }
@@ -206,14 +214,19 @@ function laptopText(dataDir: string): string {
     'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
     'metricsProvider.httpHost=127.0.0.1',
     'metricsProvider.httpPort=7000',
+    ...NEW_ENSEMBLE_LINES,
     '',
   ].join('\n')
 }
 
-function fromEnvironment(environment: Environment, source?: FileSource): EnvironmentSetup {
+function fromEnvironment(
+  environment: Environment,
+  source?: FileSource,
+  list?: ListFolder,
+): EnvironmentSetup {
   const findings = new ConfigFindings()
   const readFile = reader(source)
-  const input = { environment, javaProperties: javaProperties(), readFile }
+  const input = { environment, javaProperties: javaProperties(), readFile, list }
   const { config, ...setup } = configFromEnvironment(input)
   return { ...setup, config: { ...config, warnings: [...findings.listed, ...config.warnings] } }
 }
@@ -231,16 +244,19 @@ function javaProperties(): ReadonlyMap<string, string> {
 
 /**
  * Builds the configuration from the container's environment variables. It also writes any missing
- * files, as the image's entry point does.
+ * files, as the image's entry point does. With `list`, an empty volume starts a new ensemble.
  */
-export function writeImageFiles(environment: ReadonlyMap<string, string>): Config {
-  const { directories, files, ...setup } = fromEnvironment(environment)
+export function writeImageFiles(environment: Environment, list?: ListFolder): Config {
+  const { directories, files, ...setup } = fromEnvironment(environment, undefined, list)
   const config = checked(setup.config, environment)
+  // Refuse before zoo.cfg exists, because that file would then override the corrected variables.
+  checkMemberPorts(config, environment)
   for (const directory of directories) makeDirs(directory)
   for (const file of files) {
     try {
       makeDirs(dirname(file.path))
-      writeWholeFile(file.path, file.text, file.isSecret === true ? 0o600 : undefined)
+      const mode = file.path === config.configPath ? FILE_MODE : undefined
+      writeWholeFile(file.path, file.text, file.isSecret === true ? 0o600 : mode)
     } catch (error) {
       // The container's file system may be read-only, or its user may not be allowed to write to
       // /conf. Ignore those errors if the file is zoo.cfg. The member doesn't need zoo.cfg on disk,
@@ -249,6 +265,7 @@ export function writeImageFiles(environment: ReadonlyMap<string, string>): Confi
       if ((code !== 'EROFS' && code !== 'EACCES') || file.path !== config.configPath) throw error
     }
   }
+  if (setup.isGenerated && config.configPath !== undefined) tighten(config.configPath)
   return config
 }
 

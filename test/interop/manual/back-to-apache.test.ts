@@ -41,6 +41,7 @@ void test('the commands of the manual lead back to Apache', async t => {
       'id=1': `id=${id}`,
       '/etc/': `${shell.folder}/zk${id}/`,
       '/var/lib/zkcluster': `${shell.folder}/zk${id}/data`,
+      ' -o zkcluster': '',
       '/usr/bin/java': 'java -XX:TieredStopAtLevel=1',
       '/opt/apache-zookeeper/conf:/opt/apache-zookeeper/lib/*': classPath,
       ...more,
@@ -57,16 +58,18 @@ void test('the commands of the manual lead back to Apache', async t => {
     assert.equal(status.match(/ Apache 3\.9\./g)?.length, IDS.length, status)
   }
 
-  const [configure] = commandBlocks('servers/systemd.md', '2. Configure each member')
+  const [generate, configure] = commandBlocks('servers/systemd.md', '2. Configure each member')
+  await shell.run(`mkdir passwords; echo password > passwords/super-password; ${generate}`)
   const [enableReconfig] = commandBlocks('servers/reconfig.md', 'Enable reconfig')
   const [createService, switchOver] = commandBlocks(PAGE, 'On servers')
   for (const id of IDS) {
     await on(
       id,
       `mkdir -p /etc/{zkcluster,default,systemd/system} /var/lib/zkcluster
-      echo 'SERVER_JVMFLAGS="-Djute.maxbuffer=4194304"' > /etc/default/zkcluster
-      ${configure}${enableReconfig}${createService}
-      ${inBackground(id, 'exec zkcluster /etc/zkcluster/zoo.cfg')}`,
+      ${configure}${enableReconfig}
+      sed -i 's/FLAGS="/&-Djute.maxbuffer=4194304 /' /etc/default/zkcluster
+      ${createService}
+      ${inBackground(id, 'set -a; . /etc/default/zkcluster; exec zkcluster /etc/zkcluster/zoo.cfg')}`,
     )
   }
   await shell.run('zk status --wait 60')

@@ -54,9 +54,12 @@ void test('the commands of the manual set an ensemble up', async t => {
       ' -o zkcluster': '',
       ...more,
     })
+  const [generate, configureMember] = commandBlocks(SYSTEMD, '2. Configure each member')
+  // The command keeps this password, which the other pages use in their examples.
+  await shell.run(`mkdir passwords; echo password > passwords/super-password; ${generate}`)
   const configure = async (id: number): Promise<void> => {
     await on(id, 'mkdir -p /etc/zkcluster /var/lib/zkcluster')
-    await on(id, commandBlocks(SYSTEMD, '2. Configure each member')[0])
+    await on(id, configureMember)
   }
   const answers = (id: number, text: string): Promise<void> => {
     const ask = (): Promise<string> => fourLetter(portOf(id, 2181), 'srvr').catch(String)
