@@ -6,7 +6,16 @@
 import type { AuditRecorder } from '../lib/base/audit.ts'
 import { type Metrics, makeMetrics } from '../lib/base/metrics.ts'
 import { omitUndefined } from '../lib/base/omit-undefined.ts'
-import type { Clock, Crc32, EventLoop, Hash, Log, Random, Timers } from '../lib/base/ports.ts'
+import type {
+  Alarm,
+  Clock,
+  Crc32,
+  EventLoop,
+  Hash,
+  Log,
+  Random,
+  Timers,
+} from '../lib/base/ports.ts'
 import type { ShedRequest } from '../lib/base/rebalance.ts'
 import { TimeSlicer } from '../lib/base/time-slicer.ts'
 import type { GssAcceptor } from '../lib/kerberos/ports.ts'
@@ -36,6 +45,8 @@ import {
   recoveryOptions,
   zabOptions,
 } from './member/options.ts'
+import { SessionPasswords } from './member/passwords/session-passwords.ts'
+import { switchStandalonePasswords } from './member/passwords/standalone-passwords.ts'
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
 import { leaveDamagedLog } from './member/recovery/damaged-log.ts'
 import { LostFiles } from './member/recovery/lost-files.ts'
@@ -135,6 +146,7 @@ const POLL_MS = 1
  * clients, and each check visits all those connections.
  */
 const SHED_POLL_MS = 10
+const EVERY_CLIENT: ShedRequest = { percentage: 100, closesBusy: true }
 
 /** A member that has recovered its data. It accepts connections after `serve` has been called. */
 export class Server {
@@ -153,6 +165,8 @@ export class Server {
   /** The writer of the transaction log. It starts a new log file after a restore or a snapshot. */
   #log: LogWriter | undefined = undefined
   readonly #lostFiles: LostFiles
+  readonly #passwords: SessionPasswords
+  #passwordSwitch: Alarm | undefined = undefined
   /** Writes the history of a standalone server or of an ensemble member. */
   readonly #writer: StandaloneLog | DiskTasks
 
@@ -192,7 +206,8 @@ export class Server {
       sessions: database.sessions.size,
       durationMs: Math.round(loadedMs - startedMs),
     })
-    const server = new Server(config, ports, recovery, metrics, opened)
+    const passwords = await SessionPasswords.load(ports, config.dataDir)
+    const server = new Server(config, ports, recovery, metrics, opened, passwords)
     if ('lastProposed' in opened) server.pipeline.lastProposed = opened.lastProposed
     await server.#lostFiles.needed.startFrom(recovered.snapshot)
     return server
@@ -204,7 +219,9 @@ export class Server {
     recovery: RecoveryOptions,
     metrics: Metrics,
     opened: MemberDisk | StandaloneDisk,
+    passwords: SessionPasswords,
   ) {
+    this.#passwords = passwords
     const { recovered } = opened
     const member = 'epochs' in opened ? opened : undefined
     this.config = config
@@ -250,6 +267,11 @@ export class Server {
       this.#lostFiles,
     )
     connectGauges(metrics, this.view)
+    passwords.connect({
+      areAnyConnected: () => this.pipeline.sessions.attached.size > 0,
+      localSessions: () => [...this.pipeline.sessions.local.all()].map(({ id }) => id),
+      reconnect: async () => (await this.#shed(EVERY_CLIENT)) !== undefined,
+    })
   }
 
   /**
@@ -264,6 +286,8 @@ export class Server {
       this.#lostFiles.start()
       return
     }
+    const { timers } = this.#ports
+    this.#passwordSwitch = await switchStandalonePasswords(this.pipeline, this.#passwords, timers)
     this.#lostFiles.start()
     recordLostAcls(this.pipeline, this.snapshots)
     this.snapshots.startIfNeeded()
@@ -325,6 +349,7 @@ export class Server {
     this.#roleTasks.end()
     this.#housekeeping.stop()
     this.selfChecks.stop()
+    this.#passwordSwitch?.cancel()
     const { clock } = this.#ports
     const drain = new ConnectionDrain(this.pipeline, 'the member stops', clock.monotonicMs())
     await this.#until(() => {
@@ -338,6 +363,7 @@ export class Server {
     const standalone = this.#writer instanceof StandaloneLog ? this.#writer : undefined
     await standalone?.closeLog()
     await this.ensemble?.stop()
+    await this.#passwords.stop()
     await this.snapshots.stop()
     await this.#lostFiles.saveBeforeStop()
     await standalone?.closeRecord()
@@ -462,6 +488,7 @@ export class Server {
       {
         ...this.#ports,
         memory: system.memory,
+        passwords: this.#passwords,
         fourLetterWord: (word, argument) =>
           isFourLetterWord(word)
             ? handleFourLetterWord(word, this.view, this.#whitelist, argument)
@@ -522,6 +549,7 @@ export class Server {
         ...omitUndefined({ lastCounter: this.#ports.lastCounter }),
       },
       state: durableStateOf(member),
+      passwords: this.#passwords,
       onFatal: error => void this.#lostFiles.onFailure(error),
       observerMasterPort: quorum.observerMasterPort,
       mayHandOver: quorum.leader.autoHandOver,

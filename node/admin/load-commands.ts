@@ -34,6 +34,7 @@ export function outlookFields(view: AdminView, visibility: Visibility): JsonObje
   const named = (field: string, name: string): JsonObject => (showsDetails ? { [field]: name } : {})
   return {
     purging: outlook.isPurging,
+    session_passwords: view.sessionPasswords,
     memory_growth: outlook.memoryGrowth.map(growthFields),
     watches_bytes: watchesBytes,
     watches_max_bytes: watchesMaxBytes,

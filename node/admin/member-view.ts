@@ -397,6 +397,10 @@ export class MemberView implements AdminView {
     return this.#pipeline.ranking.ask()
   }
 
+  get sessionPasswords(): AdminView['sessionPasswords'] {
+    return this.#pipeline.ports.passwords.stage
+  }
+
   outlook(): RiskView {
     return this.#risks.view()
   }

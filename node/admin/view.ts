@@ -25,6 +25,7 @@ import type { ObserverLink } from '../member/ports.ts'
 import type { SelfChecks } from '../member/self-check/self-checks.ts'
 import type { SessionExpiry } from '../pipeline/observe/expiries.ts'
 import type { RefusalRecord } from '../pipeline/observe/refusals.ts'
+import type { PasswordStage } from '../sessions/password-rule.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import type { DiskReports } from '../zab/disks/verdict.ts'
 import type { GrowthRate } from './trend.ts'
@@ -49,6 +50,7 @@ export interface AdminView {
    * restart would lose its copy of the data. The text names the cause and the remedy.
    */
   readonly lostFiles: string | undefined
+  readonly sessionPasswords: PasswordStage
   /** Whether messages of another member are arriving on the election connection. */
   hears(id: PeerId): boolean
   readonly refusals: Pick<RefusalRecord, 'note' | 'recent' | 'total'>

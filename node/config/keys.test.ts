@@ -124,6 +124,7 @@ const OWN: ReadonlySet<string> = new Set([
   'fsync.direct',
   'session.holdNotifications',
   'session.lockGuarantee',
+  'session.passwords',
   'leader.sparesFollowers',
   'leader.timeoutMs',
   'leader.autoHandOver',

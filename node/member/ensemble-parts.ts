@@ -13,6 +13,7 @@ import { SharedResources } from './clients/shared-resources.ts'
 import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { QuorumMetrics } from './consensus/quorum-metrics.ts'
 import type { JoinMonitor } from './health/join-monitor.ts'
+import type { PasswordExchange } from './passwords/password-exchange.ts'
 import type { CheckExchange } from './self-check/exchange.ts'
 
 export interface EnsembleParts {
@@ -22,6 +23,7 @@ export interface EnsembleParts {
   readonly disk: DiskTasks
   readonly clients: ClientService
   readonly leases: Leases
+  readonly passwords: PasswordExchange
   readonly join: JoinMonitor
   readonly measurements: DelayMeasurements
   readonly checks: CheckExchange

@@ -14,6 +14,7 @@ import { DEFAULT_ZAB_OPTIONS } from '../zab/options.ts'
 import { emptyState } from '../zab/testing/state.ts'
 import type { DiskTasks } from './consensus/disk-tasks.ts'
 import { Ensemble, type EnsembleOptions } from './ensemble.ts'
+import { SessionPasswords } from './passwords/session-passwords.ts'
 import type { Network, NetworkEvents } from './ports.ts'
 import { CheckExchange } from './self-check/exchange.ts'
 
@@ -55,6 +56,8 @@ function leader(
     lastSeen: membership,
     network: network as unknown as Network,
     freshId: () => 2n,
+    passwords: new SessionPasswords({} as never, '/data'),
+    random: { int: () => 0 },
     askOracle: () => Promise.resolve(false),
     clock: new TestClock(),
     timers: promptTimers,

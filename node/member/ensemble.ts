@@ -4,6 +4,7 @@
  * `effect-runner.ts`.
  */
 import type { Metrics } from '../../lib/base/metrics.ts'
+import type { Random } from '../../lib/base/ports.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import { isQuorum, quorumRule } from '../../lib/wire/quorum-rule.ts'
@@ -38,12 +39,16 @@ import type { EnsembleParts } from './ensemble-parts.ts'
 import { DelayMonitor } from './health/delay-monitor.ts'
 import { JoinMonitor } from './health/join-monitor.ts'
 import { HandOvers } from './leadership/hand-overs.ts'
+import { PasswordExchange } from './passwords/password-exchange.ts'
+import type { SessionPasswords } from './passwords/session-passwords.ts'
 import type { ObserverLink } from './ports.ts'
 import { AdminOperations } from './recovery/admin-operations.ts'
 import type { CheckExchange } from './self-check/exchange.ts'
 
 export interface EnsembleOptions extends EffectOptions, ServiceEvents {
   readonly state: DurableState
+  readonly passwords: SessionPasswords
+  readonly random: Random
   readonly committed: Membership
   readonly lastSeen: Membership
   /** Returns a random number. A recovery (`zk recover`) makes the ensemble's new id from it. */
@@ -145,6 +150,11 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       disk,
       clients: this.#clients,
       leases: this.#leases,
+      passwords: new PasswordExchange({
+        ...this.#options,
+        peer: this.#peer,
+        pipeline: () => pipeline,
+      }),
       join: this.join,
       measurements: this.delayMonitor.measurements,
       checks,
@@ -154,8 +164,8 @@ export class Ensemble implements ProposalPort, EnsemblePort, DiskTaskEvents {
       onChange: () => this.onChange(),
       isStopped: () => this.#isStopped,
     }
-    const { clock, freshId, log } = this.#options
-    this.#networkInputs = new NetworkInputs(parts, log)
+    const { clock, freshId, log, network } = this.#options
+    this.#networkInputs = new NetworkInputs(parts, log, link => network.close(link))
     this.#effects = new EffectRunner(parts, this.#options, {
       onRoleChange: () => {
         this.#networkInputs.onRoleChange()

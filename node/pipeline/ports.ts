@@ -3,7 +3,9 @@ import type { AuditRecorder } from '../../lib/base/audit.ts'
 import type { Clock, EventLoop, Log, Random, Timers } from '../../lib/base/ports.ts'
 import type { TextPieces, TimeSlicer } from '../../lib/base/time-slicer.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
+import type { SessionId } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { PasswordStage } from '../sessions/password-rule.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { SystemMemory } from './memory/system-memory.ts'
 import type { WriteRequest } from './requests/request.ts'
@@ -64,7 +66,15 @@ export const ARGUMENT_MISSING = 'argument missing'
 
 export type FourLetterAnswer = TextPieces | typeof ARGUMENT_MISSING
 
+/** Gives out and checks the passwords of sessions. */
+export interface PasswordPort {
+  readonly stage: PasswordStage
+  of(id: SessionId): Uint8Array
+  matches(id: SessionId, given: Uint8Array): boolean
+}
+
 export interface PipelinePorts {
+  readonly passwords: PasswordPort
   readonly ensemble?: EnsemblePort
   readonly clock: Clock
   readonly timers: Pick<Timers, 'after'>

@@ -1,14 +1,17 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
-import { sessionId } from '../../lib/wire/ids.ts'
-import { firstSessionId, isPasswordOf, PASSWORD_BYTES, sessionPassword } from './ids.ts'
+import { type SessionId, sessionId } from '../../lib/wire/ids.ts'
+import { firstSessionId, isSamePassword, PASSWORD_BYTES, sessionPassword } from './ids.ts'
 
 function hexOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString('hex')
 }
 
 const anyId = fc.bigInt({ min: -(1n << 63n), max: (1n << 63n) - 1n }).map(sessionId)
+
+const isPasswordOf = (id: SessionId, given: Uint8Array) =>
+  isSamePassword(sessionPassword(id), given)
 
 test('session passwords equal those of Apache', () => {
   const table = [

@@ -19,7 +19,7 @@ export function firstSessionId(nowMs: number, serverId: PeerId): SessionId {
 }
 
 /**
- * Computes the password of a session. It is the first 16 bytes of Java's `Random(id ^ secret)`, so
+ * Computes the public password of a session, as Apache does. It is the first 16 bytes of Java's `Random(id ^ secret)`, so
  * that every member can check the password that another one gave out.
  */
 export function sessionPassword(id: SessionId): Uint8Array {
@@ -33,12 +33,8 @@ export function sessionPassword(id: SessionId): Uint8Array {
   return password
 }
 
-/**
- * Checks a password. It takes the same time for right and wrong passwords, as far as JavaScript
- * allows.
- */
-export function isPasswordOf(id: SessionId, password: Uint8Array): boolean {
-  const right = sessionPassword(id)
+/** Takes the same time for right and wrong passwords, as far as JavaScript allows. */
+export function isSamePassword(right: Uint8Array, password: Uint8Array): boolean {
   if (password.length !== right.length) return false
   let difference = 0
   for (let i = 0; i < right.length; i++) difference |= right[i]! ^ password[i]!

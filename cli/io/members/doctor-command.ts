@@ -31,6 +31,7 @@ import {
 } from '../../doctor/members.ts'
 import { formatDoctorReport } from '../../doctor/report.ts'
 import { checkRoot } from '../../doctor/root.ts'
+import { checkSessionPasswords } from '../../doctor/session-passwords.ts'
 import { reportedSizes, type SizedValueOrList } from '../../doctor/sizes.ts'
 import {
   checkQuotas,
@@ -120,6 +121,7 @@ export async function examineEnsemble(
   return mergeDiagnoses([
     checkVoterCount(status),
     checkMembers(members, Date.now()),
+    checkSessionPasswords(members),
     checkBalance(status),
     checkOwnCertificate(tls),
     ...(status.members.some(({ isServing }) => isServing)

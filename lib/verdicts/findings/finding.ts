@@ -7,6 +7,7 @@ export type CheckName =
   | 'quorum'
   | 'restart'
   | 'session'
+  | 'session-passwords'
   | 'child-list'
   | 'value'
   | 'sequence'

@@ -245,6 +245,7 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     directorySizes: () => ({ dataDirBytes: 335_545_122, logDirBytes: 478 }),
     volume: () => ({ sizeBytes: 50e9, freeBytes: 38e9 }),
     lostFiles: undefined,
+    sessionPasswords: 'secret',
     refusals: new RefusalRecord({ monotonicMs: () => 0 }, () => 0n),
     crashes: () => [],
     hears: () => false,

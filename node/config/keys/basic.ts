@@ -97,6 +97,17 @@ export class SessionKeys {
    * too late that it is disconnected.
    */
   holdsNotifications: Key<boolean> = property('session.holdNotifications', booleanValue(true))
+  /**
+   * Where the passwords of sessions come from. With `secret` on all members, they come from a secret
+   * of the ensemble. With `public` on any voter, they follow from the session's id, as in Apache, so
+   * any client can take over another's session. `secretUntilRollback` is like `secret`, but goes back
+   * to `public` when a member of Apache or 0.8.0 wants to join. `unchanged` keeps what the ensemble
+   * has, which at first is `public`. Specific to zkcluster.
+   */
+  passwords: Key<'unchanged' | 'secret' | 'secretUntilRollback' | 'public'> = property(
+    'session.passwords',
+    choiceValue('unchanged', ['unchanged', 'secret', 'secretUntilRollback', 'public']),
+  )
   /** Whether the transaction that closes a session lists the ephemeral znodes that it deletes. */
   closeSessionTxn: Key<boolean> = property('closeSessionTxn.enabled', booleanValue(true))
 }

@@ -508,6 +508,6 @@ export function concernsLeases(packet: QuorumPacket): boolean {
   return type === PacketType.newLeader || type === PacketType.upToDate
 }
 
-function isIntroduction({ type }: QuorumPacket): boolean {
+export function isIntroduction({ type }: QuorumPacket): boolean {
   return type === PacketType.followerInfo || type === PacketType.observerInfo
 }

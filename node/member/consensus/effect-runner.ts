@@ -115,6 +115,7 @@ export class EffectRunner {
 
   stop(): void {
     for (const alarm of this.#alarms.values()) alarm.cancel()
+    this.#parts.passwords.stop()
   }
 
   execute(effect: Effect): void {
@@ -149,6 +150,7 @@ export class EffectRunner {
         this.#parts.leases.closing(effect.link)
         network.close(effect.link)
         this.#parts.shared.onLinkClosed(effect.link)
+        this.#parts.passwords.onLinkClosed(effect.link)
         pipeline.whereabouts.onLinkLost(effect.link)
         return
       case 'append':
@@ -247,9 +249,8 @@ export class EffectRunner {
     notes.push(...this.#parts.pipeline.whereabouts.takeReport().map(encodeClientNote))
     if (this.#options.isLowOnSpace()) notes.push(...LOW_DISK_SPACE)
     const authinfo = notes.length === 0 ? null : notes
-    this.#options.network.send(link, [
-      { ...quorumPacket(PacketType.ping, zxid, touches), authinfo },
-    ])
+    const answer = { ...quorumPacket(PacketType.ping, zxid, touches), authinfo }
+    this.#options.network.send(link, [this.#parts.passwords.answering(answer)])
   }
 
   async #askOracle(token: number): Promise<void> {
@@ -265,7 +266,7 @@ export class EffectRunner {
     if (!packets.some(concernsLeases)) return packets
     return packets.map(sent => {
       if (!concernsLeases(sent)) return sent
-      const noted = this.#parts.leases.sending(link, sent)
+      const noted = this.#parts.passwords.sending(link, this.#parts.leases.sending(link, sent))
       const isPing = sent.type === PacketType.ping
       return isPing ? withPingNotes(noted, this.#parts.shared.notesForLearner(link)) : noted
     })
@@ -305,6 +306,7 @@ export class EffectRunner {
     this.#events.onRoleChange()
     this.#parts.clients.become(role, reason, isHandOver)
     this.#parts.leases.became(role)
+    this.#parts.passwords.became(role)
     if (role !== 'looking') this.#isExact = false
     network.listen(role === 'leading' ? 'quorum' : undefined)
   }
@@ -312,6 +314,7 @@ export class EffectRunner {
   #serve(effect: Extract<Effect, { do: 'serve' }>): void {
     this.#isExact = true
     if (effect.role === 'leading') this.#parts.leases.established()
+    this.#parts.passwords.established()
     this.#parts.join.served()
     this.#parts.metrics.served()
     if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {

@@ -41,6 +41,7 @@ import { membership, reconfigTxn } from '../../zab/testing/configs.ts'
 import { infoOf, voteFor } from '../../zab/testing/driver.ts'
 import { emptyState } from '../../zab/testing/state.ts'
 import { Ensemble } from '../ensemble.ts'
+import { SessionPasswords } from '../passwords/session-passwords.ts'
 import type { Network } from '../ports.ts'
 import { BACKLOG_FULL } from '../ports.ts'
 import { CheckExchange } from '../self-check/exchange.ts'
@@ -103,6 +104,8 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     lastSeen: config,
     network: network as unknown as Network,
     freshId: () => 2n,
+    passwords: new SessionPasswords({} as never, '/data'),
+    random: { int: () => 0 },
     askOracle: async () => state.mayLeadAlone,
     isLowOnSpace: () => state.isLowOnSpace,
     clock,

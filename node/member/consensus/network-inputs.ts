@@ -20,12 +20,14 @@ import type { LinkId } from '../../zab/inputs.ts'
 import { concernsLeases } from '../clients/leases.ts'
 import { type EnsembleParts, memberOnLink } from '../ensemble-parts.ts'
 import { warnIfDroppedForLag } from '../health/dropped-learners.ts'
+import { LACKS_SESSION_SECRET } from '../passwords/password-exchange.ts'
 import { BACKLOG_FULL, type NetworkEvents } from '../ports.ts'
 import { inputFromPackets } from './input-queue.ts'
 
 export class NetworkInputs implements NetworkEvents {
   readonly #parts: EnsembleParts
   readonly #log: Log
+  readonly #close: (link: LinkId) => void
   #warnings: WarningLimiter | undefined = undefined
   /**
    * Checks whether the incoming snapshot can be a later state of this member's former tree. The
@@ -33,7 +35,8 @@ export class NetworkInputs implements NetworkEvents {
    */
   #comparison: TreeComparison | undefined = undefined
 
-  constructor(parts: EnsembleParts, log: Log) {
+  constructor(parts: EnsembleParts, log: Log, close: (link: LinkId) => void) {
+    this.#close = close
     this.#parts = parts
     this.#log = log
   }
@@ -102,6 +105,11 @@ export class NetworkInputs implements NetworkEvents {
           continue
         }
         if (notes !== undefined && !this.#parts.isStopped()) {
+          if (!this.#parts.passwords.received(link, first)) {
+            this.#close(link)
+            this.onLinkDown(link, LACKS_SESSION_SECRET)
+            return
+          }
           if (first.type === PacketType.ping) this.#onPing(link, first, notes)
           this.#parts.leases.received(link, first, notes)
         }
@@ -202,6 +210,7 @@ export class NetworkInputs implements NetworkEvents {
     }
     this.#parts.onChange()
     this.#parts.shared.onLinkClosed(link)
+    this.#parts.passwords.onLinkClosed(link)
     this.#parts.pipeline.whereabouts.onLinkLost(link)
     this.#parts.leases.onLinkDown(link)
     this.#parts.input({ on: 'linkDown', link })

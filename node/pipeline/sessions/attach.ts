@@ -4,7 +4,7 @@
  */
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
-import { PASSWORD_BYTES, sessionPassword } from '../../sessions/ids.ts'
+import { PASSWORD_BYTES } from '../../sessions/ids.ts'
 import type { Session } from '../../sessions/tracker.ts'
 import { type Connection, ConnectionPhase } from '../connections/connection.ts'
 import type { Pipeline } from '../pipeline.ts'
@@ -27,7 +27,7 @@ export function refuseSession(
   }
   pipeline.refusals.noteExpiredSession(connection.remote.address, id)
   pipeline.ports.log.info('session not attached', { session: id, reason })
-  sendConnectResponse(connection, 0n as SessionId, 0, pipeline.role === 'readOnly')
+  sendConnectResponse(pipeline, connection, 0n as SessionId, 0)
   connection.endAfterFlush('invalid session')
 }
 
@@ -78,7 +78,7 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
   connection.phase = ConnectionPhase.attached
   pipeline.sessions.attached.set(id, connection)
   pipeline.whereabouts.onChange(id)
-  sendConnectResponse(connection, id, session.timeoutMs, pipeline.role === 'readOnly')
+  sendConnectResponse(pipeline, connection, id, session.timeoutMs)
   pipeline.stats.packetsSent++
   connection.stats.lastOperation = OpCode.createSession
   connection.stats.lastCxid = 0
@@ -92,16 +92,16 @@ export function attachSession(pipeline: Pipeline, connection: Connection, sessio
 const NO_PASSWORD: Uint8Array = new Uint8Array(PASSWORD_BYTES)
 
 function sendConnectResponse(
+  { ports, role }: Pipeline,
   connection: Connection,
   id: SessionId,
   timeoutMs: number,
-  isReadOnly: boolean,
 ): void {
   const out = connection.out()
   const mark = out.beginFrame()
   out.int(0).int(timeoutMs).long(id)
-  out.buffer(id === 0n ? NO_PASSWORD : sessionPassword(id))
-  if (connection.hasReadOnlyByte) out.boolean(isReadOnly)
+  out.buffer(id === 0n ? NO_PASSWORD : ports.passwords.of(id))
+  if (connection.hasReadOnlyByte) out.boolean(role === 'readOnly')
   out.endFrame(mark)
   connection.stats.sent++
 }

@@ -4,7 +4,6 @@ import { epochOf, hex, type SessionId, sessionId, zxid } from '../../../lib/wire
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { type ConnectRequest, connectRequest } from '../../../lib/wire/records/proto.ts'
 import type { RefusalKind } from '../../../lib/wire/refusals.ts'
-import { isPasswordOf } from '../../sessions/ids.ts'
 import { LOCAL_OWNER } from '../../sessions/tracker.ts'
 import { type Connection, ConnectionPhase } from '../connections/connection.ts'
 import type { WantedSession } from '../limits/connection-throttle.ts'
@@ -92,7 +91,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
     return isAttached(connection)
   }
   const id = sessionId(request.sessionId)
-  if (request.passwd === null || !isPasswordOf(id, request.passwd)) {
+  if (request.passwd === null || !pipeline.ports.passwords.matches(id, request.passwd)) {
     // Check the password before the session's current connection is closed, so that a wrong
     // password can't disconnect the real client.
     refuseSession(pipeline, connection, id, 'wrong password')

@@ -27,6 +27,7 @@ import { expireSessions } from '../sessions/expiry.ts'
 import { PIPELINE_STAGES } from '../stages.ts'
 import { deliverUpTo } from '../writes/commit.ts'
 import { TestClient } from './client.ts'
+import { PUBLIC_PASSWORDS } from './passwords.ts'
 
 /** Keys of zoo.cfg. */
 export type Keys = Readonly<Record<string, string | number | boolean>>
@@ -202,6 +203,7 @@ export class TestMember {
       random: new TestRandom(settings.seed ?? 1),
       log: NO_LOG,
       memory: fixedMemory(2 ** 33),
+      passwords: PUBLIC_PASSWORDS,
       fourLetterWord: word => (word === 'ruok' ? ['imok'] : undefined),
       slices: new TimeSlicer(settings.ports?.clock ?? this.clock, this.timers),
       ...settings.ports,

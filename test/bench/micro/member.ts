@@ -12,6 +12,7 @@ import { fixedMemory } from '../../../node/pipeline/memory/system-memory.ts'
 import { Pipeline } from '../../../node/pipeline/pipeline.ts'
 import { PIPELINE_STAGES } from '../../../node/pipeline/stages.ts'
 import { NO_LOG, TestClock, testConfig } from '../../../node/pipeline/testing/member.ts'
+import { PUBLIC_PASSWORDS } from '../../../node/pipeline/testing/passwords.ts'
 import { deliverUpTo } from '../../../node/pipeline/writes/commit.ts'
 import { Database } from '../../../node/tree/database.ts'
 
@@ -62,6 +63,7 @@ export function requestsTo(value: Uint8Array): Requests {
       random: new TestRandom(1),
       log: NO_LOG,
       memory: fixedMemory(2 ** 33),
+      passwords: PUBLIC_PASSWORDS,
       fourLetterWord: () => undefined,
       slices: new TimeSlicer(clock, timers),
     },

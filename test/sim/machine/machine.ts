@@ -23,6 +23,7 @@ import type { SimNet } from '../sim-net.ts'
 import { Violation } from '../violation.ts'
 import { type ConfigSetup, SimulatedConfig } from './config-files.ts'
 import { Device, type FileChange, SimulatedDisk } from './disk.ts'
+import { SIMULATED_HASH } from './hash.ts'
 import { SimulatedNetwork } from './network.ts'
 import { Process } from './process.ts'
 import { Volume } from './volume.ts'
@@ -73,6 +74,8 @@ export class Machine {
   hasRot = false
   /** It behaves like a member of Apache's (`apache.ts`). */
   isApache = false
+  /** Replaces `session.passwords` from the next start on. */
+  sessionPasswords: Config['sessions']['passwords'] | undefined = undefined
   /** False: it never hands over by itself, not even because of its disk. No setting does that. */
   handsOverByItself = true
   /** What the administrator does when all faults have ended. */
@@ -280,7 +283,9 @@ export class Machine {
 
   /** Apache has no `leader.timeoutMs`, and passes no failed leader over. */
   #readConfig(): Config {
-    const config = this.config.read()
+    const read = this.config.read()
+    const passwords = this.sessionPasswords ?? read.sessions.passwords
+    const config = { ...read, sessions: { ...read.sessions, passwords } }
     const { quorum } = config
     if (!this.isApache || quorum === undefined) return config
     return { ...config, quorum: { ...quorum, leader: { ...quorum.leader, timeoutMs: 0 } } }
@@ -322,7 +327,7 @@ export class Machine {
       timers: process.timers,
       loop: run.loop,
       random: world.random,
-      hash: { digest: () => new Uint8Array(20) },
+      hash: SIMULATED_HASH,
       log: this.#log(process),
       audit: NO_AUDIT,
       system: {

@@ -30,6 +30,7 @@ import { PLANNED_STOPS } from './planned-stops.ts'
 import { RECONFIGS } from './reconfigs.ts'
 import { relay } from './relay.ts'
 import type { Scene } from './scene-definition.ts'
+import { SESSION_PASSWORDS } from './session-passwords.ts'
 import { SLOW_MEMBERS } from './slow-members.ts'
 import { TWO_ENSEMBLES } from './two-ensembles.ts'
 import { unawareLeader } from './unaware-leader.ts'
@@ -58,6 +59,7 @@ export const SCENES: readonly Scene[] = [
   ...SLOW_MEMBERS,
   ...LASTING_TROUBLES,
   ...EXPIRIES,
+  ...SESSION_PASSWORDS,
   ...DISKS,
   ...DELETED_FILES,
   ...IN_FLIGHT,
