@@ -178,7 +178,9 @@ test('metrics of process and runtime are exported if configured', async t => {
   assert.match(text, /\njvm_memory_bytes_max\{area="nonheap",\} /)
   assert.match(text, /\nnodejs_version_info\{version="/)
   const names = new Set(Array.from(exporter.processSamples(), sample => sample.name))
-  assert.ok(names.has('process_open_fds'))
+  assert.ok(names.has('process_cpu_seconds_total'))
+  // prom-client counts file descriptors only on Linux.
+  assert.equal(names.has('process_open_fds'), process.platform === 'linux')
   assert.equal(names.has('znode_count'), false)
 })
 
