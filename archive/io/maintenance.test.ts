@@ -257,6 +257,7 @@ test('the status names the most urgent fault, and promises no copy that has expi
   t.mock.method(ArchiveMaintenance.prototype, 'report', () => ({
     findings,
     requests: {},
+    retentionMs: DAY_MS,
     ...facts,
   }))
   t.mock.method(TimelineRecorder.prototype, 'report', () => ({

@@ -243,12 +243,10 @@ export class ArchiveMaintenance {
     state.loss = own && lostOldestBackupsText(own, writer.stored?.header, Date.now())
     try {
       const isChanged = !hasRetentionTerms(record, terms)
-      state.unrecorded = undefined
-      if (state.hasRecords !== true || !isRecorded || isChanged) {
-        const refusal = await writer.writeRecords(catalog)
-        if (refusal === undefined) this.#retention.onWritten()
-        else if (isChanged) state.unrecorded = unrecordedText(refusal.message)
-      }
+      const isDue = state.hasRecords !== true || !isRecorded || isChanged
+      const refusal = isDue ? await writer.writeRecords(catalog) : undefined
+      if (isDue && refusal === undefined) this.#retention.onWritten()
+      state.unrecorded = isChanged ? refusal && unrecordedText(refusal.message) : undefined
       state.hasRecords = true
       await health.examine(catalog, confirmed)
       state.copiedMs ??= health.findings?.newest.timeMs
