@@ -50,6 +50,7 @@ import { switchStandalonePasswords } from './member/passwords/standalone-passwor
 import type { ConfigFiles, Network, NetworkMemory } from './member/ports.ts'
 import { leaveDamagedLog } from './member/recovery/damaged-log.ts'
 import { LostFiles } from './member/recovery/lost-files.ts'
+import { votersCheck } from './member/recovery/lost-voters.ts'
 import { durableStateOf, type MemberDisk, openMemberDisk } from './member/recovery/member-disk.ts'
 import { startOrRecover } from './member/recovery/recovery-marker.ts'
 import {
@@ -57,7 +58,7 @@ import {
   installRestoredTree,
   readRestoredSnapshot,
 } from './member/recovery/restore.ts'
-import { closeRestoredSessions } from './member/recovery/restored-sessions.ts'
+import { closeRestoredSessions, endSessions } from './member/recovery/restored-sessions.ts'
 import { openStandaloneDisk, type StandaloneDisk } from './member/recovery/standalone-branch.ts'
 import { SelfChecks } from './member/self-check/self-checks.ts'
 import { StandaloneLog } from './member/standalone-log.ts'
@@ -139,6 +140,8 @@ export interface ServerPorts {
   readonly putBackFiles?: () => Promise<void>
 }
 
+const WRONG_TREE_SNAPSHOT =
+  'the tree of this member has failed its digest: use another member, or accept the data with `zk recover`'
 const POLL_MS = 1
 /**
  * The interval at which a member checks the connections that it is closing in order to move load to
@@ -186,10 +189,11 @@ export class Server {
     }
     const { bufferBytes } = memoryShares(config, ports.system.memory.limitBytes())
     const recent = { count: config.storage.commitLogCount, bytes: bufferBytes }
+    const checkVoters = votersCheck(config, recovery)
     const opened =
       config.quorum === undefined
-        ? await openStandaloneDisk(timed, () => randomEnsembleId(ports.random))
-        : await openMemberDisk(timed, recent)
+        ? await openStandaloneDisk(timed, () => randomEnsembleId(ports.random), checkVoters)
+        : await openMemberDisk(timed, recent, checkVoters)
     const { recovered } = opened
     const { database, txnsReplayed } = recovered
     const loadedMs = clock.monotonicMs()
@@ -395,6 +399,7 @@ export class Server {
       compression,
       log,
     )
+    endSessions(database)
     if (!(await this.#lostFiles.needed.check())) throw new Error(this.#lostFiles.problem)
     if (ensemble === undefined) {
       await this.#leaveDamagedLog()
@@ -439,7 +444,11 @@ export class Server {
       },
       onError: () => metrics.snapshot_error_count.value++,
       onRoll: () => this.#log?.roll(),
-      beforeTake: () => this.#leaveDamagedLog(),
+      beforeTake: async () => {
+        // A snapshot of a wrong tree would pass its own digest at the next start.
+        if (this.ensemble?.describe().isTreeWrong === true) throw new Error(WRONG_TREE_SNAPSHOT)
+        await this.#leaveDamagedLog()
+      },
       untilLogged: async () => {
         // Wait for the transaction log, because the tree may already contain transactions that
         // haven't been written to it yet.
@@ -602,7 +611,8 @@ export class Server {
   }
 
   #connectEnsemble(recovery: RecoveryOptions, ensemble: Ensemble, member: MemberDisk): DiskTasks {
-    const { recovered, epochs, records } = member
+    const { epochs, records } = member
+    const { database, digestVerdict, lastZxid } = member.recovered
     const { committedConfig: committed, lastSeenConfig: lastSeen } = ensemble.describe()
     const tasks = new DiskTasks(
       {
@@ -616,7 +626,7 @@ export class Server {
         bufferBytes: this.pipeline.memory.shares.bufferBytes,
         storage: this.config.storage,
       },
-      { database: recovered.database, lastLogged: recovered.lastZxid, epochs, records },
+      { database, lastLogged: lastZxid, epochs, records, isTreeWrong: digestVerdict === 'wrong' },
     )
     ensemble.connect(this.pipeline, tasks, this.selfChecks.exchange)
     return tasks

@@ -4,6 +4,7 @@ import { myIdPath, type ReadFile } from './ensemble.ts'
 import { bitnamiLayout } from './image/bitnami.ts'
 import { BitnamiVariables } from './image/bitnami-variables.ts'
 import { checkForeignVariables } from './image/foreign-variables.ts'
+import { checkIgnoredServers } from './image/ignored-servers.ts'
 import { checkKnownPlaces, type ListFolder } from './image/known-places.ts'
 import {
   type Environment,
@@ -103,6 +104,7 @@ export function checkContainerStart(
   const findings = new ConfigFindings()
   const variables = new BitnamiVariables(environment, readFile, findings)
   checkProtections(config, variables, findings)
+  checkIgnoredServers(config, variables, list, findings)
   checkKnownPlaces(config, environment, list, findings)
   checkForeignVariables(config, environment, list, findings)
   findings.throwIfAny()

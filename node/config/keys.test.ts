@@ -102,6 +102,7 @@ const OWN: ReadonlySet<string> = new Set([
   'dashboard.links',
   'dashboard.compression',
   'memoryLimitInMb',
+  'allowSingleServer',
   'watchdog.timeoutMs',
   'client.tlsRequired',
   'client.unreadMaxBytes',

@@ -13,6 +13,9 @@ import { reactionTo, remedyFor } from './error-reactions.ts'
  * - truncate: the history can't be cut at the requested point.
  * - lostLog: the log's volume was replaced.
  * - abandonedLog: the log exists, but the configuration no longer names its folder.
+ * - lostWrites: the log's folder is there, but its files end before an acknowledged write.
+ * - wrongTree: the files load, but the tree fails its digest.
+ * - lostVoters: the data is that of an ensemble, and the configuration names no other voter.
  */
 type StorageErrorKind =
   | 'io'
@@ -23,8 +26,20 @@ type StorageErrorKind =
   | 'truncate'
   | 'lostLog'
   | 'abandonedLog'
+  | 'lostWrites'
+  | 'wrongTree'
+  | 'lostVoters'
 
 export const LOST_LOG_PAGE = 'docs/troubleshooting/startup.md#the-transaction-log-is-missing'
+
+/** What to do about a tree that fails its digest, if no other member can send the right one. */
+export function wrongTreeAdvice(howToAccept: string): string {
+  return (
+    `Restore a backup, or accept the data as it is ${howToAccept}. If an Apache server with a ` +
+    'charset other than UTF-8, ASCII or ISO 8859-1 wrote the transactions, the data may be intact: ' +
+    'start with digest.enabled=false (docs/troubleshooting/startup.md#the-tree-fails-its-digest)'
+  )
+}
 
 /**
  * Thrown when the data on disk is damaged or a disk operation has failed. The member must not
@@ -81,6 +96,21 @@ export function adviceForStorageError(error: StorageError, hasOthers: boolean): 
       `an empty file named recover in dataDir (${LOST_LOG_PAGE})`
     )
   }
+  if (kind === 'lostWrites') {
+    return (
+      'Put the missing log files back, or restore a backup. To accept the loss and continue with ' +
+      `the files that are left, create an empty file named recover in dataDir (${LOST_LOG_PAGE})`
+    )
+  }
+  if (kind === 'wrongTree') return wrongTreeAdvice('with an empty file named recover in dataDir')
+  if (kind === 'lostVoters') {
+    return (
+      'Put the server lines back into zoo.cfg, or the servers into ZOO_SERVERS. If the other members ' +
+      'are stopped for good, confirm that with allowSingleServer=true in zoo.cfg, or with ' +
+      'SERVER_JVMFLAGS=-Dzookeeper.allowSingleServer=true ' +
+      '(docs/troubleshooting/startup.md#the-server-lines-are-missing)'
+    )
+  }
   if (kind !== 'corrupt' && kind !== 'gap' && kind !== 'missing') return undefined
   if (hasOthers) {
     return (
@@ -89,7 +119,9 @@ export function adviceForStorageError(error: StorageError, hasOthers: boolean): 
     )
   }
   if (kind === 'gap') {
-    const loss = 'moving this log and all later ones away starts without their transactions'
+    const loss =
+      'moving this log and all later ones away starts without their transactions, once you have ' +
+      'accepted the loss with an empty file named recover in dataDir'
     return `put the missing log files back, or restore a backup; ${loss}`
   }
   if (kind === 'missing' || offset === undefined) {

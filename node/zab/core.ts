@@ -27,6 +27,7 @@ import { OtherVoters } from './disks/other-voters.ts'
 import { OwnDisk } from './disks/own-disk.ts'
 import { configWithChosenRoles } from './disks/recovery.ts'
 import { type AdminQuestion, DiskSurvey } from './disks/survey.ts'
+import { historyContains } from './disks/terms.ts'
 import { type DiskReports, type DiskVerdict, judgeDisks, judgeRecovery } from './disks/verdict.ts'
 import type { AddressedPacket, DiskStep, Effect, LogFacts } from './effects.ts'
 import { PeerContacts } from './election/contacts.ts'
@@ -351,7 +352,10 @@ export class PeerCore {
   dropVoidProposal(): void {
     const { history, members } = this
     const version = members.proposed?.version as Zxid | undefined
-    if (version === undefined || version <= history.base || history.has(version)) return
+    if (version === undefined || history.has(version)) return
+    // Only the terms still tell of older transactions. Releases before 0.8.0 have left such files.
+    const { base, terms } = history
+    if (version <= base && historyContains(terms, terms, version) !== false) return
     members.replaceProposal(members.proven)
     // After the history has grown past that zxid, a restarted member could no longer tell.
     this.storeConfigs()
@@ -396,7 +400,8 @@ export class PeerCore {
     const { round } = voting
     if (this.isObserver) return { leader: NO_VOTE, zxid: zxid(NO_VOTE), round, peerEpoch: NO_VOTE }
     const isHelper = disk.isReplaced && !disk.isBlank
-    const mayLead = members.isCommittedVoter(this.me) && voting.isCandidate && !isHelper
+    const isCandidate = voting.isCandidate && !isHelper && !disk.isTreeWrong
+    const mayLead = members.isCommittedVoter(this.me) && isCandidate
     const leader = mayLead ? BigInt(this.me) : NO_VOTE
     return { leader, zxid: disk.statedLast, round, peerEpoch: BigInt(disk.statedEpoch) }
   }

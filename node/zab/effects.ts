@@ -40,6 +40,12 @@ export type DiskStep =
   | { readonly step: 'install'; readonly zxid: Zxid }
   /** Reset disk and memory to those of an empty member. */
   | { readonly step: 'reset' }
+  /**
+   * Replace the files with a snapshot of the tree in memory, which has failed its digest and was
+   * accepted by an administrator. The tree gets the new `zxid`, so that every learner needs a
+   * snapshot. Otherwise a learner with the same transactions would keep its own, different tree.
+   */
+  | { readonly step: 'acceptTree'; readonly zxid: Zxid }
   | { readonly step: 'append'; readonly entries: readonly TxnEntry[] }
   | { readonly step: 'acceptedEpoch'; readonly epoch: number }
   | { readonly step: 'currentEpoch'; readonly epoch: number }
@@ -57,6 +63,11 @@ export type DiskStep =
    * ensemble doesn't have.
    */
   | { readonly step: 'setAside'; readonly reason: string }
+  /**
+   * Copy the transactions after the zxid `after`, which the next steps remove, and of which this
+   * member doesn't know that they were committed.
+   */
+  | { readonly step: 'keepTail'; readonly after: Zxid }
   /**
    * Mark the disk as incomplete until the last step has been carried out. An empty member may have
    * lost writes that it acknowledged, and a part of its leader's history wouldn't show that. And a

@@ -71,6 +71,8 @@ export interface DurableState {
    * the missing ones. Otherwise it is undefined.
    */
   readonly holeUpTo?: Zxid | undefined
+  /** True if the tree that was loaded from the files has failed its digest. */
+  readonly isTreeWrong?: boolean
   /**
    * What the disk records about the history's recent epochs, and about its last recovery from a
    * lost quorum. The list of epochs (`lineage.terms`) is ignored if the field `recent` is
@@ -78,10 +80,10 @@ export interface DurableState {
    */
   readonly lineage?: Lineage | undefined
   /**
-   * The newest configuration in the member's files. It differs from what consensus has asked for if
-   * some steps were never carried out. Undefined if consensus already knows it.
+   * The configurations in the member's files. They differ from what consensus has asked for if some
+   * steps were never carried out. Undefined if consensus already knows them.
    */
-  readonly lastSeen?: Membership | undefined
+  readonly configs?: { readonly committed: Membership; readonly lastSeen: Membership } | undefined
   /**
    * The newest entries of the log. They end with `lastLogged`, and include at least everything
    * after `delivered`. The field is undefined if the consensus protocol already has the correct

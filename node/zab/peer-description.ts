@@ -39,6 +39,8 @@ export interface PeerDescription {
    * leader has sent those transactions again.
    */
   readonly hasHole: boolean
+  /** True if the tree has failed its digest, and nothing has replaced it yet. */
+  readonly isTreeWrong: boolean
   /**
    * Set if this member is waiting for an administrator. It gives the reason, and what the
    * administrator can do.

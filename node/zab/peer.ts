@@ -14,9 +14,10 @@ import type { Membership } from '../../lib/wire/config-string.ts'
 import { epochOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
 import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorumOfAll } from '../../lib/wire/quorum-rule.ts'
-import { PeerCore, type RoleExit } from './core.ts'
+import { epochZxid, PeerCore, type RoleExit } from './core.ts'
 import { foreignMemberText } from './disks/disk-text.ts'
 import { confirmedEnsembleId } from './disks/ensemble-id.ts'
+import { FAILS_DIGEST } from './disks/own-disk.ts'
 import {
   apacheRefusal,
   mustEndSessions,
@@ -221,6 +222,7 @@ export class Peer {
       hasUnprovenVoters: members.hasUnprovenVoters,
       ensembleId: disk.ensembleId,
       hasHole: disk.hasHoleBeyond([]),
+      isTreeWrong: disk.isTreeWrong,
       question: survey.question,
       split: this.#splitMonitor?.text,
       isChosen: disk.isChosen,
@@ -492,20 +494,26 @@ export class Peer {
     const { epoch } = recovery
     const id = confirmedEnsembleId(order.id)
     this.#core.impose(membership)
+    const acceptsTree = disk.isLoadedTreeWrong
+    const zxid = epochZxid(epoch)
+    const terms = acceptsTree ? [...history.terms, { last: zxid, timeMs: 0 }] : history.terms
     const steps: DiskStep[] = [
       { step: 'acceptedEpoch', epoch },
-      { step: 'lineage', lineage: { terms: history.terms, recovery } },
+      { step: 'lineage', lineage: { terms, recovery } },
       { step: 'currentEpoch', epoch },
       { step: 'ensembleId', id },
       ...this.#core.configSteps(),
     ]
+    // A wrong tree is accepted last. After a crash, the member then waits for a decision again.
+    if (acceptsTree)
+      steps.push({ step: 'setAside', reason: FAILS_DIGEST }, { step: 'acceptTree', zxid })
     this.#core.persist(steps, [])
     disk.recover(id, recovery)
     survey.onRecovery()
     const voters = members.voters.join(' ')
     this.#core.warn('recovers', { zxid: hex(history.last), epoch, ensemble: hex(id), voters })
     this.#isRecovering = true
-    this.#core.leave('the recovery is written')
+    this.#core.leave('the recovery is written', undefined, acceptsTree)
   }
 
   #answer(to: PeerId): void {
@@ -600,8 +608,14 @@ export class Peer {
   #onSettled(state: DurableState): void {
     this.#isSettling = false
     this.#core.disk.load(state)
-    if (state.lastSeen !== undefined) this.#core.members.replaceProposal(state.lastSeen)
+    const { configs } = state
+    const { members } = this.#core
+    if (configs !== undefined) members.replaceProposal(configs.lastSeen)
     this.#core.dropVoidProposal()
+    // The steps after a refused TRUNC are dropped, and may have had a committed configuration.
+    if (configs !== undefined && configs.committed.version < members.proven.version) {
+      this.#core.storeConfigs()
+    }
     if (this.#isRecovering) this.#core.emit({ do: 'recovered' })
     this.#isRecovering = false
     const order = this.#order
@@ -646,6 +660,6 @@ export class Peer {
   #mayBeAppointed(next: PeerId): boolean {
     const { disk, members, me } = this.#core
     if (disk.isBlank || !members.mayLead(next)) return false
-    return next !== me || !this.#core.isObserver
+    return next !== me || !(this.#core.isObserver || disk.isTreeWrong)
   }
 }

@@ -12,6 +12,7 @@ import {
   signedInteger,
   yesNo,
   zooCfg,
+  zooCfgOrProperty,
 } from '../key.ts'
 
 export class BasicKeys {
@@ -126,6 +127,11 @@ class PauseMonitorKeys {
 export class FeatureKeys {
   /** Whether the server runs in standalone mode if there is only one voter. */
   standaloneEnabled: Key<boolean> = zooCfg('standaloneEnabled', booleanValue(true))
+  /**
+   * Confirms that the server may serve alone, although its data was last served by several voters,
+   * or `ZOO_SERVERS` lists several servers. Stop the other members for good before you set it.
+   */
+  allowSingleServer: Key<boolean> = zooCfgOrProperty('allowSingleServer', booleanValue(false))
   /** Whether you can use `reconfig` to change the members of a running ensemble. */
   reconfigEnabled: Key<boolean> = zooCfg('reconfigEnabled', booleanValue(false))
   /** Whether clients can create TTL znodes. If you enable this, server IDs must be 254 or lower. */

@@ -1,6 +1,6 @@
 /** The real files behind `node/member/consensus/config-files.ts`. */
-import { existsSync } from 'node:fs'
 import { chmod, copyFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { fileErrorKind } from '../../../lib/base/file-errors.ts'
 import { withNamedErrors } from '../../../lib/base/io/system-errors.ts'
 import type { ConfigDisk } from '../../member/consensus/config-files.ts'
 import { FILE_MODE } from './file-modes.ts'
@@ -8,7 +8,11 @@ import { syncDir } from './sync-dir.ts'
 import { readText } from './text-file.ts'
 
 export const configDisk: ConfigDisk = {
-  readText: path => withNamedErrors(async () => (existsSync(path) ? readText(path) : undefined)),
+  readText: path =>
+    withNamedErrors(async () => readText(path)).catch((error: unknown) => {
+      if (fileErrorKind(error) === 'missing') return undefined
+      throw error
+    }),
   writeText: (path, text, like) =>
     withNamedErrors(async () => {
       const model = like ?? zooCfgOf(path)

@@ -7,6 +7,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -185,5 +186,16 @@ test('a pinned observer keeps its own line, so that it can start again', async (
     await files.activate(voters)
     deepEqual(readdirSync(conf), ['zoo.cfg'])
     equal(start().quorum?.role, 'observer')
+  })
+})
+
+test('a file that cannot be looked up is an error, and only a missing one is absent', async () => {
+  await withMember(async ({ conf }, start) => {
+    const next = join(conf, 'zoo.cfg.dynamic.next')
+    equal(await configDisk.readText(next), undefined)
+    const files = await openConfigFiles(start(), configDisk, SILENT)
+    // Permissions do not stop root, but a link to itself does.
+    symlinkSync(next, next)
+    await rejects(files.writeNext(RECONFIGURED), /ELOOP/)
   })
 })

@@ -306,11 +306,11 @@ export class ClientService {
     const { features, tickTimeMs } = pipeline.config
     if (!features.readOnlyMode) return
     this.#wait('readOnly', Math.max(READ_ONLY_GRACE_MS, tickTimeMs), () => {
-      const { role, phase, lastLogged, question, hasHole } = this.#peer.describe()
+      const { role, phase, lastLogged, question, hasHole, isTreeWrong } = this.#peer.describe()
       if (role !== 'looking' || phase !== 'looking' || lastLogged < 0n) return
-      // Don't serve reads if a part of the transaction log is missing. The member's tree may then
-      // be empty, or far older than what clients have seen.
-      if (hasHole) return
+      // Don't serve reads from a wrong tree, or if a part of the transaction log is missing. The
+      // member's tree may then be empty, or far older than what clients have seen.
+      if (hasHole || isTreeWrong) return
       // Don't serve reads while this member's data conflicts with the ensemble's, because clients
       // would see a different tree here than on the other members.
       if (question !== undefined && question.kind !== 'data is lost') return

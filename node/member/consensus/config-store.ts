@@ -19,9 +19,9 @@ export class ConfigStore {
     this.#expected = found
   }
 
-  /** The newest configuration in the files. */
-  get lastSeen(): Membership {
-    return this.#lastSeen
+  /** What the files say. */
+  get stored(): StoredConfigs {
+    return { committed: this.#committed, lastSeen: this.#lastSeen }
   }
 
   expect(configs: StoredConfigs): void {

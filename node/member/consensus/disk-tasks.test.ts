@@ -715,3 +715,16 @@ test('consensus learns of a hole that is found when the files are loaded again',
   await tasks.stop()
   assert.partialDeepStrictEqual(states, [{ isIncomplete: true, holeUpTo: makeZxid(1, 3) }])
 })
+
+test("data that is saved before a recovery's history has arrived is incomplete", async () => {
+  for (const isRefilled of [true, false]) {
+    const disk = new MemoryDisk()
+    const tasks = await tasksOver(disk, {})
+    tasks.persist(1, [], [])
+    tasks.persist(2, isRefilled ? [{ step: 'refill' }, PROPOSAL] : [PROPOSAL], [])
+    await tasks.halt()
+    await tasks.rewrite()
+    const records = await DiskRecords.load(disk, '/data/version-2', new RecordingLog())
+    assert.equal(records.isIncomplete, isRefilled)
+  }
+})

@@ -12,8 +12,9 @@
 import { InvariantError, invariant, unreachable } from '../../../lib/base/invariant.ts'
 import { RingQueue } from '../../../lib/base/ring.ts'
 import { pooledCopyOf } from '../../../lib/wire/byte-pool.ts'
+import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
 import type { Lineage } from '../../../lib/wire/disk-report.ts'
-import { epochOf, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
+import { epochOf, NO_ZXID, zxid as toZxid, type Zxid } from '../../../lib/wire/ids.ts'
 import type { Config } from '../../config/config.ts'
 import type { SnapshotFile } from '../../storage/file-names.ts'
 import type { LogWriter } from '../../storage/log/log-writer.ts'
@@ -25,6 +26,8 @@ import { type RecoveryOptions } from '../../storage/recovery/recovery.ts'
 import { rewriteDataDirs } from '../../storage/recovery/rewrite.ts'
 import { setAside } from '../../storage/recovery/set-aside.ts'
 import { loadDatabaseAt, truncateHistory } from '../../storage/recovery/truncate.ts'
+import { keepTail } from '../../storage/recovery/truncated-tail.ts'
+import { wrongTreeReason } from '../../storage/recovery/wrong-tree.ts'
 import { SnapshotCancelled } from '../../storage/snapshots/snapshot.ts'
 import type { SnapshotKeeper } from '../../storage/snapshots/snapshot-keeper.ts'
 import { ioError, retryWhileDiskFull, StorageError } from '../../storage/storage-error.ts'
@@ -91,6 +94,8 @@ interface DiskState {
   readonly lastLogged: Zxid
   readonly epochs: Epochs
   readonly records: DiskRecords
+  /** See `DurableState`. */
+  readonly isTreeWrong?: boolean
 }
 
 /**
@@ -151,6 +156,8 @@ export class DiskTasks implements HistoryWriter {
   #currentEpoch: number
   /** See `Epochs.isPromiseLost`. */
   #isAcceptedGuessed: boolean
+  /** True from a load that fails its digest until the tree is replaced or accepted. */
+  #isTreeWrong: boolean
   /** The appended entries that may not be in the tree yet, oldest first. */
   readonly #unapplied: RingQueue<readonly TxnEntry[]> = new RingQueue()
   #isHalted = false
@@ -174,6 +181,8 @@ export class DiskTasks implements HistoryWriter {
    * truncation happened, so nothing is written until the member's current role has ended.
    */
   #isCutRefused = false
+  /** True from the request for the step `refill` until that step has been carried out. */
+  #isRefillQueued = false
   /** A snapshot that is being received or has been received, and isn't in use yet. */
   staged: Database | undefined = undefined
   #isReleasingTree = false
@@ -186,6 +195,7 @@ export class DiskTasks implements HistoryWriter {
     this.#acceptedEpoch = state.epochs.accepted
     this.#currentEpoch = state.epochs.current
     this.#isAcceptedGuessed = state.epochs.isPromiseLost
+    this.#isTreeWrong = state.isTreeWrong ?? false
     this.#records = state.records
     const { events, recovery, storage } = options
     this.diffs = new DiskDiffs({
@@ -251,6 +261,7 @@ export class DiskTasks implements HistoryWriter {
 
   persist(token: number, steps: readonly DiskStep[], thenSend: readonly AddressedPacket[]): void {
     for (const step of steps) if (step.step === 'config') this.#options.configs.expect(step)
+    this.#isRefillQueued ||= steps.some(({ step }) => step === 'refill')
     this.#enqueue(async () => {
       if (this.#isCutRefused) return
       await this.#allDurable()
@@ -312,6 +323,11 @@ export class DiskTasks implements HistoryWriter {
     this.#rememberDurable()
   }
 
+  /** See `DiskRecords.serveWith`. */
+  serveWith(membership: Membership): void {
+    this.#records.serveWith(votersOf(membership).map(({ id }) => id))
+  }
+
   #rememberDurable(): void {
     const [committed, lineage] = this.#toRemember ?? []
     if (committed === undefined || committed > this.#lastDurable) return
@@ -346,8 +362,9 @@ export class DiskTasks implements HistoryWriter {
         committed: this.#records.committed,
         isIncomplete: this.#records.isIncomplete,
         holeUpTo: this.#records.holeAfter(this.#lastDurable),
+        isTreeWrong: this.#isTreeWrong,
         lineage,
-        lastSeen: this.#options.configs.lastSeen,
+        configs: this.#options.configs.stored,
         recent,
       })
     })
@@ -403,6 +420,15 @@ export class DiskTasks implements HistoryWriter {
   async rewrite(): Promise<SnapshotFile | null> {
     const [database, appended] = [this.#database, this.#unapplied]
     const unapplied = Array.from({ length: appended.length }, (_, i) => appended.at(i)!).flat()
+    const { disk, dirs } = this.#options.recovery
+    await disk.makeDir(dirs.snapshots)
+    // The configurations may already be those of a recovery whose history `halt` has dropped.
+    if (this.#isRefillQueued) await this.#take({ step: 'refill' })
+    if (this.#isTreeWrong) {
+      // The saved tree will pass the digest in its own snapshot. So that it still can't win an
+      // election after a restart, the member then votes only for a longer history.
+      await this.#records.lose(wrongTreeReason(database.lastZxid), toZxid(database.lastZxid + 1n))
+    }
     await this.#options.configs.writeAgain(database.lastZxid)
     return rewriteDataDirs(this.#options.recovery, {
       database,
@@ -551,6 +577,9 @@ export class DiskTasks implements HistoryWriter {
       case 'reset':
         await this.#reset()
         return true
+      case 'acceptTree':
+        await this.#acceptTree(step.zxid)
+        return true
       case 'append':
         await this.#appendMany(step.entries)
         return true
@@ -574,8 +603,12 @@ export class DiskTasks implements HistoryWriter {
         await this.#quiet()
         await setAside(recovery, step.reason)
         return true
+      case 'keepTail':
+        await keepTail(recovery, step.after)
+        return true
       case 'refill':
         await this.#write(() => this.#records.beginRefill())
+        this.#isRefillQueued = false
         return true
       case 'config':
         await this.#write(() => this.#options.configs.store(step))
@@ -641,6 +674,7 @@ export class DiskTasks implements HistoryWriter {
       await this.#records.cutTo(staged.lastZxid)
       const snapshot = await installDatabase(recovery, staged, () => events.persisting())
       this.staged = undefined
+      this.#isTreeWrong = false
       this.#became(staged, staged.lastZxid)
       return snapshot
     })
@@ -653,7 +687,20 @@ export class DiskTasks implements HistoryWriter {
       const database = recovery.newDatabase()
       recovery.onNew?.(database)
       const snapshot = await installDatabase(recovery, database)
+      this.#isTreeWrong = false
       this.#became(database, NO_ZXID)
+      return snapshot
+    })
+  }
+
+  #acceptTree(zxid: Zxid): Promise<void> {
+    const database = this.#database
+    invariant(database.lastZxid === this.#lastDurable, 'nothing is logged after a wrong tree')
+    return this.#changeFiles(async () => {
+      database.lastZxid = zxid
+      const snapshot = await installDatabase(this.#options.recovery, database)
+      this.#isTreeWrong = false
+      this.#became(database, zxid)
       return snapshot
     })
   }
@@ -667,6 +714,7 @@ export class DiskTasks implements HistoryWriter {
         this.#records,
         { count: this.#options.storage.commitLogCount, bytes: this.#options.bufferBytes },
       )
+      this.#isTreeWrong ||= recovered.digestVerdict === 'wrong'
       this.#became(recovered.database, recovered.lastZxid)
       state = { recent: recent.of(recovered), lineage }
       return recovered.snapshot

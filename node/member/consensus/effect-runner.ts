@@ -315,6 +315,7 @@ export class EffectRunner {
     this.#isExact = true
     if (effect.role === 'leading') this.#parts.leases.established()
     this.#parts.passwords.established()
+    this.#parts.disk.serveWith(this.#parts.peer.describe().committedConfig)
     this.#parts.join.served()
     this.#parts.metrics.served()
     if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {
@@ -325,11 +326,10 @@ export class EffectRunner {
   }
 
   #useConfig(membership: Membership): void {
+    const { isServing, role } = this.#parts.peer.describe()
+    // Until the member serves, its disk may belong to another ensemble, and must stay untouched.
+    if (isServing) this.#parts.disk.serveWith(membership)
     this.#parts.onChange()
-    applyEnsembleConfig(
-      this.#parts.pipeline,
-      membership,
-      this.#parts.peer.describe().role === 'observing',
-    )
+    applyEnsembleConfig(this.#parts.pipeline, membership, role === 'observing')
   }
 }

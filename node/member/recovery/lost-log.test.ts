@@ -70,12 +70,12 @@ for (const [name, { record, start, notices }] of Object.entries(KINDS)) {
     assert.equal(await notices(disk), false)
   })
 
-  test(`${name} accepts a restored snapshot, a complete one, and logs deleted by hand`, async () => {
+  test(`${name} accepts a restored snapshot and a complete one, but no logs deleted by hand`, async () => {
     assert.equal(await notices(await withoutLog()), false)
     assert.equal(await notices(await withoutLog(record, [9])), false)
     const disk = await withoutLog(record)
     disk.poke(`${SEPARATE.logs}/ballast`, EMPTY)
-    assert.equal(await notices(disk), false)
+    assert.ok(await notices(disk))
   })
 
   test(`${name} does not start without the line dataLogDir, and changes nothing`, async () => {
@@ -115,32 +115,29 @@ for (const [name, { record, start, notices }] of Object.entries(KINDS)) {
     }
   })
 
-  test(`${name} accepts a log that moves with dataLogDir, and is later deleted by hand`, async () => {
+  test(`${name} accepts a log that moves with dataLogDir, and notices its later deletion`, async () => {
     for (const to of [SHARED, OTHER]) {
       const disk = await withoutLog(record)
       disk.poke(`${to.logs}/ballast`, EMPTY)
       await moveLogs(disk, '/old', to.logs)
       assert.equal(await notices(disk, to), false)
       await moveLogs(disk, to.logs, '/old')
-      assert.equal(await notices(disk, to), false)
+      assert.ok(await notices(disk, to))
     }
   })
 }
 
-test('a standalone server that goes back to a snapshot warns once about the dropped writes', async t => {
-  const disk = await member(9, [], [0, 4])
-  const options = recoveryOptions(disk)
-  const { mock } = t.mock.method(options.log, 'warn')
-  const start = () => openStandaloneDisk(options, () => 7n)
-  await start()
-  await moveLogs(disk, DIR, '/old')
-  assert.equal((await start()).recovered.lastZxid, at(4))
-  await start()
-  assert.equal(mock.callCount(), 1)
-  assert.match(
-    JSON.stringify(mock.calls[0]?.arguments),
-    /writes are dropped.*0x100000009.*0x100000004/,
-  )
+test('a standalone server whose newest log was deleted waits for the file recover', async () => {
+  const disk = await member(9, [6], [0, 4])
+  await standalone(disk, SHARED)
+  await disk.remove(`${DIR}/log.100000007`)
+  const refusal = { kind: 'lostWrites', message: /0x100000009 .* end at 0x100000006/ }
+  for (const time of ['first', 'second'])
+    await assert.rejects(standalone(disk, SHARED), refusal, time)
+  disk.poke('/data/recover', EMPTY)
+  for (const time of ['first', 'second']) {
+    assert.equal((await standalone(disk, SHARED)).recovered.lastZxid, at(6), time)
+  }
 })
 
 for (const marker of ['/data/recover', '/datalog/initialize']) {
@@ -155,3 +152,25 @@ for (const marker of ['/data/recover', '/datalog/initialize']) {
     await assert.rejects(standalone(disk), /0x100000006 were acknowledged/)
   })
 }
+
+/** Apache's data, whose newest snapshot is damaged. The log ends with the transaction `last`. */
+async function withDamagedSnapshot(last: 6 | 9) {
+  const disk = await member(9, [6], [0, 9])
+  if (last === 6) await disk.remove(`${DIR}/log.100000007`)
+  disk.poke(`${DIR}/snapshot.100000009`, Uint8Array.of(0xff), 100)
+  return disk
+}
+
+test('a damaged snapshot is a loss only if the log does not reach it', async () => {
+  assert.equal((await standalone(await withDamagedSnapshot(9), SHARED)).recovered.lastZxid, at(9))
+  assert.equal((await voter(await withDamagedSnapshot(9), SHARED)).holeUpTo, undefined)
+  const [alone, ofVoter] = [await withDamagedSnapshot(6), await withDamagedSnapshot(6)]
+  await assert.rejects(standalone(alone, SHARED), /0x100000009 were acknowledged/)
+  alone.poke('/data/recover', EMPTY)
+  for (const time of ['first', 'second']) {
+    assert.equal((await standalone(alone, SHARED)).recovered.lastZxid, at(6), time)
+    assert.equal((await voter(ofVoter, SHARED)).holeUpTo, at(9), time)
+  }
+  for (const disk of [alone, ofVoter])
+    assert.equal((await disk.listDirs('/data/set-aside')).length, 1)
+})

@@ -6,7 +6,10 @@ import { DiskRecords } from '../../storage/metadata/disk-records.ts'
 import { type Epochs, loadEpochs } from '../../storage/metadata/epoch-files.ts'
 import { recoverMember } from '../../storage/recovery/recover-member.ts'
 import type { RecoveredDatabase, RecoveryOptions } from '../../storage/recovery/recovery.ts'
+import { wrongTreeReason } from '../../storage/recovery/wrong-tree.ts'
+import { wrongTreeAdvice } from '../../storage/storage-error.ts'
 import type { DurableState } from '../../zab/inputs.ts'
+import type { VotersCheck } from './lost-voters.ts'
 import { RecentEntries, type RecentEntryLimits } from './recent-entries.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 import { readRestoredSessions } from './restored-sessions.ts'
@@ -24,6 +27,7 @@ export interface MemberDisk {
 export async function openMemberDisk(
   recovery: RecoveryOptions,
   recentMax: RecentEntryLimits,
+  checkVoters?: VotersCheck,
 ): Promise<MemberDisk> {
   const { disk, dirs, log } = recovery
   const records = await DiskRecords.load(disk, dirs.snapshots, log)
@@ -32,6 +36,7 @@ export async function openMemberDisk(
     records,
     recentMax,
   )
+  await checkVoters?.(records, recovered.database)
   if (recovered.isMarkedNew && records.isIncomplete) {
     log.warn('the file initialize accepts the loss of transactions: this member votes', {
       zxid: hex(recovered.lastZxid),
@@ -59,6 +64,7 @@ export function durableStateOf({
     committed: records.committed,
     isIncomplete: records.isIncomplete,
     holeUpTo: recovered.holeUpTo,
+    isTreeWrong: recovered.digestVerdict === 'wrong',
     lineage,
     recent: recent.of(recovered),
   }
@@ -83,5 +89,14 @@ export async function recoverWithRecentEntries(
     return { ...recovery, onReplayed }
   }
   const recovered = await recoverMember(attempt, records)
+  if (recovered.digestVerdict === 'wrong') {
+    recovery.log.error(
+      'the tree fails its digest: this member waits for a snapshot from a leader',
+      {
+        reason: wrongTreeReason(recovered.lastZxid),
+        advice: `If no other member has the data: ${wrongTreeAdvice('with `zk recover`')}`,
+      },
+    )
+  }
   return { recovered, recent, lineage: terms.lineage(recovered, records.lineage) }
 }

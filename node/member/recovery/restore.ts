@@ -61,8 +61,7 @@ export async function* chunksWithinMemoryLimit(
 /**
  * Replaces the tree of a standalone member with a restored tree. The restored tree gets a zxid
  * above all earlier ones, and is written to a snapshot. That makes it the newest state, both for
- * clients and after a restart. All clients are disconnected. They can resume their sessions if
- * those are in the restored data.
+ * clients and after a restart. All clients are disconnected.
  *
  * If this function rejects, the member must not serve clients again, because the restored tree may
  * not be on disk. New transactions that build on that tree couldn't be replayed after a restart.

@@ -6,6 +6,7 @@
  * recovery that may have dropped writes.
  */
 import { epochOf, type SessionId } from '../../../lib/wire/ids.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Pipeline } from '../../pipeline/pipeline.ts'
 import { proposeCloseSession } from '../../pipeline/writes/prepare.ts'
 import type { Disk } from '../../storage/disk.ts'
@@ -31,6 +32,17 @@ export async function readRestoredSessions(
 ): Promise<readonly SessionId[]> {
   const epoch = await readEpoch(disk, dir, RESTORED_EPOCH_FILE)
   return epoch !== undefined && epochOf(lastZxid) <= epoch ? [...sessions.keys()] : []
+}
+
+/**
+ * Removes the sessions and their ephemeral znodes from a database that is about to replace the data
+ * of a running server. They never reach the disk, so no crash can bring them back.
+ */
+export function endSessions(database: Database): void {
+  const body = { type: OpCode.closeSession, paths: null }
+  for (const clientId of database.sessions.keys()) {
+    database.apply({ clientId, cxid: 0, zxid: database.lastZxid, timeMs: 0, body, digest: null })
+  }
 }
 
 /**

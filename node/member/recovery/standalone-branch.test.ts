@@ -9,7 +9,6 @@ import { EPOCH_FILES, readEpoch, writeEpoch } from '../../storage/metadata/epoch
 import { createTxn, recoveryOptions, settle } from '../../storage/testing/fixtures.ts'
 import { DIR, member } from '../../storage/testing/members.ts'
 import { openStandaloneDisk } from './standalone-branch.ts'
-import { recoverStandalone } from './standalone-recovery.ts'
 
 test("a standalone run on a member's data records how its epoch began", async () => {
   const disk = await member(5, [], [0])
@@ -40,9 +39,13 @@ test("a standalone run on a member's data takes a new identity and an epoch abov
   assert.equal((await DiskRecords.load(disk, DIR, options.log)).ensembleId, 11n)
 })
 
-test("a standalone run warns if the log ends before the member's last commit", async t => {
+test("a standalone run is refused if the log ends before the member's last commit", async () => {
   const options = recoveryOptions(await member(5, [], [0]))
-  const warn = t.mock.method(options.log, 'warn')
-  await recoverStandalone({ committed: makeZxid(1, 9) } as DiskRecords, options)
-  assert.match(warn.mock.calls.at(-1)?.arguments[0] ?? '', /acknowledged writes are dropped/)
+  const records = await DiskRecords.load(options.disk, DIR, options.log)
+  records.remember(makeZxid(1, 9))
+  await records.sync()
+  await assert.rejects(
+    openStandaloneDisk(options, () => 7n),
+    { kind: 'lostWrites' },
+  )
 })

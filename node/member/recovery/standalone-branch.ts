@@ -13,6 +13,7 @@ import type { LastLogged } from '../../storage/metadata/last-logged.ts'
 import type { RecoveredDatabase, RecoveryOptions } from '../../storage/recovery/recovery.ts'
 import { confirmedEnsembleId } from '../../zab/disks/ensemble-id.ts'
 import { withNewTerm } from '../../zab/disks/terms.ts'
+import type { VotersCheck } from './lost-voters.ts'
 import { ReplayedTerms } from './replayed-terms.ts'
 import { recoverStandalone } from './standalone-recovery.ts'
 
@@ -33,18 +34,21 @@ export interface StandaloneDisk {
 export async function openStandaloneDisk(
   recovery: RecoveryOptions,
   freshId: () => bigint,
+  checkVoters?: VotersCheck,
 ): Promise<StandaloneDisk> {
   const { disk, dirs, log } = recovery
   const dir = dirs.snapshots
-  const terms = new ReplayedTerms()
+  let terms = new ReplayedTerms()
   const records = await DiskRecords.load(disk, dir, log)
-  const { recovered, lastLogged } = await recoverStandalone(records, {
-    ...recovery,
-    onReplayed: (txn, record) => {
+  const attempt = (): RecoveryOptions => {
+    terms = new ReplayedTerms()
+    const onReplayed: RecoveryOptions['onReplayed'] = (txn, record) => {
       terms.add(record)
       recovery.onReplayed?.(txn, record)
-    },
-  })
+    }
+    return { ...recovery, onReplayed }
+  }
+  const { recovered, lastLogged } = await recoverStandalone(records, attempt, checkVoters)
   const { lastZxid } = recovered
   if (records.ensembleId === undefined)
     return { recovered, lastLogged, records, lastProposed: lastZxid }
@@ -55,7 +59,6 @@ export async function openStandaloneDisk(
   const term = { last: lastProposed, timeMs: 0 }
   await records.descendFrom({ ...lineage, terms: [...lineage.terms, term] })
   await records.belongTo(confirmedEnsembleId(freshId()))
-  await records.acceptLoss(lastZxid)
   // Update the epoch files, because both zkcluster and Apache refuse to start if the transaction
   // log has a later epoch than these files record.
   await writeEpoch(disk, dir, EPOCH_FILES.accepted, epoch)

@@ -16,6 +16,7 @@ import {
   votersOf,
 } from '../../../lib/wire/config-string.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import { epochOf, isPlausibleEpoch, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
 import { isQuorumOfAll, quorumRule } from '../../../lib/wire/quorum-rule.ts'
@@ -67,6 +68,9 @@ function prepare(
   if (request.curConfigId !== -1n && request.curConfigId !== committed.version) {
     return ErrorCode.badVersion
   }
+  // No leader's epoch can pass such a version, so the members would ignore the new configuration.
+  const isOutOfReach = !isPlausibleEpoch(epochOf(zxid(committed.version)), epochOf(changes.zxid))
+  if (isOutOfReach) return ErrorCode.badVersion
   const asked = membershipOf(request, committed, config)
   if (typeof asked === 'number') return asked
   const votersMin = config.features.standaloneEnabled ? 2 : 1

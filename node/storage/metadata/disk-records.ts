@@ -13,15 +13,16 @@
  * - incomplete: exists if the log has lost transactions. The file is removed when a leader has sent
  *   those transactions again.
  * - hole: how far that loss is known to reach (`hole.ts`).
+ * - voters: the voters with which the member last served.
  */
 import type { Log } from '../../../lib/base/ports.ts'
 import type { Lineage } from '../../../lib/wire/disk-report.ts'
-import { epochOf, hex, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import { epochOf, hex, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type Disk, readText, writeAtomically } from '../disk.ts'
 import { StorageError } from '../storage-error.ts'
 import { forgetHole, readHole, recordHole } from './hole.ts'
 import { parseLineage, printLineage } from './lineage-file.ts'
-import { RECORD_FILES } from './side-files.ts'
+import { LOCAL_FILES, RECORD_FILES } from './side-files.ts'
 
 /** The size limit of a record file. zkcluster never writes a longer one. */
 const FILE_MAX_BYTES = 256
@@ -34,6 +35,7 @@ export class DiskRecords {
   #ensembleId: bigint | undefined
   #committed: Zxid | undefined
   #lineage: Lineage = { terms: [], recovery: undefined }
+  #voters: readonly PeerId[] | undefined
   #isIncomplete = false
   /** The zxid in the file `hole`. It is set only while the disk is incomplete. */
   #hole: Zxid | undefined
@@ -72,6 +74,8 @@ export class DiskRecords {
     const lineage = text === undefined ? records.#lineage : parseLineage(text)
     if (lineage !== undefined) records.#lineage = lineage
     else log.warn('the lineage is damaged and counts as missing', { file: lineageFile })
+    const voters = await readText(disk, `${dir}/${RECORD_FILES.voters}`, LINEAGE_MAX_BYTES)
+    records.#voters = voters?.match(/\d+/g)?.map(Number)
     records.#isIncomplete = (await disk.size(`${dir}/${RECORD_FILES.incomplete}`)) !== undefined
     if (records.#isIncomplete) records.#hole = await readHole(disk, dir)
     return records
@@ -87,6 +91,10 @@ export class DiskRecords {
 
   get lineage(): Lineage {
     return this.#lineage
+  }
+
+  get voters(): readonly PeerId[] | undefined {
+    return this.#voters
   }
 
   get isIncomplete(): boolean {
@@ -139,6 +147,24 @@ export class DiskRecords {
     Promise.all(writes).catch(this.#logFailure)
   }
 
+  /** Records in the background that the member serves in an ensemble of these voters. */
+  serveWith(voters: readonly PeerId[]): void {
+    if (voters.join() === this.#voters?.join()) return
+    this.#voters = voters
+    this.#inTurn(async () => {
+      // That file would say that the data has last been served by a standalone server.
+      await this.#disk.remove(`${this.#dir}/${LOCAL_FILES.lastLogged}`)
+      await writeAtomically(this.#disk, this.#dir, RECORD_FILES.voters, bytesOf(voters.join()))
+    }).catch(this.#logFailure)
+  }
+
+  async forgetVoters(): Promise<void> {
+    if (this.#voters === undefined) return
+    this.#voters = undefined
+    await this.#disk.remove(`${this.#dir}/${RECORD_FILES.voters}`)
+    await this.#disk.syncDir(this.#dir)
+  }
+
   /**
    * Logs a failure to write one of this class's files, but only the first time. The member keeps
    * running, because the files are allowed to be out of date. The drawback is that if the log later
@@ -180,7 +206,8 @@ export class DiskRecords {
     const isKnown = recorded.some(each => each !== undefined && epochOf(each) >= epochOf(last))
     if (!isKnown && last > 0n && this.#ensembleId !== undefined) this.#ensembleId &= ~1n
     if (this.#committed === undefined || this.#committed <= last) return
-    await this.lose(`the log ends with ${hex(last)}, ${hex(this.#committed)} was committed`)
+    const committed = this.#committed
+    await this.lose(`the log ends with ${hex(last)}, ${hex(committed)} was committed`, committed)
   }
 
   /**
@@ -248,6 +275,7 @@ export class DiskRecords {
         [RECORD_FILES.ensemble, id !== undefined && bytesOf(hex(id))],
         [RECORD_FILES.committed, committed !== undefined && printZxidNote(committed)],
         [RECORD_FILES.lineage, hasLineage && bytesOf(printLineage(lineage))],
+        [RECORD_FILES.voters, this.#voters !== undefined && bytesOf(this.#voters.join())],
       ] as const
       for (const [name, bytes] of files) {
         if (bytes === false) await this.#disk.remove(`${this.#dir}/${name}`)

@@ -32,6 +32,11 @@ export const RECORD_FILES = {
    * atomically when transactions are lost, and is removed after a leader has sent them again.
    */
   incomplete: 'incomplete',
+  /**
+   * The ids of the voters with which the member last served. The file is replaced atomically and in
+   * the background, and a standalone server removes it.
+   */
+  voters: 'voters',
 } as const
 
 /**

@@ -3,9 +3,8 @@
  * is recreated and only /data is a named volume, or when `dataLogDir` is changed or removed. Apache
  * then serves the last snapshot, or an empty tree if it hasn't taken a snapshot yet.
  *
- * We suspect a loss if the log's `version-2` folder does not exist, or isn't the folder that the
- * last start used. Missing log files alone don't count, because administrators delete those on
- * purpose to go back to a snapshot.
+ * We suspect that if the log's `version-2` folder does not exist, or isn't the folder that the last
+ * start used. Log files that are missing from the usual folder are noticed later, after the replay.
  */
 import { hex, NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
 import { type DataDirs, listLogs, listSnapshots } from '../file-names.ts'

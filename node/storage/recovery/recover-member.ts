@@ -14,17 +14,14 @@ import { checkSnapshot } from '../snapshots/snapshot.ts'
 import { StorageError } from '../storage-error.ts'
 import { discardAll } from './discard.ts'
 import { findLostLog } from './lost-log.ts'
-import {
-  loadSnapshot,
-  type RecoveredDatabase,
-  type RecoveryOptions,
-  recoverDatabase,
-} from './recovery.ts'
+import { findLostSnapshots, giveUpSnapshots, lostSnapshotReason } from './lost-snapshot.ts'
+import { loadSnapshot, type RecoveredDatabase, type RecoveryOptions } from './recovery.ts'
 import { setAside } from './set-aside.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
+import { recoverRightTree } from './wrong-tree.ts'
 
 /**
- * Calls `recoverDatabase`. If that fails because of damaged files, repairs them and tries again.
+ * Calls `recoverRightTree`. If that fails because of damaged files, repairs them and tries again.
  * `attempt` returns fresh options for each try. Rejects if transactions are lost and no other voter
  * can send them, or if a copy of the damaged data can't be saved.
  */
@@ -32,14 +29,16 @@ export async function recoverMember(
   attempt: () => RecoveryOptions,
   records: DiskRecords,
 ): Promise<RecoveredDatabase> {
+  const freshOptions = (): RecoveryOptions => ({ ...attempt(), servedZxid: records.committed })
   for (;;) {
-    const options = { ...attempt(), servedZxid: records.committed }
+    const options = freshOptions()
     const { disk, dirs } = options
     await recordLostLog(options, records)
     try {
-      const recovered = await recoverDatabase(options)
+      const recovered = await recoverRightTree(freshOptions)
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
+      await recordLostSnapshots(options, records, recovered.lastZxid)
       await recordLogLocation(options)
       return { ...recovered, holeUpTo: records.holeAfter(recovered.lastZxid) }
     } catch (error) {
@@ -56,6 +55,16 @@ async function recordLostLog(options: RecoveryOptions, records: DiskRecords): Pr
   const { committed = NO_ZXID } = records
   const loss = await findLostLog(options, committed)
   if (loss !== undefined) await records.lose(`${loss}: ${options.dirs.logs}`, committed)
+}
+
+async function recordLostSnapshots(
+  options: RecoveryOptions,
+  records: DiskRecords,
+  last: Zxid,
+): Promise<void> {
+  const lost = await findLostSnapshots(options, last)
+  if (lost[0] !== undefined) await records.lose(lostSnapshotReason(lost[0], last), lost[0].zxid)
+  await giveUpSnapshots(options, lost, last)
 }
 
 /** Tries to repair the files after a failed recovery. Returns false if it has changed nothing. */

@@ -10,7 +10,7 @@ import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../../../lib/
 import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../../lib/wire/records/txn.ts'
 import type { Database } from '../../tree/database.ts'
-import { DigestCheck } from '../../tree/digest-check.ts'
+import { DigestCheck, type ExactPoint } from '../../tree/digest-check.ts'
 import type { Compression, Disk, SnapshotMethod } from '../disk.ts'
 import {
   type DataDirs,
@@ -108,6 +108,8 @@ export interface RecoveredDatabase {
    * replayed (quorum.md "Tree digest").
    */
   readonly digestMismatches: number
+  /** Whether the tree has passed the last of those comparisons. A wrong tree must not be served. */
+  readonly digestVerdict: DigestCheck['verdict']
   /**
    * True if the marker `initialize` was there, with which an administrator declares the member to
    * be new.
@@ -187,18 +189,20 @@ interface LoadedSnapshot {
 
 /**
  * Loads the newest usable snapshot. If `notAfter` is given, the snapshot must contain no
- * transaction after that zxid. Returns null if there is no complete snapshot to try. Rejects with
- * StorageError `missing` if there are some, but none of them loads.
+ * transaction after that zxid. A snapshot that was begun after `begunBy` is skipped. Returns null
+ * if there is no complete snapshot to try. Rejects with StorageError `missing` if there are some,
+ * but none of them loads.
  */
 export async function loadSnapshot(
   options: RecoveryOptions,
   notAfter: Zxid | null,
+  begunBy: Zxid | null = notAfter,
 ): Promise<LoadedSnapshot | null> {
   const { disk, dirs, compression, log } = options
   let candidates = 0
   let newestDamage: StorageError | null = null
   for (const file of await listSnapshots(disk, dirs.snapshots)) {
-    if (notAfter !== null && file.zxid > notAfter) continue
+    if (begunBy !== null && file.zxid > begunBy) continue
     if (candidates === SNAPSHOT_CANDIDATES_MAX) break
     if (!(await looksLikeSnapshot(disk, file))) {
       log.warn('snapshot is incomplete', { file: file.path })
@@ -322,7 +326,7 @@ class Replay {
     this.#base = base
     this.#notAfter = notAfter
     this.#ahead = new ReplayLookAhead(base.database.tree)
-    this.digests = new DigestCheck(base.database, base.digest, options.log)
+    this.digests = new DigestCheck(base.database, exactPointOf(base, options), options.log)
     if (!base.database.tree.options.digestEnabled) return
     const emptyDigest = (): bigint => options.newDatabase().tree.digest
     this.gaps = new EpochGaps(base.database, base.digest, emptyDigest, options.servedZxid)
@@ -370,6 +374,7 @@ class Replay {
       snapshot: file,
       txnsReplayed: this.#txns,
       digestMismatches: this.digests.mismatches,
+      digestVerdict: this.digests.verdict,
       isMarkedNew: false,
     }
   }
@@ -384,6 +389,19 @@ class Replay {
       throw new StorageError('corrupt', record.file.path, record.offset, what)
     }
   }
+}
+
+/**
+ * Returns the point after which the tree must match the digests in the log. A leader's snapshot
+ * doesn't name that point, but the tree was exact by the time that the member served with it.
+ */
+function exactPointOf(
+  { database, digest }: LoadedSnapshot,
+  { servedZxid = NO_ZXID }: RecoveryOptions,
+): ExactPoint | null {
+  const isFromLeader = digest?.zxid === NO_ZXID && database.lastZxid > NO_ZXID
+  if (!isFromLeader || servedZxid <= database.lastZxid) return digest
+  return { zxid: zxid(servedZxid - 1n), treeDigest: null }
 }
 
 /**
@@ -446,7 +464,8 @@ async function startEmpty(
   if (isMarkedNew || options.autocreate) snapshot = await writeFirstSnapshot(options, database)
   else database.lastZxid = zxid(-1n)
   const { lastZxid } = database
-  return { database, lastZxid, snapshot, txnsReplayed: 0, digestMismatches: 0, isMarkedNew }
+  const replay = { txnsReplayed: 0, digestMismatches: 0, digestVerdict: 'unknown' } as const
+  return { database, lastZxid, snapshot, ...replay, isMarkedNew }
 }
 
 /**

@@ -59,7 +59,8 @@ export async function loadDatabaseAt(
   const base = await loadSnapshot(options, at)
   if (base === null) return undefined
   const { recovered } = await replayLog(options, base, at)
-  return recovered.lastZxid === at ? recovered.database : undefined
+  const { database, digestVerdict, lastZxid } = recovered
+  return lastZxid === at && digestVerdict !== 'wrong' ? database : undefined
 }
 
 /** Removes the snapshots that may contain changes from transactions newer than `target`. */

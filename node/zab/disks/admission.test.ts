@@ -8,6 +8,7 @@ import { PeerCore, quorumPacket } from '../core.ts'
 import type { DiskStep } from '../effects.ts'
 import type { DurableState } from '../inputs.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
+import { inSafeOrder } from '../synchronisation/learner-steps.ts'
 import { membership } from '../testing/configs.ts'
 import { diskOf, termsOf } from '../testing/disks.ts'
 import { coreOf, voteFor } from '../testing/driver.ts'
@@ -38,11 +39,8 @@ function learner(past: Partial<DurableState> = { ensembleId: ID, committed: LAST
   )
   const vote = { leader: 2n, zxid: zxid(0n), round: 1n, peerEpoch: 1n }
   const admission = new DiskAdmission(core, { ...vote, isEstablished: true, ensembleId: 0n })
-  const steps = (): readonly DiskStep[] => {
-    const all: DiskStep[] = []
-    admission.addSteps(all)
-    return all
-  }
+  const steps = (cut?: DiskStep): readonly DiskStep[] =>
+    inSafeOrder({ cut, append: undefined, ...admission.steps(cut) })
   const hear = (common: Zxid, ancestry: Ancestry): void => {
     admission.onAncestry(quorumPacket(PacketType.ancestry, common, encodeAncestry(ancestry)))
   }
@@ -245,11 +243,9 @@ test('an oracle overrules acknowledged writes only within one ensemble, and they
         encodeAncestry({ ensembleId, checksum: 0, disk: diskOf('2b:1', { ensembleId }) }),
       ),
     )
-    const steps: DiskStep[] = [{ step: 'reset' }]
-    admission.addSteps(steps)
     assert.deepEqual(
-      [core.isLeaving, steps[0]?.step],
-      ensembleId === ID ? [false, 'setAside'] : [true, 'reset'],
+      [core.isLeaving, admission.steps(undefined).rescue?.step],
+      ensembleId === ID ? [false, 'setAside'] : [true, undefined],
     )
   }
 })
@@ -266,5 +262,50 @@ test('a snapshot that contradicts the tree is installed only as a repair', () =>
     if (isRepair) core.disk.requireSnapshot({ isOnTrial: false, setAside: undefined })
     meet(diskOf(terms), UNKNOWN)
     assert.equal(admission.mayInstall(continues) && steps()[0]?.step, expected)
+  }
+})
+
+test('only the digest of a zkcluster leader proves that the tree is wrong', () => {
+  for (const isApache of [true, false]) {
+    const { admission, core, meet } = learner()
+    if (!isApache) meet(diskOf('1a:20'), LAST.zxid)
+    admission.onWrongTree(1)
+    assert.equal(core.ownVote().leader === 1n, isApache)
+    core.takeDeparture()
+    core.disk.enter(1, ID, undefined)
+    assert.equal(core.ownVote().leader, 1n)
+    admission.onWrongTree(1)
+    assert.equal(core.isLeaving, !isApache, 'a second difference in the epoch')
+  }
+})
+
+test('a wrong tree that is ahead neither counts for the leader nor makes it step down', () => {
+  const core = coreOf({}, undefined, { isTreeWrong: true })
+  const promised = [1, 2].map(counter => {
+    const vote = { ...voteFor(2), zxid: makeZxid(1, counter), isEstablished: false }
+    return new DiskAdmission(core, vote).promise(true)
+  })
+  assert.deepEqual(promised, [
+    { currentEpoch: 0, lastZxid: -1n },
+    { currentEpoch: 1, lastZxid: makeZxid(1, 2) },
+  ])
+})
+
+test('the end of the log is copied if a snapshot or a truncation removes it', () => {
+  const install = { step: 'install', zxid: makeZxid(2, 4) } as const
+  const truncate = { step: 'truncate', log: makeZxid(1, 8), tree: makeZxid(1, 8) } as const
+  for (const [terms, cut, after] of [
+    ['1a:9 2b:4', install, undefined],
+    ['1a:7 2b:4', install, makeZxid(1, 7)],
+    ['1a:8', truncate, makeZxid(1, 8)],
+    [undefined, install, makeZxid(1, 5)],
+  ] as const) {
+    const { admission, meet } = learner({ ensembleId: ID, committed: makeZxid(1, 5) })
+    if (terms !== undefined) meet(diskOf(terms), UNKNOWN)
+    assert.deepEqual(
+      admission.steps(cut).rescue,
+      after && { step: 'keepTail', after },
+      terms ?? 'Apache',
+    )
   }
 })

@@ -10,14 +10,14 @@
 
 import { unreachable } from '../../../lib/base/invariant.ts'
 import type { DiskReport, RecoveryDecision } from '../../../lib/wire/disk-report.ts'
-import { counterOf, hex, type Zxid } from '../../../lib/wire/ids.ts'
+import { counterOf, hex, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
 import { type QuorumPacket, readAncestry, UNUSED_ZXID } from '../../../lib/wire/records/quorum.ts'
 import { matchesAncestry } from '../../../lib/wire/records/txn-identity.ts'
 import type { PeerCore } from '../core.ts'
 import type { DiskStep } from '../effects.ts'
 import type { ElectionResult } from '../election/vote.ts'
 import type { PeerInput } from '../inputs.ts'
-import { EPOCH_MAX, isAhead } from '../synchronisation/epochs.ts'
+import { EPOCH_MAX, isAhead, type StateSummary } from '../synchronisation/epochs.ts'
 import type { SyncKind } from '../synchronisation/sync-buffer.ts'
 import {
   type AncestryFinding,
@@ -32,7 +32,7 @@ import {
   NO_ENSEMBLE_ID,
   proposedEnsembleId,
 } from './ensemble-id.ts'
-import { historyContains } from './terms.ts'
+import { historyContains, lastCommonZxid } from './terms.ts'
 import { acknowledgedZxidOf, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 
 const LACKS = 'the leader lacks acknowledged changes that this member holds'
@@ -40,7 +40,17 @@ const DIFFERS = 'the leader has another history'
 const UNPROVEN = 'the leader cannot prove that it has this history'
 const RECOVERED = 'a recovery chose another history'
 
+/** The steps that adopting the leader's history needs, apart from storing that history. */
+export interface AdmissionSteps {
+  /** Copies the data that the leader lacks. */
+  readonly rescue?: DiskStep | undefined
+  readonly lineage?: DiskStep | undefined
+  readonly ensembleId?: DiskStep | undefined
+}
+
 export class DiskAdmission {
+  /** True if an observer master speaks in the leader's place. Its history may lag behind. */
+  isThroughMaster = false
   readonly #core: PeerCore
   readonly #decision: ElectionResult
   /** This member's disk before the synchronisation. */
@@ -67,6 +77,8 @@ export class DiskAdmission {
    * history.
    */
   #isOnTrial: boolean
+  /** True if this member's epoch and zxid were newer than the leader's at the election. */
+  readonly #isAhead: boolean
 
   constructor(core: PeerCore, decision: ElectionResult) {
     this.#core = core
@@ -80,11 +92,12 @@ export class DiskAdmission {
     const lastZxid =
       leader !== undefined && leader.last > decision.zxid ? leader.last : decision.zxid
     const elected = { currentEpoch: Number(decision.peerEpoch), lastZxid }
+    this.#isAhead = isAhead(own, elected)
     // Judging by epoch and zxid, this member may be ahead of the leader. If we reported that epoch
     // and zxid, the leader would step down. But the leader's report about its disk may show that
     // our history is obsolete, or lacks acknowledged writes. In that case, ask for a snapshot
     // instead.
-    if (leader !== undefined && !decision.isEstablished && isAhead(own, elected)) {
+    if (leader !== undefined && !decision.isEstablished && this.#isAhead) {
       const isSuperseded =
         lacksAcknowledgedWrites(this.#own, leader) || replacesByRecovery(leader, this.#own)
       if (isSuperseded) disk.requireSnapshot({ isOnTrial: true, setAside: undefined })
@@ -131,6 +144,19 @@ export class DiskAdmission {
   }
 
   /**
+   * Returns the history that this member reports with its promise. A leader steps down for a voter
+   * that is ahead, but one with a wrong tree can't take over. Such a voter gives a promise that
+   * doesn't count, so that the other voters can still form a quorum without it.
+   */
+  promise(canAskForSnapshot: boolean): StateSummary {
+    const { disk } = this.#core
+    const standsAside = disk.isTreeWrong && this.#isAhead && !this.#isOnTrial
+    return standsAside
+      ? { currentEpoch: 0, lastZxid: zxid(-1n) }
+      : disk.statedInPromise(canAskForSnapshot)
+  }
+
+  /**
    * Called when the leader's epoch is lower than an epoch that this member has accepted from
    * another leader. Returns whether to keep the link to the present leader.
    *
@@ -167,7 +193,7 @@ export class DiskAdmission {
    * Handles ANCESTRY, which describes the leader's history before any of it is sent. Throws
    * JuteError.
    */
-  onAncestry({ data, zxid }: QuorumPacket): void {
+  onAncestry({ data, zxid: shared }: QuorumPacket): void {
     const { ensembleId, checksum, disk: leader } = readAncestry(data ?? new Uint8Array(0))
     const own = this.#own
     this.#leaderId = ensembleId
@@ -176,7 +202,7 @@ export class DiskAdmission {
     // The zxid in the packet is normally the last one that both histories share. But a member that
     // asks for a snapshot doesn't tell the leader where its log really ends. The leader then can't
     // know the last shared zxid, so we ignore the one in the packet.
-    const common = this.#core.disk.resync === undefined ? zxid : UNUSED_ZXID
+    const common = this.#core.disk.resync === undefined ? shared : UNUSED_ZXID
     const isSameTxn = matchesAncestry(findLogEntry(this.#core.history, common), checksum)
     const { hasNoRecord } = this.#core.disk
     const evidence = { own, hasNoRecord, leaderId: ensembleId, leader, common, isSameTxn }
@@ -294,26 +320,43 @@ export class DiskAdmission {
   }
 
   /**
-   * Appends to `steps` the disk operations that are needed for adopting the leader's history, such
-   * as storing the ensemble id. If the local data must be saved first, that step is put at the
-   * front. Call this after the leader's history has replaced the local one in memory.
+   * Call this after the leader's history has replaced the local one in memory. `cut` is the step
+   * that does the same on disk, if anything has to be removed there.
    */
-  addSteps(steps: DiskStep[]): void {
+  steps(cut: DiskStep | undefined): AdmissionSteps {
     const { history } = this.#core
     const { ensembleId, recovery } = this
     history.learnPast(this.#leader?.terms ?? [])
-    if (this.#setAside !== undefined) steps.unshift({ step: 'setAside', reason: this.#setAside })
-    if (this.isRecoveryNew) {
-      steps.push({ step: 'lineage', lineage: { terms: history.terms, recovery } })
+    const lineage = { terms: history.terms, recovery }
+    const hasNewId = ensembleId !== this.#own.ensembleId
+    return {
+      rescue: this.#rescue(cut),
+      lineage: this.isRecoveryNew ? { step: 'lineage', lineage } : undefined,
+      ensembleId: hasNewId ? { step: 'ensembleId', id: ensembleId } : undefined,
     }
-    if (ensembleId !== this.#own.ensembleId) steps.push({ step: 'ensembleId', id: ensembleId })
+  }
+
+  #rescue(cut: DiskStep | undefined): DiskStep | undefined {
+    if (this.#setAside !== undefined) return { step: 'setAside', reason: this.#setAside }
+    if (cut === undefined) return undefined
+    const after = this.#lastKept(cut)
+    return after < this.#own.last ? { step: 'keepTail', after } : undefined
+  }
+
+  /** Returns the last of this member's transactions that is known to survive the step `cut`. */
+  #lastKept(cut: DiskStep): Zxid {
+    if (cut.step === 'truncate') return cut.log
+    if (cut.step !== 'install') return NO_ZXID
+    const { committed, terms } = this.#own
+    // An Apache leader doesn't say which transactions its snapshot has.
+    return lastCommonZxid(terms, this.#leader?.terms ?? []) ?? committed
   }
 
   /**
    * Called when this member's tree has a different digest than the leader's at the same zxid. The
-   * member asks the leader for a snapshot to repair the tree, but at most once per epoch. If the
-   * digests still differ after the snapshot, the leader must be computing them differently, and
-   * another snapshot wouldn't help.
+   * member asks the leader for a snapshot to repair the tree. Under an Apache leader, it does so at
+   * most once per epoch. If the digests still differ after the snapshot, that leader must be
+   * computing them differently, and another snapshot wouldn't help.
    */
   onWrongTree(epoch: number): void {
     // Stop assuming that the other members' disks match this one. This matters if this member
@@ -322,7 +365,8 @@ export class DiskAdmission {
     // Apache keeps serving even if its digest is wrong.
     this.#core.survey.doubtDisk(undefined)
     const reason = 'the tree differs from that of the leader'
-    if (!this.#core.disk.repairTree(epoch, reason)) return
+    const isCertain = this.#leader !== undefined && !this.isThroughMaster
+    if (!this.#core.disk.repairTree(epoch, reason, isCertain)) return
     this.#core.warn('asks for a snapshot', { why: reason, leader: Number(this.#decision.leader) })
     this.#core.leave(reason)
   }
@@ -352,6 +396,12 @@ export class DiskAdmission {
   /** Leaves the leader, and refuses to follow it again until its epoch or history changes. */
   #refuse(what: string, isDifferent: boolean): false {
     this.#core.disk.endTrial()
+    if (this.isThroughMaster) {
+      // What an observer master lacks proves nothing about the leader.
+      this.#core.masters.askLeader()
+      this.#core.leave('the history of the observer master does not fit: asks the leader')
+      return false
+    }
     this.#core.stayOut(this.#decision, what, isDifferent)
     if (this.#isOfOtherVoters) this.#core.refuteHeard()
     this.#core.leave(what)

@@ -6,7 +6,8 @@ import type { PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
 import type { ElectionResult, Vote } from '../election/vote.ts'
-import { isForeignEnsemble, proposedEnsembleId } from './ensemble-id.ts'
+import { isForeignEnsemble, NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'
+import { historyContains } from './terms.ts'
 import { type DiskVerdict, lacksAcknowledgedWrites, replacesByRecovery } from './verdict.ts'
 
 export class DiskRules {
@@ -91,10 +92,11 @@ export class DiskRules {
 
   /**
    * Whether the vote is for this member, although this member has stopped standing for election
-   * (see `suspendRecovery`). Members that run Apache may still pass such a vote on.
+   * (see `suspendRecovery` and `isTreeWrong`). Apache's members may still pass such a vote on.
    */
   isWithdrawn({ leader }: Vote): boolean {
-    return Number(leader) === this.#core.me && this.#core.disk.isRecoverySuspended
+    const { disk, me } = this.#core
+    return Number(leader) === me && (disk.isRecoverySuspended || disk.isTreeWrong)
   }
 
   isVoteless(id: PeerId): boolean {
@@ -133,15 +135,21 @@ export class DiskRules {
    * had stored before the recovery. Once the sender has entered a later epoch, this member may have
    * acknowledged new transactions and then lost them. So the choice then counts only if this disk
    * still has an ensemble id that the recovery replaces, because a learner stores the new id before
-   * it acknowledges anything.
+   * it acknowledges anything. A learner that has crashed in between may already have the sender's
+   * history, or even the decision.
    */
   regainVoteBy(from: PeerId, { disk: chosen, leader, peerEpoch }: Notification): boolean {
     const { disk } = this.#core
     if (chosen?.recovery === undefined || Number(leader) !== from) return false
     const { epoch, replaced } = chosen.recovery
     const hasFormerId = replaced.includes(proposedEnsembleId(disk.ensembleId))
-    if (peerEpoch < epoch || (peerEpoch > epoch && !hasFormerId)) return false
-    if (!replacesByRecovery(chosen, this.#core.report())) return false
+    const ownEpoch = disk.recovery?.epoch ?? 0
+    const isBeforeAck = hasFormerId || (ownEpoch === epoch && disk.ensembleId === NO_ENSEMBLE_ID)
+    if (peerEpoch < epoch || (peerEpoch > epoch && !isBeforeAck)) return false
+    const own = this.#core.report()
+    const isPrefix = historyContains(chosen.terms, own.terms, own.last) !== false
+    const isCatchingUp = isBeforeAck && isPrefix && ownEpoch <= epoch
+    if (!isCatchingUp && !replacesByRecovery(chosen, own)) return false
     const wasBlank = disk.isBlank
     disk.acceptLoss()
     return wasBlank && !disk.isBlank

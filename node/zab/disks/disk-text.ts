@@ -41,6 +41,14 @@ export function lastWriteTime({ lastWriteMs }: DiskReport): string | undefined {
   return new Date(lastWriteMs).toISOString()
 }
 
+export function wrongTreeText(id: number): string {
+  return (
+    `the tree of member ${id} has failed its digest, and no voter with a right tree has all its ` +
+    'transactions. If an Apache server with an unusual charset wrote them, restart with ' +
+    'digest.enabled=false (docs/troubleshooting/startup.md#the-tree-fails-its-digest)'
+  )
+}
+
 export function duplicateIdText(id: number): string {
   return (
     `another process is member ${id} of this ensemble, and keeps its role. ` +

@@ -83,7 +83,7 @@ test('the recorded commit is forgotten when another history replaces its own', (
 test('a repair stays due with its reason, while a trial ends with its leader', () => {
   for (const isOnTrial of [false, true]) {
     const { disk } = coreOf()
-    disk.repairTree(1, 'wrong')
+    disk.repairTree(1, 'wrong', false)
     disk.requireSnapshot({ isOnTrial, setAside: undefined })
     disk.endTrial()
     assert.equal(disk.resync?.setAside, isOnTrial ? undefined : 'wrong')

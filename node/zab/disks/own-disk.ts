@@ -27,6 +27,8 @@ export interface SnapshotRequirement {
   readonly setAside: string | undefined
 }
 
+export const FAILS_DIGEST = 'the tree has failed its digest'
+
 export class OwnDisk {
   readonly #history: LogHistory
   readonly #isEmptyTrusted: boolean
@@ -50,6 +52,10 @@ export class OwnDisk {
    * is used only while `#isIncomplete` is true.
    */
   #holeUpTo: Zxid | undefined = undefined
+  /** See `DurableState.isTreeWrong`. */
+  #isLoadedTreeWrong = false
+  /** True if the tree has failed the digest of a leader that is known to compute it as we do. */
+  #isLiveTreeWrong = false
   /** True if another voter holds transactions, so the ensemble is not new. */
   #hasSeenHistory = false
   /**
@@ -116,7 +122,22 @@ export class OwnDisk {
   }
 
   get resync(): SnapshotRequirement | undefined {
-    return this.#resync
+    if (!this.#isLoadedTreeWrong) return this.#resync
+    return { isOnTrial: this.#resync?.isOnTrial ?? false, setAside: FAILS_DIGEST }
+  }
+
+  /**
+   * Whether the tree has failed its digest. The member then never stands for election, because its
+   * tree could win a tie. Its log still shows what it has acknowledged, so it keeps its vote, and
+   * gives it only to a history that is at least as new. A shorter one passes its digest too.
+   */
+  get isTreeWrong(): boolean {
+    return this.#isLoadedTreeWrong || this.#isLiveTreeWrong
+  }
+
+  /** Whether a start from the present files would fail the digest (see the step `acceptTree`). */
+  get isLoadedTreeWrong(): boolean {
+    return this.#isLoadedTreeWrong
   }
 
   /**
@@ -214,7 +235,7 @@ export class OwnDisk {
    * false). Data that is on trial may be superseded, and must not make the leader step down.
    */
   statedInPromise(canAskForSnapshot: boolean): StateSummary {
-    const resync = this.#resync
+    const { resync } = this
     const isHidden = resync !== undefined && (resync.isOnTrial || !canAskForSnapshot)
     return {
       currentEpoch: resync?.isOnTrial === true ? 0 : this.statedEpoch,
@@ -271,6 +292,7 @@ export class OwnDisk {
     this.#ensembleId = state.ensembleId ?? this.#ensembleId
     this.#isIncomplete = state.isIncomplete ?? false
     this.#holeUpTo = this.#isIncomplete ? (state.holeUpTo ?? this.#holeUpTo) : undefined
+    this.#isLoadedTreeWrong = state.isTreeWrong ?? false
     this.#recovery = lineage?.recovery
     if (committed > this.#committed) this.#committed = committed
     if (recent === undefined) {
@@ -326,13 +348,15 @@ export class OwnDisk {
    */
   enter(epoch: number, ensembleId: bigint, recovery: RecoveryDecision | undefined): void {
     invariant(epoch <= this.#acceptedEpoch, 'an epoch is accepted before it begins')
-    const isAnotherHistory = this.#resync !== undefined || ensembleId !== this.#ensembleId
+    const isAnotherHistory = this.resync !== undefined || ensembleId !== this.#ensembleId
     if (isAnotherHistory || this.#committed > this.#history.last) this.#committed = NO_ZXID
     this.#currentEpoch = epoch
     this.#ensembleId = ensembleId
     this.#recovery = recovery
     this.#isIncomplete = false
     this.#isLossAccepted = false
+    this.#isLoadedTreeWrong = false
+    this.#isLiveTreeWrong = false
     this.#resync = undefined
   }
 
@@ -344,6 +368,7 @@ export class OwnDisk {
     invariant(recovery.epoch > this.#acceptedEpoch, 'a recovery takes an epoch of its own')
     if (this.#committed > this.#history.last) this.#committed = this.#history.last
     this.#ensembleId = ensembleId
+    this.#isLiveTreeWrong = false
     this.#resync = undefined
     this.#observedEpoch = undefined
     this.#isRecoverySuspended = false
@@ -400,11 +425,12 @@ export class OwnDisk {
   }
 
   /**
-   * Requests a snapshot to repair the tree. Returns false if that has already been done in this
-   * epoch.
+   * Requests a snapshot to repair the tree. Unless it is certain that the tree is wrong, that is
+   * done only once in an epoch. Returns whether a snapshot is requested.
    */
-  repairTree(epoch: number, reason: string): boolean {
-    if (this.#repairedEpoch === epoch) return false
+  repairTree(epoch: number, reason: string, isCertain: boolean): boolean {
+    if (this.#repairedEpoch === epoch && !isCertain) return false
+    this.#isLiveTreeWrong = isCertain
     this.#repairedEpoch = epoch
     this.requireSnapshot({ isOnTrial: false, setAside: reason })
     return true

@@ -77,6 +77,18 @@ export function haveCommonTerm(a: Terms, b: Terms): boolean {
 }
 
 /**
+ * Returns the newest zxid that two histories of one ensemble both have, or undefined if their terms
+ * have no epoch in common.
+ */
+export function lastCommonZxid(a: Terms, b: Terms): Zxid | undefined {
+  for (const { last } of a.toReversed()) {
+    const other = termOfZxid(b, last)?.last
+    if (other !== undefined) return other < last ? other : last
+  }
+  return undefined
+}
+
+/**
  * Checks whether a history contains the transaction `zxid`. `terms` describes the history to
  * search, and `source` describes the history that the transaction comes from. Returns undefined if
  * the terms don't hold enough information.

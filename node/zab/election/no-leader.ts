@@ -7,6 +7,7 @@ import {
   duplicateIdText,
   memberListText,
   otherVotersText,
+  wrongTreeText,
 } from '../disks/disk-text.ts'
 import type { AdminQuestion } from '../disks/survey.ts'
 import type { DiskVerdict } from '../disks/verdict.ts'
@@ -129,6 +130,14 @@ export function adminQuestionOf(
     return { kind: 'stays out', text: otherVotersText(ignored, core.members.voters) }
   }
   const isHere = (id: PeerId): boolean => isThere(statuses, id)
+  if (
+    core.disk.isTreeWrong &&
+    areQuorum(isHere) &&
+    ![...statuses.values()].includes('withLeader')
+  ) {
+    const first = away.length === 0 ? '' : `. Start ${memberListText(away)} first`
+    return ask('data is lost', `no leader is elected: ${wrongTreeText(core.me)}${first}`)
+  }
   const lost = [...statuses].filter(([, status]) => status === 'withoutVote').map(([id]) => id)
   if (!areQuorum(isHere) || areQuorum(id => isHere(id) && !lost.includes(id))) return undefined
   const holder =

@@ -560,3 +560,32 @@ test('an observer master sends a long history in slices', () => {
   match(learner.from(4, 'ackEpoch', NO_ZXID), /COMMIT 1:1 to 4$/)
   match(learner.alarm('catchUp'), /COMMIT 1:2 to 4, NEWLEADER/)
 })
+
+/** Member 4 observes leader 2 of epoch 2 through a follower. */
+function observerOfMaster(): TestLearner {
+  const state = { ensembleId: 0xabn, committed: LAST, acceptedEpoch: 2, currentEpoch: 2 }
+  const features = ProtocolFeature.ancestry
+  const learner = new TestLearner(
+    coreOf({ me: 4, hasObserverMasters: true, features }, undefined, state),
+  )
+  learner.connected()
+  return learner
+}
+
+test('an observer tries another master if its master still follows an earlier leader', () => {
+  const learner = observerOfMaster()
+  const stale = learner.role.observerMaster
+  equal(learner.from(LEADER, 'leaderInfo', makeZxid(1, 0), encodeLeaderInfo(0)), 'close 2')
+  match(learner.alarm('connect'), /^connect \d observerMaster/)
+  ok(learner.role.observerMaster !== stale)
+  deepEqual([learner.core.survey.question, learner.core.disk.resync], [undefined, undefined])
+})
+
+test("an observer doesn't blame the leader for what its master lacks, and asks the leader", () => {
+  const learner = observerOfMaster()
+  learner.offered(ProtocolFeature.ancestry)
+  const ancestry = encodeAncestry({ ensembleId: 0xabn, checksum: 0, disk: diskOf('1a:1') })
+  equal(learner.from(LEADER, 'ancestry', makeZxid(1, 1), ancestry), 'leave')
+  deepEqual([learner.core.survey.question, learner.core.report().staysOut], [undefined, false])
+  equal(new TestLearner(learner.core).last('connect').port, 'quorum')
+})

@@ -42,8 +42,9 @@ import { Observer } from '../observing/observer.ts'
 import { ObserverMaster } from '../observing/observer-master.ts'
 import { SilenceCounter } from '../silence-counter.ts'
 import { BacklogDelivery, isHistoryWhole } from '../synchronisation/backlog-delivery.ts'
-import { addConfigSteps } from '../synchronisation/config-steps.ts'
+import { adoptConfigs } from '../synchronisation/config-steps.ts'
 import { answerEpoch } from '../synchronisation/epochs.ts'
+import { inSafeOrder } from '../synchronisation/learner-steps.ts'
 import { SyncBuffer } from '../synchronisation/sync-buffer.ts'
 import { Follower } from './follower.ts'
 import { LeaderMonitor } from './leader-monitor.ts'
@@ -67,6 +68,8 @@ export class Learner {
   readonly isObserving: boolean
   readonly leader: PeerId
   readonly #core: PeerCore
+  /** The epoch that the votes named for the leader. The leader's present epoch isn't below it. */
+  readonly #electedEpoch: bigint
   readonly #admission: DiskAdmission
   readonly #silence: SilenceCounter
   readonly #monitor: LeaderMonitor
@@ -110,6 +113,7 @@ export class Learner {
     const leader = Number(decision.leader)
     this.#core = core
     this.leader = leader
+    this.#electedEpoch = decision.peerEpoch
     this.#wasObserver = core.isObserver
     this.#admission = new DiskAdmission(core, decision)
     this.isObserving =
@@ -543,8 +547,13 @@ export class Learner {
       this.#leaveOldRelease()
       return
     }
-    this.#core.masters.onAccepted()
     const epoch = epochOf(received.zxid)
+    if (this.#servedBy !== undefined && epoch < this.#electedEpoch) {
+      this.#leaveStaleMaster(this.#servedBy)
+      return
+    }
+    this.#core.masters.onAccepted()
+    this.#admission.isThroughMaster = this.#servedBy !== undefined
     const { disk } = this.#core
     const { acceptedEpoch, observedEpoch } = disk
     const answer = answerEpoch(epoch, acceptedEpoch)
@@ -563,7 +572,7 @@ export class Learner {
     this.#admission.onLeaderInfo(epoch)
     if (this.#stream instanceof Follower)
       this.#stream.takesRuns = (both & ProtocolFeature.runs) !== 0
-    const { currentEpoch: statedEpoch, lastZxid: last } = disk.statedInPromise(both !== 0)
+    const { currentEpoch: statedEpoch, lastZxid: last } = this.#admission.promise(both !== 0)
     const known = answer !== 'accept'
     const ack = quorumPacket(PacketType.ackEpoch, last, encodeAckEpoch(known ? -1 : statedEpoch))
     if (known) {
@@ -583,6 +592,13 @@ export class Learner {
     // If the upgraded voters are a quorum, they can elect one of themselves.
     if (this.#servedBy === undefined) this.#core.leaveFailed(this.leader, reason)
     else this.#core.leave(reason)
+  }
+
+  /** Tries another observer master, because this one hasn't noticed that its leader is gone. */
+  #leaveStaleMaster(member: PeerId): void {
+    const reason = 'the observer master still follows an earlier leader'
+    this.#core.emit({ do: 'close', link: this.#link, reason, member })
+    this.#onLinkDown()
   }
 
   #onAncestry(received: QuorumPacket): void {
@@ -656,14 +672,16 @@ export class Learner {
     const text = data === null || data.length < 2 ? undefined : decodeUtf8(data, 0, data.length)
     const named = text === undefined ? undefined : parseConfig(text)
     const wasEmpty = disk.isUnprovenEmpty || history.last < 0n
-    const steps = this.#buffer.steps(history)
-    addConfigSteps(this.#core, this.#buffer, { committed: this.#leaderConfig, named }, steps)
+    const ofHistory = this.#buffer.steps(history)
     const isFilled = wasEmpty && history.last > 0n
-    if (isFilled || this.#admission.isRecoveryNew) steps.unshift({ step: 'refill' })
-    this.#admission.addSteps(steps)
-    if (disk.currentEpoch !== this.#epoch) {
-      steps.push({ step: 'currentEpoch', epoch: this.#epoch })
-    }
+    const epoch = this.#epoch
+    const steps = inSafeOrder({
+      ...ofHistory,
+      ...adoptConfigs(this.#core, this.#buffer, { committed: this.#leaderConfig, named }),
+      ...this.#admission.steps(ofHistory.cut),
+      refill: isFilled || this.#admission.isRecoveryNew ? { step: 'refill' } : undefined,
+      currentEpoch: disk.currentEpoch === epoch ? undefined : { step: 'currentEpoch', epoch },
+    })
     const acks = [ackPacket(received.zxid)]
     if (!this.isObserving) for (const zxid of this.#buffer.uncommitted) acks.push(ackPacket(zxid))
     this.#phase = 'logging'

@@ -6,7 +6,7 @@
  */
 
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
-import { epochOf, isPlausibleEpoch, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
+import { epochOf, hex, isPlausibleEpoch, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import {
   type LeaderContactReport,
   NO_LEADER_CONTACT_REPORT,
@@ -77,7 +77,9 @@ export class Leader {
     this.#core = core
     const { acceptedEpoch, isBlank, statedEpoch } = core.disk
     invariant(!isBlank, 'a member without a vote does not lead')
-    this.#proposal = new EpochProposal(core.me, Math.max(acceptedEpoch, core.voting.epochFloor))
+    invariant(!core.disk.isTreeWrong, 'a member with a wrong tree does not lead')
+    const floor = Math.max(acceptedEpoch, core.voting.epochFloor, this.#configEpoch())
+    this.#proposal = new EpochProposal(core.me, floor)
     this.#summary = { currentEpoch: statedEpoch, lastZxid: core.history.last }
     this.#promises = new Set([core.me])
     this.#leadership = new Leadership(core, this.#handles, {
@@ -96,6 +98,24 @@ export class Leader {
       onSyncing: () => this.#broadcast.refresh(),
     })
     this.#broadcast = new Broadcast(core, this.#handles, this.#syncs, acceptedEpoch)
+  }
+
+  /**
+   * Returns the epoch of the configuration. Its version is the zxid of its reconfig, and only a
+   * higher version replaces it. Its files can outlive the data, so new zxids must lie above it.
+   */
+  #configEpoch(): number {
+    const { disk, members } = this.#core
+    if (!members.isReconfigEnabled) return 0
+    const version = members.lastSeen.version as Zxid
+    if (isPlausibleEpoch(epochOf(version), disk.acceptedEpoch)) return epochOf(version)
+    this.#core.warn('reconfigs are refused, because no zxid can exceed the version', {
+      version: hex(version),
+      remedy:
+        'stop all members, and give them the server lines in zoo.cfg, without a version, a ' +
+        'dynamic file, or the file membership in dataDir',
+    })
+    return 0
   }
 
   get phase(): LeaderPhase {

@@ -50,6 +50,11 @@ export class ObserverMasterChoice {
     this.#lost.delete(id)
   }
 
+  /** Makes the next attempts go to the leader, until a member has accepted this observer. */
+  askLeader(): void {
+    this.#failures = this.#failuresMax
+  }
+
   onAccepted(): void {
     this.#failures = 0
   }

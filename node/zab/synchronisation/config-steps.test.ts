@@ -4,7 +4,8 @@ import { counterOf, makeZxid, zxid } from '../../../lib/wire/ids.ts'
 import type { DiskStep } from '../effects.ts'
 import { membership } from '../testing/configs.ts'
 import { coreOf } from '../testing/driver.ts'
-import { addConfigSteps } from './config-steps.ts'
+import { adoptConfigs } from './config-steps.ts'
+import { inSafeOrder } from './learner-steps.ts'
 import { SyncBuffer } from './sync-buffer.ts'
 
 /** The configuration of the reconfig 1:`counter`. The learner's log ends with 1:2. */
@@ -32,8 +33,11 @@ for (const [name, kind, start, own, committed, named, expected] of CASES) {
     const core = coreOf({ isReconfigEnabled: true }, reconfig(0))
     if (own !== undefined) core.members.see(reconfig(own)!)
     const buffer = new SyncBuffer(kind, makeZxid(1, start))
-    const steps = buffer.steps(core.history)
-    addConfigSteps(core, buffer, { committed: reconfig(committed), named: reconfig(named) }, steps)
+    const leader = { committed: reconfig(committed), named: reconfig(named) }
+    const steps = inSafeOrder({
+      ...buffer.steps(core.history),
+      ...adoptConfigs(core, buffer, leader),
+    })
     deepEqual(steps.map(textOf).join(' '), expected)
   })
 }

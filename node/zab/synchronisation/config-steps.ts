@@ -18,16 +18,18 @@ export interface LeaderConfigs {
   readonly named: Membership | undefined
 }
 
-/**
- * Makes the member count the quorums of the leader's history, and adds what stores them to `steps`,
- * which store that history.
- */
-export function addConfigSteps(
+/** The steps that store configurations, before and after the learner's own history is cut. */
+export interface ConfigSteps {
+  readonly configBeforeCut?: readonly DiskStep[]
+  readonly configAfterCut?: readonly DiskStep[]
+}
+
+/** Makes the member count the quorums of the leader's history, and returns what stores them. */
+export function adoptConfigs(
   core: PeerCore,
   buffer: SyncBuffer,
   leader: LeaderConfigs,
-  steps: DiskStep[],
-): void {
+): ConfigSteps {
   const { members } = core
   const { proposed: formerProposal, proven: formerlyCommitted } = members
   const { committed, newest } = configsOfHistory(core, buffer, leader)
@@ -35,15 +37,14 @@ export function addConfigSteps(
   const meanwhile = members.proven === formerlyCommitted ? [] : core.configSteps()
   const { proposed: own } = members
   members.replaceProposal(newest)
-  if (meanwhile.length === 0 && members.proposed?.version === formerProposal?.version) return
+  if (meanwhile.length === 0 && members.proposed?.version === formerProposal?.version) return {}
   // The member's own open reconfig must stay stored until it has been cut off, because another
   // leader could still commit it. If the new history reaches beyond that reconfig without having
   // it, a later epoch has been established, and no leader can.
   const isCutOff = own !== undefined && own.version > buffer.start && own.version !== newest.version
-  if (isCutOff && buffer.kind !== 'diff') {
-    steps.splice(1, 0, ...core.configSteps())
-    steps.unshift(...meanwhile)
-  } else steps.unshift(...core.configSteps())
+  return isCutOff && buffer.kind !== 'diff'
+    ? { configBeforeCut: meanwhile, configAfterCut: core.configSteps() }
+    : { configBeforeCut: core.configSteps() }
 }
 
 /**

@@ -19,8 +19,8 @@ test('after TRUNC, an own entry stays only if the leader sends the same bytes', 
   for (const { zxid, bytes } of sent) {
     assert.equal(buffer.take(quorumPacket(PacketType.proposal, zxid, bytes)), undefined)
   }
-  assert.deepEqual(buffer.steps(history), [
-    { step: 'truncate', log: makeZxid(1, 2), tree: makeZxid(1, 1) },
-    { step: 'append', entries: sent.slice(1) },
-  ])
+  assert.deepEqual(buffer.steps(history), {
+    cut: { step: 'truncate', log: makeZxid(1, 2), tree: makeZxid(1, 1) },
+    append: { step: 'append', entries: sent.slice(1) },
+  })
 })

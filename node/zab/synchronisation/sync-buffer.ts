@@ -19,6 +19,12 @@ import { configOfTxn } from '../membership/membership-tracker.ts'
  */
 export type SyncKind = 'diff' | 'trunc' | 'snap' | 'reset'
 
+/** The steps that make the disk hold the leader's history. */
+export interface HistorySteps {
+  readonly cut: DiskStep | undefined
+  readonly append: DiskStep | undefined
+}
+
 export class SyncBuffer {
   readonly kind: SyncKind
   /** The zxid of the transaction just before the first one that the leader sends. */
@@ -87,31 +93,30 @@ export class SyncBuffer {
    * entries stay in the log, and must not be missing even for a moment. The reason is that this
    * member may have acknowledged them earlier, and an Apache leader still counts those acks.
    */
-  steps(history: LogHistory): DiskStep[] {
-    const steps: DiskStep[] = []
+  steps(history: LogHistory): HistorySteps {
+    let cut: DiskStep | undefined
     let entries = this.#entries
     switch (this.kind) {
       case 'diff':
         break
       case 'reset':
-        steps.push({ step: 'reset' })
+        cut = { step: 'reset' }
         history.reset(this.start)
         break
       case 'snap':
-        steps.push({ step: 'install', zxid: this.start })
+        cut = { step: 'install', zxid: this.start }
         history.reset(this.start)
         break
       case 'trunc': {
         const kept = this.#commonWith(history)
         entries = entries.slice(kept)
         const log = kept === 0 ? this.start : this.#entries[kept - 1]!.zxid
-        steps.push({ step: 'truncate', log, tree: this.start })
+        cut = { step: 'truncate', log, tree: this.start }
         history.truncate(log, this.start)
       }
     }
     for (const entry of entries) history.append(entry)
-    if (entries.length > 0) steps.push({ step: 'append', entries })
-    return steps
+    return { cut, append: entries.length > 0 ? { step: 'append', entries } : undefined }
   }
 
   /**

@@ -46,8 +46,11 @@ function stepText(step: DiskStep): string {
       return `ensemble ${hex(step.id)}`
     case 'setAside':
       return `set aside, ${step.reason}`
+    case 'keepTail':
+      return `copy after ${hex(step.after)}`
     case 'config':
       return `config ${step.committed.version.toString(16)} ${step.lastSeen.version.toString(16)}`
+    case 'acceptTree':
     case 'lineage':
     case 'refill':
     case 'reset':

@@ -317,6 +317,8 @@ export class ScriptedEnsemble {
         return
       case 'lineage':
       case 'setAside':
+      case 'keepTail':
+      case 'acceptTree':
       case 'refill':
       case 'config':
         return

@@ -22,6 +22,7 @@ const ORDER = '/data/write-alone'
 /** If the file ORDER names a znode, a standalone member creates it on the volume. */
 const WRITE_ALONE = `
   if (!fs.existsSync('${ORDER}')) process.exit()
+  process.env.SERVER_JVMFLAGS = '-Dzookeeper.allowSingleServer=true'
   const member = child_process.spawn('node', ['/app/dist/node/main.js', '2199', '/data'], { stdio: 'inherit' })
   const create = ['/app/bin/zk', '-server', '127.0.0.1:2199', 'create', fs.readFileSync('${ORDER}', 'utf8'), 'x']
   while (child_process.spawnSync('node', create, { stdio: 'inherit' }).status !== 0);

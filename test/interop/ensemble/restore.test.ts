@@ -21,6 +21,7 @@ void test('a single voter continues from the snapshot of an ensemble, in a later
     const before = await old.connect()
     const created = await before.create('/kept', { data: 'all' })
     ok(created)
+    ok(await before.create('/lock', { flags: 1 }))
     const snapshot = await http(old.ports.admin, '/commands/snapshot', { headers })
     assert.equal(snapshot.status, 200)
 
@@ -32,17 +33,18 @@ void test('a single voter continues from the snapshot of an ensemble, in a later
     assert.equal(answer.status, 200, answer.text)
     await stranger.raw.closed
 
-    // A client of the lost ensemble returns with its session. The restored member must not refuse
-    // it for having seen a newer zxid.
-    const again = await member.connect({ ...before.credentials, lastZxidSeen: created.zxid })
-    assert.equal(again.session.sessionId, before.session.sessionId)
+    // A client of the lost ensemble returns. Its session has ended, because another client may have
+    // held its lock meanwhile. But the member must not refuse it for having seen a newer zxid.
+    const holder = await member.connect({ ...before.credentials, lastZxidSeen: created.zxid })
+    assert.equal(holder.session.sessionId, 0n)
+    const again = await member.connect({ lastZxidSeen: created.zxid })
     assert.deepEqual(ok(await again.getChildren('/')), ['kept', 'zookeeper'])
     ok(await again.create('/new'))
     await member.server.kill()
     await member.server.start()
-    const later = await member.connect(before.credentials)
+    const later = await member.connect(again.credentials)
     assert.deepEqual(ok(await later.getChildren('/')), ['kept', 'new', 'zookeeper'])
-    for (const client of [before, again, later]) client.destroy()
+    for (const client of [before, holder, again, later]) client.destroy()
   } catch (error) {
     lost.keep = true
     fresh.keep = true

@@ -23,7 +23,7 @@ async function visit(site: Site, work: (member: Member) => Promise<void>): Promi
   const member = site.member(3)
   await site.begin()
   await site.stop([member])
-  site.configure([member], { voters: [] })
+  site.configure([member], { voters: [], isAloneConfirmed: true })
   await site.serve([member])
   await work(member)
   await site.stop([member])

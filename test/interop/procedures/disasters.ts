@@ -15,7 +15,7 @@ async function loseAllBut(site: Site, survivors: readonly Member[]): Promise<voi
 
 /** Makes the survivors the only voters in their zoo.cfg, and works with them. */
 async function shrinkTo(site: Site, voters: readonly Member[]): Promise<void> {
-  site.configure(voters, { voters })
+  site.configure(voters, { voters, isAloneConfirmed: voters.length === 1 })
   await site.start(voters)
   await site.check('the survivors work', { right: voters[0]!, voters })
   await site.write('outage')

@@ -22,6 +22,8 @@ const RELEASES: Readonly<Record<'previous' | 'oldest', string>> = {
 export interface Layout {
   readonly voters: readonly Member[]
   readonly observers?: readonly Member[]
+  /** The administrator confirms that a member of an ensemble is to serve alone. */
+  readonly isAloneConfirmed?: boolean
 }
 
 /** What the administrator knows, and the members do not. */
@@ -113,7 +115,8 @@ export class Site {
   }
 
   /** Replaces the zoo.cfg of the members, as a configuration management tool does. */
-  configure(members: readonly Member[], { voters, observers = [] }: Layout): void {
+  configure(members: readonly Member[], layout: Layout): void {
+    const { voters, observers = [], isAloneConfirmed = false } = layout
     const lines = [
       ...voters.map(({ line }) => line),
       ...observers.map(({ line }) => line.replace(':participant', ':observer')),
@@ -132,6 +135,7 @@ export class Site {
         ...(existsSync(logs) ? { dataLogDir: logs } : {}),
         ...(voters.length === 0 ? { clientPort: member.port, clientPortAddress: '127.0.0.1' } : {}),
         ...(observers.includes(member) ? { peerType: 'observer' } : {}),
+        ...(isAloneConfirmed ? { allowSingleServer: true } : {}),
         ...this.settings,
       }
       const keys = Object.entries(settings).map(([key, value]) => `${key}=${value}`)

@@ -32,6 +32,8 @@ void test('a damaged log is truncated, which loses only the writes from the dama
     const advice = await adviceOfFailedStart(server)
     const [, size, file] = /truncate -s (\d+) (\S+)$/.exec(advice) ?? assert.fail(advice)
     truncateSync(file!, Number(size))
+    assert.match(await adviceOfFailedStart(server), /create an empty file named recover/)
+    writeFileSync(join(server.dataDir, 'recover'), '')
     await server.start()
     await written.assertCured(server)
   })
@@ -53,6 +55,7 @@ for (const remedy of [
       if (remedy.startsWith('put')) renameSync(join(away, basename(second)), second)
       else {
         moveTo(away, later)
+        writeFileSync(join(server.dataDir, 'recover'), '')
         const kept = readFileSync(first)
         written.paths.splice(written.paths.findIndex(path => !kept.includes(`value of ${path};`)))
       }

@@ -42,7 +42,7 @@ async function shrinkAndFailBack(admin: Administrator): Promise<void> {
     [alone],
     [alone],
     [],
-    [`standaloneEnabled=${random.chance(50)}`, 'reconfigEnabled=false'],
+    [`standaloneEnabled=${random.chance(50)}`, 'reconfigEnabled=false', 'allowSingleServer=true'],
   )
   alone.start()
   await ensemble.until('it serves', () => alone.server?.pipeline.isServing === true)
@@ -79,7 +79,7 @@ async function inspectStandalone(admin: Administrator): Promise<void> {
   admin.kill()
   admin.forget()
   const before = listOf(inspected.volume, 'snapshot').join()
-  admin.edit([inspected], [inspected], [], ['reconfigEnabled=false'])
+  admin.edit([inspected], [inspected], [], ['reconfigEnabled=false', 'allowSingleServer=true'])
   inspected.start()
   await ensemble.run(random.pick([500, 8000]))
   admin.kill()
@@ -145,7 +145,7 @@ async function restoreInPlace(admin: Administrator): Promise<void> {
     if (hasMarker) volume.create(MARKER_PATH).sync()
   }
   await admin.startTogether(restored)
-  if (!hasMarker && restored.length < voters.length) {
+  if (!hasMarker) {
     await admin.expectQuestion(restored)
     await admin.recover(restored[0]!)
   }
@@ -153,8 +153,7 @@ async function restoreInPlace(admin: Administrator): Promise<void> {
   const since = await admin.work(restored[0]!)
   await admin.startTogether(away)
   // A recovery has decided for the members that were away, too.
-  const isDecided = !hasMarker && restored.length < voters.length
-  if (isDecided || away.length === 0) return admin.expectTree(since)
+  if (!hasMarker || away.length === 0) return admin.expectTree(since)
   await admin.expectQuestion(away)
   const chosen = random.pick([leaderOf(ensemble), ...away.filter(each => voters.includes(each))])
   admin.forget()

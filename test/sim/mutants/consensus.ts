@@ -42,9 +42,9 @@ export const CONSENSUS: readonly Mutant[] = [
   },
   {
     name: 'currentEpoch is written before the history (ZOOKEEPER-4643)',
-    file: 'node/zab/following/learner.ts',
-    find: "steps.push({ step: 'currentEpoch', epoch: this.#epoch })",
-    replace: "steps.unshift({ step: 'currentEpoch', epoch: this.#epoch })",
+    file: 'node/zab/synchronisation/learner-steps.ts',
+    find: 'ORDER.flatMap(',
+    replace: "['currentEpoch' as const, ...ORDER].flatMap(",
     scene: 'relay',
   },
   {

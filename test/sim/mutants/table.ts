@@ -2,6 +2,7 @@
 
 import { CONSENSUS } from './consensus.ts'
 import { CRASHES } from './crashes.ts'
+import { KNOWN_WRONG } from './known-wrong.ts'
 import { LEASES } from './leases.ts'
 import { LIVENESS } from './liveness.ts'
 import type { Mutant } from './mutant.ts'
@@ -11,6 +12,7 @@ import { STORAGE } from './storage.ts'
 export const MUTANTS: readonly Mutant[] = [
   ...CONSENSUS,
   ...CRASHES,
+  ...KNOWN_WRONG,
   ...STORAGE,
   ...SERVICE,
   ...LEASES,

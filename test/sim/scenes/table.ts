@@ -19,6 +19,7 @@ import { foreignDisk } from './foreign-disk.ts'
 import { IN_FLIGHT } from './in-flight.ts'
 import { INTERRUPTED_REPAIRS } from './interrupted-repairs.ts'
 import { JOINING } from './joining.ts'
+import { KNOWN_WRONG } from './known-wrong.ts'
 import { LASTING_TROUBLES } from './lasting-troubles.ts'
 import { LEADERS } from './leaders.ts'
 import { LEASES } from './leases.ts'
@@ -68,6 +69,7 @@ export const SCENES: readonly Scene[] = [
   ...WRONG_DISKS,
   ...LEFTOVERS,
   ...INTERRUPTED_REPAIRS,
+  ...KNOWN_WRONG,
   ...TWO_ENSEMBLES,
   ...CORE_QUORUM,
   ...ORACLE,

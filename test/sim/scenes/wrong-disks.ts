@@ -105,7 +105,7 @@ function without(disk: Volume, lost: RegExp): Volume {
 
 /**
  * Disks that were copied while the members ran: the record of what is committed is newer than the
- * log.
+ * log. Acknowledged writes are missing, so an administrator has to accept that.
  */
 async function copiedWhileRunning(ensemble: Ensemble): Promise<void> {
   await grow(ensemble, 1)
@@ -123,6 +123,8 @@ async function copiedWhileRunning(ensemble: Ensemble): Promise<void> {
   }
   ensemble.forget()
   await startApart(ensemble)
+  await asks(ensemble, ...ensemble.machines)
+  await recover(ensemble, ensemble.machines[0]!)
   await ensemble.rest()
 }
 
