@@ -1,4 +1,5 @@
 /** The real files behind `node/member/consensus/config-files.ts`. */
+import { existsSync } from 'node:fs'
 import { chmod, copyFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { fileErrorKind } from '../../../lib/base/file-errors.ts'
 import { withNamedErrors } from '../../../lib/base/io/system-errors.ts'
