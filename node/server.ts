@@ -265,7 +265,7 @@ export class Server {
       this.snapshots,
       this.#dirs,
       this.ensemble,
-      body => this.#restore(body),
+      (body, acceptsDamage) => this.#restore(body, acceptsDamage),
       request => this.#shed(request),
       this.selfChecks,
       this.#lostFiles,
@@ -387,7 +387,7 @@ export class Server {
    * Replaces the database with the snapshot in `body` (see `installRestoredTree`). In an ensemble,
    * this rejects unless this member is the only voter.
    */
-  async #restore(body: AsyncIterable<Uint8Array>): Promise<Zxid> {
+  async #restore(body: AsyncIterable<Uint8Array>, acceptsDamage?: boolean): Promise<Zxid> {
     const { pipeline, snapshots, ensemble } = this
     const { clock, compression, log, timers } = this.#ports
     const { hashSeed, crc32 } = pipeline.database.tree.options
@@ -398,6 +398,7 @@ export class Server {
       database,
       compression,
       log,
+      acceptsDamage,
     )
     endSessions(database)
     if (!(await this.#lostFiles.needed.check())) throw new Error(this.#lostFiles.problem)

@@ -623,7 +623,7 @@ export interface SnapshotOperations {
    */
   save(): Promise<Zxid>
   /** Replaces the tree of this member only; returns the last zxid of the new tree. */
-  restore(body: AsyncIterable<Uint8Array>): Promise<Zxid>
+  restore(body: AsyncIterable<Uint8Array>, acceptsDamage?: boolean): Promise<Zxid>
 }
 
 interface TakenSnapshot {

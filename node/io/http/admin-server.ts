@@ -244,7 +244,7 @@ class AdminHttp {
       const limit = `the next one is taken in ${waitS} s (admin.rateLimiterIntervalInMS)`
       return sendAnswer(response, 429, operation, limit)
     }
-    if (operation === 'restore') return this.#restore(request, response)
+    if (operation === 'restore') return this.#restore(request, response, query)
     return this.#snapshot(request, response, isStreaming)
   }
 
@@ -376,10 +376,14 @@ class AdminHttp {
     await pipeline(body, response)
   }
 
-  async #restore(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #restore(
+    request: IncomingMessage,
+    response: ServerResponse,
+    query: QueryParameters,
+  ): Promise<void> {
     const { view, log } = this.#options
     const lastZxid = await view.snapshots
-      .restore(this.#bodyWhileAllowed(request))
+      .restore(this.#bodyWhileAllowed(request), query.get('accept_damage') === 'true')
       .catch((error: unknown) => {
         view.metrics.restore_error_count.value++
         log.error('restore on request failed', { cause: String(error) })

@@ -13,21 +13,32 @@ import type { Database } from '../../tree/database.ts'
  * JuteError if the stream is damaged. Unlike Apache, this function also accepts a compressed
  * snapshot, which the backup command returns if compression is configured.
  *
- * Logs a warning if the tree was changing while the snapshot was written. Such a snapshot is
- * incomplete without the transaction log that follows it.
+ * Unless `acceptsDamage` is set, it also rejects if the tree fails its digest. The tree was then
+ * changing while the snapshot was written, and is incomplete without the log that follows it.
  */
 export async function readRestoredSnapshot(
   body: AsyncIterable<Uint8Array>,
   database: Database,
   compression: Compression,
   log: Log,
+  acceptsDamage: boolean = false,
 ): Promise<Zxid> {
   const source = await unnamedSnapshotSource(sourceOf(body), compression)
   const { digest, lastZxid } = await readSnapshot(source, database)
   if (lastZxid === null) throw new Error('the snapshot does not contain its last zxid')
   database.lastZxid = lastZxid
   const { options, digests } = database.tree
-  if (options.digestEnabled && digest !== null && !digests.matches(digest.treeDigest)) {
+  // A snapshot that a member has received from its leader has the zxid 0 in place of a digest.
+  const stated = digest === null || digest.zxid === 0n ? undefined : digest.treeDigest
+  if (options.digestEnabled && stated !== undefined && !digests.matches(stated)) {
+    if (!acceptsDamage) {
+      database.tree.discard()
+      throw new Error(
+        'the snapshot differs from its digest, probably because its tree changed while it was ' +
+          'written, so parts of transactions may be missing: restore another backup, or accept ' +
+          'that with accept_damage=true',
+      )
+    }
     log.warn('the restored snapshot was written while its tree changed', {
       zxid: hex(lastZxid),
       consequence: 'parts of transactions from that time may be missing',

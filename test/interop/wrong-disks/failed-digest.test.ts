@@ -12,7 +12,7 @@ import { Client, ok } from '../harness/client.ts'
 import type { Server } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
 import { dumpTree, files, over } from '../storage/disk.ts'
-import { Acknowledged, withServer } from '../storage/remedies.ts'
+import { Acknowledged, command, withServer } from '../storage/remedies.ts'
 
 const WAIT_MS = 30_000
 
@@ -114,4 +114,19 @@ void test('digests in an unknown charset are refused, and the advice opens the d
   await assert.rejects(over('ours', dataDir, {}, dumpTree), /start with digest\.enabled=false/)
   const options = { cfg: { 'digest.enabled': false } }
   assert.deepEqual(await over('ours', dataDir, options, dumpTree), picture)
+})
+
+void test('a running server restores a snapshot that fails its digest only with a flag', async () => {
+  await withServer({}, async server => {
+    await new Acknowledged().write(server)
+    const { body } = await command(server, 'snapshot')
+    const wrong = await withPlantedZnode(body, { keepsDigest: true })
+    const refused = await command(server, 'restore', wrong)
+    assert.deepEqual([refused.status, await hasPlanted(server)], [500, false])
+    assert.match(refused.text, /accept_damage=true/)
+    assert.equal((await command(server, 'restore?accept_damage=true', wrong)).status, 200)
+    await server.kill()
+    await server.start()
+    assert.ok(await hasPlanted(server))
+  })
 })
