@@ -124,7 +124,7 @@ for (const [mode, own] of [
     await server.view.snapshots.restore(Readable.from([backup]))
     ok(server.pipeline.database.lastZxid > client.last.zxid)
     equal(client.isOpen, false)
-    ok(server.pipeline.sessions.global.get(client.session!), 'a restored session can expire')
+    equal(server.pipeline.sessions.global.get(client.session!), undefined, 'its session has ended')
     const next = await connect(server)
     await succeed(next, next.create('/later'))
     await stop()

@@ -76,6 +76,7 @@ function leader(
   const disk = {
     flush: NOTHING,
     remember: () => undefined,
+    serveWith: NOTHING,
     append: ({ entries }: Extract<Effect, { do: 'append' }>) =>
       done.push(() => shell.durable(entries.at(-1)!.zxid, [], true)),
     persist: (token: number) => done.push(() => shell.persisted(token, [])),

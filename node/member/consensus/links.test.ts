@@ -82,6 +82,7 @@ async function start(zab: Partial<ZabOptions> = {}, config = membership(3, 1)) {
     flush: NOTHING,
     append: NOTHING,
     remember: mock.fn<DiskTasks['remember']>(),
+    serveWith: NOTHING,
     settle: mock.fn<DiskTasks['settle']>(),
     replace: mock.fn<DiskTasks['replace']>(),
     releaseTreeFor: mock.fn<DiskTasks['releaseTreeFor']>(),

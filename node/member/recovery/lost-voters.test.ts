@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { makeZxid, zxid } from '../../../lib/wire/ids.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
+import { planPodStart } from '../../config/pod.ts'
 import { parseZooCfg } from '../../config/zoo-cfg.ts'
 import type { MemoryDisk } from '../../storage/memory-disk.ts'
 import { DiskRecords } from '../../storage/metadata/disk-records.ts'
@@ -17,9 +18,12 @@ import { openStandaloneDisk } from './standalone-branch.ts'
 const line = (id: number, role = 'participant') => `server.${id}=h${id}:2888:3888:${role}\n`
 const ALONE = `standaloneEnabled=false\n${line(1)}`
 
+const DYNAMIC = '/data/conf/zoo.cfg.dynamic.100000009'
+const readFile = (path: string) => (path === DYNAMIC ? line(1) : '1')
+
 async function start(disk: MemoryDisk, lines = '') {
   const text = `dataDir=/data\nclientPort=2181\ninitLimit=5\nsyncLimit=2\n${lines}`
-  const input = { text, path: undefined, systemProperties: new Map(), readFile: () => '1' }
+  const input = { text, path: undefined, systemProperties: new Map(), readFile }
   const [config, options] = [parseZooCfg(input), recoveryOptions(disk)]
   const check = votersCheck(config, options)
   if (config.quorum === undefined) await openStandaloneDisk(options, () => 7n, check)
@@ -68,6 +72,41 @@ test('the confirmation is needed once, and again after the server was in an ense
 test('a reconfig or a recovery to one voter needs no confirmation', async () => {
   // The member may have stopped before it recorded the new voters, or may have run 0.8.0.
   await start(await served([1, 2, 3]), `${ALONE}reconfigEnabled=true\nversion=100000009`)
+})
+
+test('a pod starts after the operator has scaled down to it', async () => {
+  // Every release of the operator scales with reconfigs, and lists the members without a version.
+  const pod = planPodStart(
+    {
+      podName: 'zk-0',
+      firstId: 1,
+      isVoter: true,
+      isPinned: false,
+      isEphemeral: false,
+      domain: 'd',
+      zooCfg: 'standaloneEnabled=false\nreconfigEnabled=true\n',
+      members: line(1),
+      firstStartUntil: undefined,
+      firstStartOf: undefined,
+      wipe: '',
+      restored: '',
+      inherited: '',
+      createdAt: undefined,
+      nowSeconds: 1000,
+    },
+    {
+      myid: '1',
+      zooCfg: `dynamicConfigFile=${DYNAMIC}\n`,
+      dynamicCfg: line(1),
+      hasData: true,
+      isLogLost: false,
+      wipedAt: undefined,
+      restored: undefined,
+      firstStartOf: undefined,
+    },
+  )
+  assert.ok(pod.do === 'start')
+  for (const voters of [undefined, [1, 2], [1]]) await start(await served(voters), pod.zooCfg)
 })
 
 test('a copy without myid can be inspected', async () => {
