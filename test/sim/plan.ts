@@ -21,9 +21,11 @@ export interface Plan extends EnsembleOptions {
   /** These members send a snapshot to every learner, while other leaders send DIFF or TRUNC. */
   readonly snapshotSenders?: readonly number[]
   readonly theme?: string
+  /** A power loss tears this member's writes in any order, which may cost it its vote. */
+  readonly tornMember?: number | undefined
   /** The system property `jute.maxbuffer`. */
   readonly maxBufferBytes?: number | undefined
-  /** With these, more clients churn the tree, and a power loss tears writes in any order. */
+  /** With these, more clients churn the tree, and snapshots last longer. */
   readonly smallLimits?: SmallLimits | undefined
   /** See `CrashPoints.share`. */
   readonly crashPointShare: number

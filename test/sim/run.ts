@@ -54,7 +54,17 @@ export function withSmallLimits(plan: Plan): Plan {
   // The crowd writes large values.
   const maxBufferBytes = random.chance(70) && !plan.hasCrowd ? 1024 : undefined
   const smallLimits = drawSmallLimits(random)
-  return { ...plan, smallLimits, maxBufferBytes, settings: [...plan.settings, ...settings] }
+  // A member with a torn log is one without a vote, so all other disks must be sound.
+  const hasWrongDisks = plan.faults.some(({ name }) => WRONG_DISKS.some(each => each.name === name))
+  const mayTear = plan.voters > 2 && !plan.hasApache && !hasWrongDisks
+  const tornMember = mayTear ? random.between(1, plan.voters) : undefined
+  return {
+    ...plan,
+    smallLimits,
+    maxBufferBytes,
+    tornMember,
+    settings: [...plan.settings, ...settings],
+  }
 }
 
 function withTheme(mixed: Plan, { name, draw }: Theme): Plan {
@@ -170,7 +180,10 @@ async function playPlan(
   if (plan.procedure !== undefined) await administer(ensemble, plan, plan.procedure)
   const crowd = plan.hasCrowd ? await gatherCrowd(ensemble, plan) : undefined
   if (plan.smallLimits !== undefined) {
-    for (const { device } of ensemble.machines) device.chunkMs = SLOW_CHUNK_MS
+    for (const machine of ensemble.machines) {
+      machine.device.chunkMs = SLOW_CHUNK_MS
+      machine.tearsInAnyOrder = machine.id === plan.tornMember
+    }
     startChurn(world, ensemble.machines, () => workload.isOn && !workload.isCalm)
   }
   for (let round = 0; round < ROUNDS; round++) {

@@ -25,10 +25,12 @@ import {
 /** What is known about one member. */
 interface Account {
   /**
-   * Whether the argument's assumptions hold for its disk. After a wrong disk or a recovery, they
-   * hold again once the member serves.
+   * Whether the argument's assumptions hold for its disk. After a wrong disk, they hold again once
+   * the member serves. After a recovery, they hold as soon as it has joined.
    */
   isTrusted: boolean
+  /** Whether it has acknowledged or proposed the history of the newest recovery. */
+  hasJoined: boolean
   /** Its newest acknowledgement to its present leader. */
   acked: bigint
   /** The newest commit that it has acknowledged. */
@@ -81,6 +83,7 @@ export class SafetySteps implements Property {
     if (type === PacketType.ack) {
       const isOfHistory = counterOf(zxid) === 0
       const initial = this.#ledger.epochs.get(machine.peer?.epoch ?? -1)?.initial ?? 0n
+      if (isOfHistory && this.#ledger.epochs.has(machine.peer?.epoch ?? -1)) this.#join(machine)
       const acked = isOfHistory ? initial : zxid
       if (acked > account.acked) account.acked = acked
     } else if (type === PacketType.ackEpoch && data !== null) {
@@ -166,8 +169,7 @@ export class SafetySteps implements Property {
     const epoch = Number(peer.committedConfig.version >> 32n)
     if (this.#recoveries.get(epoch) !== machine || epoch !== this.#recoveredEpoch) return undefined
     if (this.#ledger.epochs.size > 0) return undefined
-    const decided = copy.server?.ensemble?.disks().get(copy.id)?.recovery?.epoch
-    return decided === epoch
+    return recoveryOn(copy) === epoch
       ? undefined
       : `counts the voters of recovery ${epoch} without its decision`
   }
@@ -176,10 +178,11 @@ export class SafetySteps implements Property {
   #onEntering(machine: Machine, epoch: number): void {
     const { peer } = machine
     if (peer === undefined || epoch <= this.#recoveredEpoch) return
+    this.#join(machine)
     this.refresh()
     const ledger = this.#ledger
     const { committed } = ledger
-    if (this.#machines.every(each => this.#isTrusted(each))) {
+    if (this.#areAllTrusted(machine)) {
       const rival = ledger.epochs.get(epoch)?.leader
       if (rival !== undefined) this.#expect(machine, `enters epoch ${epoch}, like member ${rival}`)
       // The promises of a leader may have been delayed for longer than another epoch has lasted.
@@ -200,7 +203,7 @@ export class SafetySteps implements Property {
     if (epoch === -1 || last === -1n || peer?.role !== 'following') return
     // Only the zxid 0 makes an Apache leader send a snapshot.
     if (this.#machines.some(({ isApache }) => isApache)) return
-    if (!this.#machines.every(each => this.#isTrusted(each))) return
+    if (!this.#areAllTrusted(machine)) return
     this.refresh()
     const ledger = this.#ledger
     // If the member lacks the newest commit, other voters stop a leader that lacks it too.
@@ -257,6 +260,26 @@ export class SafetySteps implements Property {
     return !machine.isHarmed && !machine.hasRot && this.#accountOf(machine).isTrusted
   }
 
+  /**
+   * A member that hasn't joined a recovery has acknowledged nothing of its history. So its disk
+   * doesn't matter to those that have, even if it never returns.
+   */
+  #areAllTrusted(checked: Machine): boolean {
+    const { hasJoined } = this.#accountOf(checked)
+    return this.#machines.every(
+      each => this.#isTrusted(each) || (hasJoined && !this.#accountOf(each).hasJoined),
+    )
+  }
+
+  /** The recovery's history has replaced whatever was wrong with the member's disk. */
+  #join(machine: Machine): void {
+    const account = this.#accountOf(machine)
+    if (account.hasJoined || recoveryOn(machine) !== this.#recoveredEpoch) return
+    account.hasJoined = true
+    account.isTrusted = true
+    machine.isHarmed = false
+  }
+
   /** Another member's report of a configuration can be wrong, and counts only provisionally. */
   #hasOwnQuorums(machine: Machine, peer: PeerDescription): boolean {
     return this.#isTrusted(machine) && !peer.hasUnprovenVoters
@@ -265,7 +288,14 @@ export class SafetySteps implements Property {
   #accountOf(machine: Machine): Account {
     let account = this.#accounts.get(machine)
     if (account === undefined) {
-      account = { isTrusted: this.#isFirstHistory, acked: 0n, owed: 0n, starts: -1, hiddenUpTo: 0n }
+      account = {
+        isTrusted: this.#isFirstHistory,
+        hasJoined: false,
+        acked: 0n,
+        owed: 0n,
+        starts: -1,
+        hiddenUpTo: 0n,
+      }
       this.#accounts.set(machine, account)
     }
     return account
@@ -275,4 +305,9 @@ export class SafetySteps implements Property {
     this.checks++
     if (problem !== undefined) this.#problem ??= `member ${id} ${problem}`
   }
+}
+
+/** The epoch of the newest recovery in the member's history. */
+function recoveryOn({ id, server }: Machine): number | undefined {
+  return server?.ensemble?.disks().get(id)?.recovery?.epoch
 }

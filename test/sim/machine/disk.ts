@@ -94,17 +94,25 @@ export class SimulatedDisk implements Disk {
     this.#knownNameChanges = this.#volume.nameChanges
   }
 
-  /** Fills `copy` with what the volume would hold if the process were killed now. */
-  copyAfterKill(copy: Volume, random: SeededRandom): void {
+  /** Fills `copy` with what the volume would hold after `end`. */
+  copyAfterKill(copy: Volume, random: SeededRandom, areWritesWhole: boolean): void {
     const forkOf = copy.forkFrom(this.#volume)
     for (const { file, bytes, at } of this.#writes) {
-      forkOf(file).write(bytes.subarray(0, random.int(bytes.length + 1)), at)
+      forkOf(file).write(
+        areWritesWhole ? bytes : bytes.subarray(0, random.int(bytes.length + 1)),
+        at,
+      )
     }
   }
 
-  /** The process has ended: of its running writes, a part may have reached the disk. */
-  end(): void {
-    for (const { file, bytes, at } of this.#writes) file.write(this.#partOf(bytes), at)
+  /**
+   * The process has ended: of its running writes, a part may have reached the disk. With
+   * `areWritesWhole`, the power loss that follows chooses among all their sectors.
+   */
+  end(areWritesWhole: boolean): void {
+    for (const { file, bytes, at } of this.#writes) {
+      file.write(areWritesWhole ? bytes : this.#partOf(bytes), at)
+    }
     this.#writes.clear()
   }
 

@@ -72,6 +72,8 @@ export class Machine {
   isEmptied = false
   /** Some of its files are damaged. A leader replaces only the data that the member reads. */
   hasRot = false
+  /** A power loss may keep any sectors of a write, and not only its first ones. */
+  tearsInAnyOrder = false
   /** It behaves like a member of Apache's (`apache.ts`). */
   isApache = false
   /** Replaces `session.passwords` from the next start on. */
@@ -122,8 +124,9 @@ export class Machine {
     for (const [key, value] of this.config.systemProperties) {
       copy.config.systemProperties.set(key, value)
     }
+    copy.tearsInAnyOrder = isPowerLost && world.random.chance(70)
     if (this.#run === undefined) copy.volume.forkFrom(this.volume)
-    else this.#run.disk.copyAfterKill(copy.volume, world.random)
+    else this.#run.disk.copyAfterKill(copy.volume, world.random, copy.tearsInAnyOrder)
     copy.config.volume.forkFrom(this.config.volume)
     if (isPowerLost) copy.#losePower()
     return copy
@@ -222,7 +225,7 @@ export class Machine {
     this.#run = undefined
     run.process.end(isPowerLost)
     run.network?.end()
-    run.disk.end()
+    run.disk.end(isPowerLost && this.tearsInAnyOrder)
     if (isPowerLost) this.#losePower()
     this.#world.after(this.#world.random.int(RESTART_MS_BELOW), () => {
       if (this.#isWanted) this.start()
@@ -264,7 +267,9 @@ export class Machine {
   }
 
   #losePower(): void {
-    for (const volume of [this.volume, this.config.volume]) volume.lose(this.#world.random)
+    for (const volume of [this.volume, this.config.volume]) {
+      volume.lose(this.#world.random, this.tearsInAnyOrder)
+    }
   }
 
   async #open(run: Run): Promise<void> {

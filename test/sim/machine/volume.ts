@@ -77,8 +77,11 @@ export class File {
     return !this.#unsynced.some(({ at, bytes }) => at < to && at + bytes.length > from)
   }
 
-  /** The power is lost: each write since the last sync is kept, lost or torn. */
-  lose(random: SeededRandom): void {
+  /**
+   * The power is lost: each write since the last sync is kept, lost or torn. A torn write keeps its
+   * first sectors or, with `isInAnyOrder`, any of them.
+   */
+  lose(random: SeededRandom, isInAnyOrder: boolean): void {
     const unsynced = this.#unsynced
     this.#unsynced = []
     for (const { at, before, lengthBefore } of unsynced.toReversed()) {
@@ -88,6 +91,10 @@ export class File {
       this.length = lengthBefore
     }
     for (const { at, bytes } of unsynced) {
+      if (isInAnyOrder) {
+        for (const sector of random.subset(sectorsOf(bytes, at))) this.#put(sector.bytes, sector.at)
+        continue
+      }
       if (random.chance(50)) continue
       const kept = random.chance(50) ? bytes.length : random.int(bytes.length + 1)
       const end = at + kept
@@ -137,6 +144,17 @@ export class File {
     grown.set(this.#bytes.subarray(0, this.length))
     this.#bytes = grown
   }
+}
+
+/** Divides a write into its parts in each sector. */
+function sectorsOf(bytes: Uint8Array, at: number): Pick<Write, 'at' | 'bytes'>[] {
+  const parts: Pick<Write, 'at' | 'bytes'>[] = []
+  for (let from = 0; from < bytes.length; ) {
+    const to = from + SECTOR_BYTES - ((at + from) % SECTOR_BYTES)
+    parts.push({ at: at + from, bytes: bytes.subarray(from, to) })
+    from = to
+  }
+  return parts
 }
 
 /** Names that change together: of a rename within one directory, both. */
@@ -201,7 +219,7 @@ export class Volume {
     this.#unsynced = rest
   }
 
-  lose(random: SeededRandom): void {
+  lose(random: SeededRandom, isInAnyOrder: boolean): void {
     const lost = new Set<string>()
     for (const change of this.#unsynced) {
       if (random.chance(50)) lost.add(change.dir)
@@ -210,7 +228,7 @@ export class Volume {
     this.#unsynced = []
     this.files.clear()
     for (const [path, file] of this.#durable) this.files.set(path, file)
-    for (const file of new Set(this.files.values())) file.lose(random)
+    for (const file of new Set(this.files.values())) file.lose(random, isInAnyOrder)
   }
 
   /** The volume now has the files of the other one, as after a restore of a backup. */

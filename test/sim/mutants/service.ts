@@ -91,9 +91,8 @@ export const SERVICE: readonly Mutant[] = [
   {
     name: 'the first ephemeral znode of a session outlives it',
     file: 'node/pipeline/ops/close-session.ts',
-    find: 'if (deleteOwned(checks, sessionId, path)) paths.push(path)',
-    replace: `const [first] = candidates(checks, sessionId)
-    if (path !== first && deleteOwned(checks, sessionId, path)) paths.push(path)`,
+    find: 'deleteOwned(checks, sessionId, candidates(checks, sessionId))',
+    replace: 'deleteOwned(checks, sessionId, [...candidates(checks, sessionId)].slice(1))',
   },
   {
     name: 'sequence numbers are the number of children',
