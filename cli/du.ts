@@ -5,7 +5,7 @@ import { formatBytes, formatCount } from '../lib/base/amounts.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
 import { LargestItems } from '../lib/base/largest.ts'
 import { ZnodeMemoryEstimator } from './footprint.ts'
-import { type SubtreeSurvey, utf8Length } from './subtree-survey.ts'
+import { type AclAndStat, type SubtreeSurvey, utf8Length } from './subtree-survey.ts'
 import { formatTable } from './table.ts'
 
 export interface SubtreeSize {
@@ -90,9 +90,10 @@ export async function measureSubtree(
   )
   const footprints = new ZnodeMemoryEstimator()
   let total: Row = { path: top, znodes: 0, bytes: 0, memory: 0 }
-  await walkSubtree<Sum>(top, {
-    enter: async (path, parent) => {
-      const found = await survey.read(path)
+  await walkSubtree<Sum, AclAndStat | undefined>(top, {
+    readBatch: survey.readBatch,
+    enter: async (path, parent, known) => {
+      const found = await survey.read(path, known)
       if (found === undefined) return undefined
       const { dataLength, numChildren: children } = found.stat
       values.add({ path, bytes: dataLength })

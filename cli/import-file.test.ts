@@ -31,8 +31,7 @@ test('JSON gives the same values wherever its text is cut', () => {
     const text = JSON.stringify(values, undefined, cut % 3)
     const json = new JsonPieces(keys => keys.length === 0)
     const at = cut % text.length
-    const pieces = [...json.add(text.slice(0, at)), ...json.add(text.slice(at))]
-    json.end()
+    const pieces = [...json.add(text.slice(0, at)), ...json.add(text.slice(at)), ...json.end()]
     assert.deepEqual(
       pieces.map(({ value }) => value),
       JSON.parse(text),

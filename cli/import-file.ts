@@ -11,7 +11,8 @@ import { isDigestHidden, isIncludedInCopy } from '../client/subtree/read.ts'
 import { aclJson } from '../client/subtree/znode-json.ts'
 import { OPEN } from '../client/znodes.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
-import { isWithin } from '../lib/wire/paths.ts'
+import { RingQueue } from '../lib/base/ring.ts'
+import { isWithin, parentOf } from '../lib/wire/paths.ts'
 import type { FileText } from './command.ts'
 import { CommandError, commandError } from './errors.ts'
 import { parseZnode } from './import-entry.ts'
@@ -34,6 +35,8 @@ interface Format {
 /** A value of a znode takes at most this many characters per byte, as in `\u0001`. */
 const CHARACTERS_PER_BYTE_MAX = 6
 
+const BATCH_COUNT = 500
+
 const ADVICE = 'import reads the exports of zk, zk-shell and ZooNavigator; nothing was changed'
 
 /**
@@ -49,18 +52,22 @@ export async function* readExport(
   const { convert, top } = await formatOf(text, to, checkValue)
   let count = 0
   for await (const pieces of piecesOf(text, top, checkValue)) {
-    const znodes: ExportedZnode[] = []
+    let znodes: ExportedZnode[] = []
     for (const piece of pieces) {
       try {
         const znode = convert(piece)
-        if (znode !== undefined) znodes.push(znode)
+        if (znode === undefined) continue
+        znodes.push(znode)
+        count++
       } catch (error) {
         const { message } = commandError(error)
-        const entry = `Entry ${count + znodes.length + 1} of the file`
+        const entry = `Entry ${count + 1} of the file`
         throw new CommandError(`${entry}: ${escapeName(message)}`, 'nothing was changed')
       }
+      if (znodes.length < BATCH_COUNT) continue
+      yield znodes
+      znodes = []
     }
-    count += znodes.length
     yield znodes
   }
   if (count === 0) throw new CommandError('The file holds no znodes', ADVICE)
@@ -70,24 +77,27 @@ async function* piecesOf(
   text: FileText,
   top: string,
   checkValue: ValueCheck | undefined,
-): AsyncGenerator<readonly JsonPiece[]> {
+): AsyncGenerator<Iterable<JsonPiece>> {
   const json = new JsonPieces(isEntered)
-  try {
-    for await (const part of text()) {
-      yield json.add(part)
-      if (json.open === undefined) continue
-      const bytes = Math.floor(json.open.stringLength / CHARACTERS_PER_BYTE_MAX)
-      await checkValue?.(nameOf(json.open, top), bytes)
+  function* explained(pieces: Iterable<JsonPiece>): Generator<JsonPiece> {
+    try {
+      yield* pieces
+    } catch (error) {
+      if (error instanceof RangeError) {
+        const name = json.open === undefined ? 'An entry' : escapeName(nameOf(json.open, top))
+        throw new CommandError(`${name} takes ${error.message} in the file`, 'nothing was changed')
+      }
+      if (!(error instanceof SyntaxError)) throw error
+      throw new CommandError(`The file is not valid JSON: ${escapeName(error.message)}`, ADVICE)
     }
-    yield json.end()
-  } catch (error) {
-    if (error instanceof RangeError) {
-      const name = json.open === undefined ? 'An entry' : escapeName(nameOf(json.open, top))
-      throw new CommandError(`${name} takes ${error.message} in the file`, 'nothing was changed')
-    }
-    if (!(error instanceof SyntaxError)) throw error
-    throw new CommandError(`The file is not valid JSON: ${escapeName(error.message)}`, ADVICE)
   }
+  for await (const part of text()) {
+    yield explained(json.add(part))
+    if (json.open === undefined) continue
+    const bytes = Math.floor(json.open.stringLength / CHARACTERS_PER_BYTE_MAX)
+    await checkValue?.(nameOf(json.open, top), bytes)
+  }
+  yield explained(json.end())
 }
 
 /** Names the znode of an unfinished piece: by its path if that came first, or else by its position. */
@@ -138,18 +148,47 @@ async function formatOf(
 }
 
 function fromZk(top: string): Convert {
-  const known = new Set<string>()
-  return ({ keys: [key, index], value }) => {
-    if (key !== 'znodes' || index === undefined) return undefined
+  const earlier = new EarlierPaths()
+  return ({ keys, value }) => {
+    if (keys[0] !== 'znodes' || keys.length === 1) return undefined
     const znode = parseZnode(value)
     const { path } = znode
-    if (known.size === 0 && path !== '/') throw new CommandError('the first path is not /')
-    const parent = path.slice(0, path.lastIndexOf('/')) || '/'
-    if (path !== '/' && !known.has(parent)) {
+    if (earlier.isEmpty && path !== '/') throw new CommandError('the first path is not /')
+    const parent = parentOf(path) || '/'
+    if (path !== '/' && !earlier.has(parent)) {
       throw new CommandError(`${parent} must come before ${path}`)
     }
-    known.add(path)
+    earlier.add(path)
     return withPath(znode, toFullPath(top, path))
+  }
+}
+
+/**
+ * A set of paths that hashes them only as far as a search needs. In an export, the parents come long
+ * before the leaves, and nobody searches for a leaf.
+ */
+class EarlierPaths {
+  readonly #hashed = new Set<string>()
+  readonly #rest = new RingQueue<string>()
+  #lastFound = ''
+
+  get isEmpty(): boolean {
+    return this.#hashed.size + this.#rest.length === 0
+  }
+
+  add(path: string): void {
+    this.#rest.push(path)
+  }
+
+  has(path: string): boolean {
+    let isFound = path === this.#lastFound || this.#hashed.has(path)
+    while (!isFound && this.#rest.length > 0) {
+      const next = this.#rest.shift()!
+      this.#hashed.add(next)
+      isFound = next === path
+    }
+    if (isFound) this.#lastFound = path
+    return isFound
   }
 }
 

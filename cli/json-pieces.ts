@@ -60,21 +60,20 @@ export class JsonPieces {
   }
 
   /**
-   * Adds the next part of the text, and returns the values that it completes. Throws SyntaxError if
+   * Adds the next part of the text, and yields the values that it completes. Throws SyntaxError if
    * the JSON is invalid, and RangeError if a value is too long.
    */
-  add(part: string): readonly JsonPiece[] {
+  *add(part: string): Generator<JsonPiece> {
     this.#text += part
     const isLong = this.#searchedLength > LONG_PIECE_LENGTH
     const dueLength = Math.min(2 * this.#searchedLength, PIECE_MAX_LENGTH)
-    return isLong && this.#text.length <= dueLength ? [] : this.#split()
+    if (!isLong || this.#text.length > dueLength) yield* this.#split()
   }
 
-  /** Returns the last values. Throws SyntaxError if the text is incomplete. */
-  end(): readonly JsonPiece[] {
-    const pieces = this.#split()
+  /** Yields the last values. Throws SyntaxError if the text is incomplete. */
+  *end(): Generator<JsonPiece> {
+    yield* this.#split()
     if (this.#expected !== 'nothing') throw new SyntaxError('the text ends too early')
-    return pieces
   }
 
   /** The value at the end of the text, if the last search has stopped in a long string of it. */
@@ -82,7 +81,8 @@ export class JsonPieces {
     return this.#open
   }
 
-  #split(): readonly JsonPiece[] {
+  /** Each value is parsed only when it is asked for, so that it is garbage soon afterwards. */
+  *#split(): Generator<JsonPiece> {
     const pieces: JsonPiece[] = []
     const text = this.#text
     this.#triesLines = true
@@ -91,6 +91,7 @@ export class JsonPieces {
     while (at >= 0) {
       const end = this.#step(text, at, pieces)
       if (end < 0) break
+      if (pieces.length > 0) yield pieces.pop()!
       at = find(SIGN, text, end)
     }
     this.#text = at < 0 ? '' : text.slice(at)
@@ -98,7 +99,6 @@ export class JsonPieces {
     if (this.#text.length > PIECE_MAX_LENGTH) {
       throw new RangeError(`more than ${formatCount(PIECE_MAX_LENGTH)} characters`)
     }
-    return pieces
   }
 
   /**

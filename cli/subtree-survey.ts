@@ -1,6 +1,8 @@
 /** Reads the sizes of each znode of a subtree, for `zk du` and `zk doctor`. */
 import { ChildNameReader } from '../client/child-list.ts'
 import { ignoreSkippedZnode, type SubtreeJob } from '../client/subtree/job.ts'
+import { readEach } from '../client/read-each.ts'
+import { aclEntriesOf } from '../client/subtree/read.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
 import { plainUtf8Bytes } from '../lib/wire/utf8.ts'
@@ -20,10 +22,14 @@ export interface SurveyedZnode extends SeenZnode {
   readonly children: ChildNameReader | readonly string[] | undefined
 }
 
+export type AclAndStat = Pick<SurveyedZnode, 'acl' | 'stat'>
+
 /** A subtree to measure, in an ensemble or in a snapshot. */
 export interface SubtreeSurvey {
+  /** Reads what `read` can then take as `known`. */
+  readonly readBatch?: (paths: readonly string[]) => Promise<readonly (AclAndStat | undefined)[]>
   /** Reads one znode. Returns undefined if it is gone or can't be read. */
-  readonly read: (path: string) => Promise<SurveyedZnode | undefined>
+  readonly read: (path: string, known?: AclAndStat) => Promise<SurveyedZnode | undefined>
   readonly progress: (count: number) => void
 }
 
@@ -42,13 +48,21 @@ export function utf8Length(text: string): number {
  * children costs more. Reading `top` rejects with ZkError if that znode can't be read.
  */
 export function serverSurvey(job: SubtreeJob, top: string): SubtreeSurvey {
-  const read = async (path: string): Promise<SurveyedZnode> => {
-    const { acl, stat } = await job.zk.getAcl(path)
+  const read = async (path: string, known?: AclAndStat): Promise<SurveyedZnode> => {
+    const { acl, stat } = known ?? await job.zk.getAcl(path)
     const children = stat.numChildren === 0 ? undefined : await ChildNameReader.open(job.zk, path)
     return { path, stat, acl, children, listBytes: LIST_HEAD_BYTES + (children?.listBytes ?? 0) }
   }
   return {
-    read: path => (path === top ? read(path) : ignoreSkippedZnode(job, path, read(path))),
+    readBatch: async paths => {
+      const found = await readEach(job.zk, 'getAcl', paths, ({ acl, stat }) => ({ acl: aclEntriesOf(acl), stat }))
+      return found.map(each => (typeof each === 'string' ? undefined : each))
+    },
+    read: (path, known) => {
+      const cannotFail = known?.stat.numChildren === 0
+      const reading = read(path, known)
+      return cannotFail || path === top ? reading : ignoreSkippedZnode(job, path, reading)
+    },
     progress: count => job.progress('reading', count, undefined),
   }
 }

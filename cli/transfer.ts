@@ -229,7 +229,7 @@ class Transfer {
       else if (state !== 'same' && state !== 'unreadable' && this.#options.overwrites)
         existing.push(znode)
     }
-    const { pace } = this.#job
+    const pace = this.#job.pace ?? this.#job.usualPace
     // Update existing znodes first, because a parent's old ACL may forbid the creates.
     for (const batch of batchesOf(existing, pace?.batchSize(BATCH_COUNT) ?? BATCH_COUNT, sizeOf)) {
       await pace?.wait(batch.count)

@@ -12,24 +12,33 @@ export interface EnteredZnode<T> {
   readonly children?: ChildNameReader | readonly string[] | undefined
 }
 
-export interface SubtreeVisitor<T> {
+export interface SubtreeVisitor<T, Known = never> {
+  /**
+   * Reads something about each znode of a large batch, which `enter` then gets as `known`. That takes
+   * much less CPU time than a request in `enter`, so the walk then keeps several batches in flight.
+   */
+  readBatch?: ((paths: readonly string[]) => Promise<readonly Known[]>) | undefined
   /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
-  enter(path: string, parent: T | undefined): Promise<EnteredZnode<T> | undefined>
+  enter(path: string, parent: T | undefined, known: Known | undefined): Promise<EnteredZnode<T> | undefined>
   /**
    * Called for each znode after all of its descendants have been left. If it returns a promise, the
    * walk waits for that promise.
    */
   leave?(path: string, state: T, parent: T | undefined): Promise<void> | void
   /**
-   * Called after each batch of znodes, while no request is in flight. `count` is the number of
-   * znodes visited so far. The callback may throw to end the walk.
+   * Called after each batch of znodes. `count` is the number of znodes visited so far. The callback
+   * may throw to end the walk, which then waits for the requests in flight.
    */
   progress?(count: number): void
-  /** The number of znodes that are read at the same time. */
+  /** The number of znodes in a batch. */
   readonly atOnce?: number
 }
 
 const AT_ONCE = 200
+/** How many batches are in flight, so that a slow link doesn't cost a round trip for each. */
+const BATCHES_AT_ONCE = 4
+/** A smaller batch isn't worth the round trip of `readBatch`. */
+const LARGE_BATCH = 16
 /** The limit for the total length of the paths that are read at the same time. */
 const BATCH_CHARACTERS = 200_000
 /** The total memory for the child names that the walk holds at one time. */
@@ -78,27 +87,62 @@ interface Next<T> {
 }
 
 /** Walks the subtree at `top`. Rejects with the first error that the walker throws. */
-export async function walkSubtree<T>(top: string, walker: SubtreeVisitor<T>): Promise<void> {
+export async function walkSubtree<T, Known = never>(top: string, walker: SubtreeVisitor<T, Known>): Promise<void> {
   /** The znodes that still have unvisited children, with the deepest last. */
   const open: Place<T>[] = []
+  const flights = [enterAll([{ path: top, name: '', parent: undefined }], walker)]
   let count = 0
-  let batch: readonly Next<T>[] = [{ path: top, name: '', parent: undefined }]
-  while (batch.length > 0) {
-    const found = await Promise.all(batch.map(each => walker.enter(each.path, each.parent?.state)))
-    for (const [i, next] of batch.entries()) {
-      const entered = found[i]
-      const { path, parent } = next
-      if (entered !== undefined && hasChildren(entered)) {
-        open.push(new Place(next, entered))
-        continue
+  try {
+    for (let flight = flights.shift(); flight !== undefined; flight = flights.shift()) {
+      const found = await flight.found
+      for (const [i, next] of flight.batch.entries()) {
+        const entered = found[i]
+        const { path, parent } = next
+        if (entered !== undefined && hasChildren(entered)) {
+          open.push(new Place(next, entered))
+          continue
+        }
+        const leaving = entered && walker.leave?.(path, entered.state, parent?.state)
+        if (leaving !== undefined) await leaving
+        if (parent !== undefined && --parent.pending === 0) await leaveFinished(parent, walker)
       }
-      if (entered !== undefined) await walker.leave?.(path, entered.state, parent?.state)
-      if (parent !== undefined && --parent.pending === 0) await leaveFinished(parent, walker)
+      count += found.length
+      walker.progress?.(count)
+      // Every batch can open hundreds of lists, so read ahead only while few are open.
+      const readsAhead =
+        walker.readBatch !== undefined &&
+        open.length <= BATCHES_AT_ONCE * AT_ONCE &&
+        heldBytes(open) < NAMES_BYTES
+      while (flights.length < (readsAhead ? BATCHES_AT_ONCE : 1)) {
+        const batch = await nextBatch(open, walker)
+        if (batch.length === 0) break
+        flights.push(enterAll(batch, walker))
+      }
     }
-    count += batch.length
-    walker.progress?.(count)
-    batch = await nextBatch(open, walker)
+  } finally {
+    await Promise.allSettled(flights.map(({ found }) => found))
   }
+}
+
+interface Flight<T> {
+  readonly batch: readonly Next<T>[]
+  readonly found: Promise<readonly (EnteredZnode<T> | undefined)[]>
+}
+
+function enterAll<T, Known>(batch: readonly Next<T>[], walker: SubtreeVisitor<T, Known>): Flight<T> {
+  const enter = (known: readonly Known[] = []): Flight<T>['found'] =>
+    Promise.all(batch.map(({ path, parent }, i) => walker.enter(path, parent?.state, known[i])))
+  const reading = batch.length < LARGE_BATCH ? undefined : walker.readBatch?.(batch.map(({ path }) => path))
+  const found = reading?.then(enter) ?? enter()
+  // A failure is reported when it is this batch's turn.
+  found.catch(() => {})
+  return { batch, found }
+}
+
+function heldBytes<T>(open: readonly Place<T>[]): number {
+  let bytes = 0
+  for (const { names } of open) if (names instanceof ChildNameReader) bytes += names.heldBytes
+  return bytes
 }
 
 function hasChildren({ children = [] }: EnteredZnode<unknown>): boolean {
@@ -107,7 +151,7 @@ function hasChildren({ children = [] }: EnteredZnode<unknown>): boolean {
 
 async function nextBatch<T>(
   open: Place<T>[],
-  walker: SubtreeVisitor<T>,
+  walker: Pick<SubtreeVisitor<T>, 'atOnce' | 'leave'>,
 ): Promise<readonly Next<T>[]> {
   const batch: Next<T>[] = []
   let characters = 0
@@ -134,8 +178,7 @@ async function readMore<T>(
   path: string,
   open: readonly Place<T>[],
 ): Promise<boolean> {
-  let freeBytes = NAMES_BYTES + list.heldBytes
-  for (const { names } of open) if (names instanceof ChildNameReader) freeBytes -= names.heldBytes
+  const freeBytes = NAMES_BYTES + list.heldBytes - heldBytes(open)
   try {
     // Leave half of the budget for the lists of deeper znodes.
     await list.readMore(path, freeBytes / 2)
@@ -147,7 +190,7 @@ async function readMore<T>(
 }
 
 /** Leaves the znode if all its children are finished, and then does the same for its ancestors. */
-async function leaveFinished<T>(first: Place<T>, walker: SubtreeVisitor<T>): Promise<void> {
+async function leaveFinished<T>(first: Place<T>, walker: Pick<SubtreeVisitor<T>, 'leave'>): Promise<void> {
   let place: Place<T> | undefined = first
   for (; place?.pending === 0 && place.names === undefined; place = place.parent) {
     await walker.leave?.(place.path, place.state, place.parent?.state)

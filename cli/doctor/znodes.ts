@@ -203,10 +203,11 @@ export async function checkTree(
     firstDenied ??= path
     denied++
   }
-  const { read, progress } = serverSurvey({ ...job, skip }, '/')
+  const { read, readBatch, progress } = serverSurvey({ ...job, skip }, '/')
   await walkSubtree('/', {
-    enter: async path => {
-      const found = await read(path)
+    readBatch,
+    enter: async (path, _, known) => {
+      const found = await read(path, known)
       if (found !== undefined) for (const check of [checks, acls]) check.znode(found)
       return { state: null, children: found?.children }
     },

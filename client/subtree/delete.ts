@@ -10,6 +10,7 @@ import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
+import { readEach } from '../read-each.ts'
 import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
 import { type AclEntry, grantsToEveryone } from '../znodes.ts'
@@ -47,8 +48,13 @@ export async function countDeletable(
   const needsTry = triesOfAcls()
   const outside = { needsTry: await checkTop(zk, top, needsTry) }
   let count = 0
-  await walkSubtree<typeof outside>(top, {
-    enter: async (path, parent = outside) => {
+  await walkSubtree<typeof outside, boolean>(top, {
+    readBatch: paths => findLeaves(zk, paths),
+    enter: async (path, parent = outside, isLeaf) => {
+      if (isLeaf === true && !parent.needsTry) {
+        count++
+        return undefined
+      }
       const request = ignoreErrorCode('noAuth', readFamily(zk, path)).then(
         each => each ?? ('denied' as const),
       )
@@ -115,6 +121,13 @@ async function tryDelete(zk: ZkClient, path: string, isUnreadable: boolean): Pro
   }
 }
 
+const LEAF = { state: null }
+
+async function findLeaves(zk: ZkClient, paths: readonly string[]): Promise<readonly boolean[]> {
+  const counts = await readEach(zk, 'exists', paths, stat => stat.numChildren)
+  return counts.map(count => count === 0)
+}
+
 async function readFamily(
   zk: ZkClient,
   path: string,
@@ -160,13 +173,16 @@ export async function deleteSubtree(
 ): Promise<number> {
   const total = await countDeletable(walk, top)
   await confirm?.(total)
-  const { zk, pace, progress } = walk
+  const { zk, progress } = walk
+  const pace = walk.pace ?? walk.usualPace
   const batch = new DeleteBatch(zk, pace?.batchSize(batchSize) ?? batchSize, pace)
   const report = (): void => progress?.('deleting', batch.deleted, Math.max(total, batch.deleted))
   try {
     for (let attempt = 1; attempt <= ATTEMPTS; attempt++) {
-      await walkSubtree(top, {
-        enter: async path => {
+      await walkSubtree<null, boolean>(top, {
+        readBatch: paths => findLeaves(zk, paths),
+        enter: async (path, _, isLeaf) => {
+          if (isLeaf === true) return LEAF
           return {
             state: null,
             children: await ignoreErrorCode(
@@ -175,9 +191,12 @@ export async function deleteSubtree(
             ),
           }
         },
-        leave: async path => {
-          if (!batch.fits(path)) await batch.send().then(report)
-          batch.add(path)
+        leave: path => {
+          if (batch.fits(path)) return batch.add(path)
+          return batch.send().then(() => {
+            report()
+            batch.add(path)
+          })
         },
         progress: report,
       })

@@ -26,6 +26,8 @@ export interface SubtreeJob {
   readonly skip: (path: string, reason?: string) => void
   /** Limits the rate of the job's writes. */
   readonly pace?: WritePace
+  /** Limits the rate at which a subtree is copied or deleted, if there is no `pace`. */
+  readonly usualPace?: WritePace
   /**
    * Throws if memory is running out, or would with `moreBytes`. An operation calls it while it
    * collects something for every znode.
@@ -38,7 +40,7 @@ export interface SubtreeJob {
  * it reaches a znode that the user may not read.
  */
 export type SubtreeWalkOptions = Pick<SubtreeJob, 'zk'> &
-  Partial<Pick<SubtreeJob, 'checkMemory' | 'pace' | 'progress' | 'skip'>>
+  Partial<Pick<SubtreeJob, 'checkMemory' | 'pace' | 'progress' | 'skip' | 'usualPace'>>
 
 /**
  * Waits for a request. Returns undefined if the znode was deleted, or is skipped because the user

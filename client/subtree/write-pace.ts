@@ -14,9 +14,12 @@ export interface PaceClock {
 export class WritePace {
   readonly #perSecond: number
   readonly #clock: PaceClock
+  #freeCount: number
   #nextMs: number = Number.NEGATIVE_INFINITY
 
-  constructor(perSecond: number, clock: PaceClock) {
+  /** The first `freeCount` changes don't wait. */
+  constructor(perSecond: number, clock: PaceClock, freeCount: number = 0) {
+    this.#freeCount = freeCount
     this.#perSecond = perSecond
     this.#clock = clock
   }
@@ -31,6 +34,8 @@ export class WritePace {
    * because that would cause a burst.
    */
   async wait(count: number): Promise<void> {
+    this.#freeCount -= count
+    if (this.#freeCount >= 0) return
     const nowMs = this.#clock.monotonicMs()
     const atMs = Math.max(nowMs, this.#nextMs)
     this.#nextMs = atMs + (1000 * count) / this.#perSecond
