@@ -1,7 +1,7 @@
 /** Reads the sizes of each znode of a subtree, for `zk du` and `zk doctor`. */
 import { ChildNameReader } from '../client/child-list.ts'
-import { ignoreSkippedZnode, type SubtreeJob } from '../client/subtree/job.ts'
 import { readEach } from '../client/read-each.ts'
+import { ignoreSkippedZnode, type SubtreeJob } from '../client/subtree/job.ts'
 import { aclEntriesOf } from '../client/subtree/read.ts'
 import type { AclEntry } from '../client/znodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
@@ -49,13 +49,16 @@ export function utf8Length(text: string): number {
  */
 export function serverSurvey(job: SubtreeJob, top: string): SubtreeSurvey {
   const read = async (path: string, known?: AclAndStat): Promise<SurveyedZnode> => {
-    const { acl, stat } = known ?? await job.zk.getAcl(path)
+    const { acl, stat } = known ?? (await job.zk.getAcl(path))
     const children = stat.numChildren === 0 ? undefined : await ChildNameReader.open(job.zk, path)
     return { path, stat, acl, children, listBytes: LIST_HEAD_BYTES + (children?.listBytes ?? 0) }
   }
   return {
     readBatch: async paths => {
-      const found = await readEach(job.zk, 'getAcl', paths, ({ acl, stat }) => ({ acl: aclEntriesOf(acl), stat }))
+      const found = await readEach(job.zk, 'getAcl', paths, ({ acl, stat }) => ({
+        acl: aclEntriesOf(acl),
+        stat,
+      }))
       return found.map(each => (typeof each === 'string' ? undefined : each))
     },
     read: (path, known) => {

@@ -19,7 +19,11 @@ export interface SubtreeVisitor<T, Known = never> {
    */
   readBatch?: ((paths: readonly string[]) => Promise<readonly Known[]>) | undefined
   /** Reads a znode. `parent` is undefined for the top. Returning undefined skips the znode. */
-  enter(path: string, parent: T | undefined, known: Known | undefined): Promise<EnteredZnode<T> | undefined>
+  enter(
+    path: string,
+    parent: T | undefined,
+    known: Known | undefined,
+  ): Promise<EnteredZnode<T> | undefined>
   /**
    * Called for each znode after all of its descendants have been left. If it returns a promise, the
    * walk waits for that promise.
@@ -87,7 +91,10 @@ interface Next<T> {
 }
 
 /** Walks the subtree at `top`. Rejects with the first error that the walker throws. */
-export async function walkSubtree<T, Known = never>(top: string, walker: SubtreeVisitor<T, Known>): Promise<void> {
+export async function walkSubtree<T, Known = never>(
+  top: string,
+  walker: SubtreeVisitor<T, Known>,
+): Promise<void> {
   /** The znodes that still have unvisited children, with the deepest last. */
   const open: Place<T>[] = []
   const flights = [enterAll([{ path: top, name: '', parent: undefined }], walker)]
@@ -129,10 +136,14 @@ interface Flight<T> {
   readonly found: Promise<readonly (EnteredZnode<T> | undefined)[]>
 }
 
-function enterAll<T, Known>(batch: readonly Next<T>[], walker: SubtreeVisitor<T, Known>): Flight<T> {
+function enterAll<T, Known>(
+  batch: readonly Next<T>[],
+  walker: SubtreeVisitor<T, Known>,
+): Flight<T> {
   const enter = (known: readonly Known[] = []): Flight<T>['found'] =>
     Promise.all(batch.map(({ path, parent }, i) => walker.enter(path, parent?.state, known[i])))
-  const reading = batch.length < LARGE_BATCH ? undefined : walker.readBatch?.(batch.map(({ path }) => path))
+  const reading =
+    batch.length < LARGE_BATCH ? undefined : walker.readBatch?.(batch.map(({ path }) => path))
   const found = reading?.then(enter) ?? enter()
   // A failure is reported when it is this batch's turn.
   found.catch(() => {})
@@ -190,7 +201,10 @@ async function readMore<T>(
 }
 
 /** Leaves the znode if all its children are finished, and then does the same for its ancestors. */
-async function leaveFinished<T>(first: Place<T>, walker: Pick<SubtreeVisitor<T>, 'leave'>): Promise<void> {
+async function leaveFinished<T>(
+  first: Place<T>,
+  walker: Pick<SubtreeVisitor<T>, 'leave'>,
+): Promise<void> {
   let place: Place<T> | undefined = first
   for (; place?.pending === 0 && place.names === undefined; place = place.parent) {
     await walker.leave?.(place.path, place.state, place.parent?.state)

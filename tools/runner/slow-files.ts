@@ -30,6 +30,7 @@ export const SLOW_FILES: readonly string[] = [
   'test/interop/behaviours/time',
 
   // These tests reach the real size limits of a member.
+  'cli/io/bulk',
   'cli/io/large-trees',
   'cli/io/large-values',
   'node/pipeline/memory/large-reads',
