@@ -373,6 +373,8 @@ networkPolicy:
   # Allow every pod to connect to the client port. If false, only pods with the label `zkcluster.dev/client: <name>`
   # can connect, and those that match `clientsFrom` or the `ingressNS` labels.
   allowExternal: true
+  # The other namespaces in which that label counts, or `["*"]` for all. Default: none for a new ensemble.
+  clientNamespaces: null
   # Additional NetworkPolicy peers that may connect as clients, such as `[{namespaceSelector: {matchLabels: {team:
   # orders}}}]`.
   clientsFrom: []
@@ -395,8 +397,9 @@ tls:
     # Secret with `tls.key`, `tls.crt` and `ca.crt`, in the format of cert-manager.
     existingSecret: ""
   quorum:
-    # Enable TLS between members. Changing this in a running ensemble takes three rolling restarts.
-    enabled: false
+    # Whether members use TLS with each other. Default: as decided when the ensemble was created, which is on for a new
+    # one. Changing this in a running ensemble takes three rolling restarts.
+    enabled: null
     # Secret with `tls.key`, `tls.crt` and `ca.crt`, from a CA that issues certificates only to members.
     # Without it, the operator creates a CA, and issues and renews the certificates.
     existingSecret: ""

@@ -22,12 +22,12 @@ nodeImage:
   digest: ""
 
 # How many ensembles may take a new `nodeImage` at the same time. An ensemble that doesn't become healthy again keeps
-# its turn, so a bad image reaches no more than this number. We recommend 1 for production. With 0, there is no limit.
-maxConcurrentUpgrades: 0
+# its turn, so a bad image reaches no more than this number. With 0, there is no limit.
+maxConcurrentUpgrades: 1
 
 # Number of operator replicas. One replica is active, and another takes over if it fails. Replicas are spread across
 # nodes and zones where possible.
-replicaCount: 1
+replicaCount: 2
 
 pdb:
   # If there are several replicas, create a PodDisruptionBudget that lets node drains evict only one at a time.

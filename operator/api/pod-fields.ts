@@ -355,7 +355,23 @@ export const NETWORK_POLICY_SCHEMA: Field = {
       default: 'Any',
       description:
         'Which pods may connect to the client ports. `Labelled` allows only pods with the ' +
-        'label `zkcluster.dev/client: <name of the cluster>`, and the peers in `clientsFrom`.',
+        'label `zkcluster.dev/client: <name of the cluster>` from the namespaces in ' +
+        '`clientNamespaces`, and the peers in `clientsFrom`.',
+    },
+    clientNamespaces: {
+      kind: 'list',
+      listType: 'set',
+      maxItems: 256,
+      description:
+        "The namespaces whose labelled pods may connect, besides the ZkCluster's own. Without " +
+        'this field, a new ensemble admits no other namespace. An ensemble that was adopted, ' +
+        'migrated or created before 0.9.0 admits all of them.',
+      items: {
+        kind: 'string',
+        pattern: '^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$',
+        maxLength: 63,
+        description: 'The name of a namespace, or `*` for all.',
+      },
     },
     clientsFrom: foreignListSchema(
       'networking/v1 NetworkPolicyPeer',

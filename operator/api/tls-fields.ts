@@ -58,10 +58,11 @@ export const TLS_SCHEMA: Field = {
       kind: 'object',
       name: 'MemberTls',
       description:
-        'Enables TLS between members. If you set it to `{}`, the operator creates a CA for ' +
-        'this ensemble, and issues and renews the certificates. Enabling or disabling TLS in ' +
-        'a running ensemble takes three rolling restarts, so that the members can communicate ' +
-        'throughout.',
+        'TLS between members. Without `secretName`, the operator creates a CA for this ' +
+        'ensemble, and issues and renews the certificates. A new ensemble gets that even ' +
+        'without this field, unless it is adopted or migrated. For other ensembles, set the ' +
+        'field to `{}`. Enabling or disabling TLS in a running ensemble takes three rolling ' +
+        'restarts, so that the members can communicate throughout.',
       rules: [
         {
           rule: '!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))',
@@ -74,13 +75,20 @@ export const TLS_SCHEMA: Field = {
           // 0.3.0. Its certificate is only renewed again once that name is removed.
           rule:
             'has(self.secretName) == has(oldSelf.secretName) || ' +
+            '(has(self.enabled) && !self.enabled) || (has(oldSelf.enabled) && !oldSelf.enabled) || ' +
             "(has(oldSelf.secretName) && oldSelf.secretName.endsWith('-managed-tls'))",
           message:
             'secretName: cannot be added or removed, because members with the old and the new ' +
-            'certificates would not trust each other; remove tls.members first',
+            'certificates would not trust each other; first set enabled: false',
         },
       ],
       fields: {
+        enabled: {
+          kind: 'boolean',
+          description:
+            'Set this to false to turn TLS between members off. Any pod that can reach the ' +
+            'quorum ports can then join the ensemble.',
+        },
         secretName: {
           ...OBJECT_NAME_SCHEMA,
           description:
@@ -93,8 +101,8 @@ export const TLS_SCHEMA: Field = {
               rule: 'self == oldSelf',
               message:
                 'secretName: cannot be changed, because members with the old and the new one ' +
-                'might not trust each other; renew the content of the Secret, or remove ' +
-                'tls.members first',
+                'might not trust each other; renew the content of the Secret, or first ' +
+                'remove it and set enabled: false',
             },
           ],
         },

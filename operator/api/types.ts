@@ -386,6 +386,8 @@ export interface NetworkPolicy {
   readonly enabled: boolean
   /** Which pods may connect to the client ports. */
   readonly clients: 'Any' | 'Labelled'
+  /** The namespaces whose labelled pods may connect, besides the ZkCluster's own. */
+  readonly clientNamespaces?: readonly string[]
   /** Additional NetworkPolicy peers that may connect to the client ports. */
   readonly clientsFrom?: readonly JsonObject[]
   /** Additional NetworkPolicy peers that may connect to the AdminServer on port 8080. */
@@ -410,8 +412,10 @@ export interface ClientTls {
   readonly plaintext: boolean
 }
 
-/** Enables TLS between members. */
+/** TLS between members. */
 export interface MemberTls {
+  /** Set this to false to turn TLS between members off. */
+  readonly enabled?: boolean
   /** Name of a Secret with your own certificate for connections between members. */
   readonly secretName?: string
   /**
@@ -427,7 +431,7 @@ export interface MemberTls {
 export interface Tls {
   /** Enables TLS for clients on port 2281. */
   readonly clients?: ClientTls
-  /** Enables TLS between members. */
+  /** TLS between members. */
   readonly members?: MemberTls
 }
 
@@ -1137,6 +1141,10 @@ export interface ZkClusterStatus {
   readonly room?: RoomStatus
   /** Whether the ensemble may use the operator's image yet. */
   readonly upgrade?: UpgradeStatus
+  /**
+   * The fields that have a safer default in this ensemble, because it was created with it.
+   */
+  readonly creationDefaults?: readonly string[]
   /** Since when a voter has had no pod. */
   readonly voterMissingSince?: string
   /**

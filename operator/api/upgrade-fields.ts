@@ -8,8 +8,8 @@ export const UPGRADE_STATUS: Field = {
   kind: 'object',
   name: 'UpgradeStatus',
   description:
-    "Whether the ensemble may use the operator's image yet. It is omitted unless the " +
-    "operator's chart sets `maxConcurrentUpgrades`. Ensembles join the queue once they are " +
+    "Whether the ensemble may use the operator's image yet. It is omitted if the " +
+    "operator's `maxConcurrentUpgrades` is 0. Ensembles join the queue once they are " +
     'Ready, all their voters may stop, they are neither paused, stopped nor migrating, and ' +
     'those with a lower ' +
     '`spec.update.order` are done. To upgrade one sooner, set `spec.image`. ' +

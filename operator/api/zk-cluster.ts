@@ -519,6 +519,15 @@ const ZK_CLUSTER_STATUS: ObjectSchema = {
     rebalance: REBALANCE_STATUS_SCHEMA,
     room: ROOM_STATUS_SCHEMA,
     upgrade: UPGRADE_STATUS,
+    creationDefaults: {
+      kind: 'list',
+      listType: 'atomic',
+      maxItems: 64,
+      description:
+        'The fields that have a safer default in this ensemble, because it was created with ' +
+        'it. For example, `tls.members` means that members use TLS unless you turn it off.',
+      items: { kind: 'string', maxLength: 253, description: 'The path of a field in the spec.' },
+    },
     voterMissingSince: {
       kind: 'string',
       format: 'date-time',

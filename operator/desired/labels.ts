@@ -67,6 +67,11 @@ export const Annotation = {
   givenLabels: 'zkcluster.dev/given-labels',
   /** On the ensemble's ConfigMap: the last image with which all voters have served. */
   servedImage: 'zkcluster.dev/served-image',
+  /**
+   * On the ensemble's ConfigMap and on the voters' PVCs: the defaults that the ensemble was created
+   * with (creation-defaults.ts).
+   */
+  creationDefaults: 'zkcluster.dev/creation-defaults',
   /** On the ensemble's ConfigMap: the spec fields that are in use (api/fields-in-use.ts). */
   fieldsInUse: 'zkcluster.dev/fields-in-use',
   /**

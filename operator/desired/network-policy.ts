@@ -26,6 +26,16 @@ const PROBES_FROM: readonly ManifestPart[] = [
   'fd16:9254:7127:1337:ffff:ffff:ffff:ffff/128',
 ].map(cidr => ({ ipBlock: { cidr } }))
 
+const NAMESPACE_LABEL = 'kubernetes.io/metadata.name'
+
+/** Anyone can label their own pods, so the label only counts in these namespaces. */
+function clientNamespaces({ cluster: { meta, spec } }: DesiredInput): ManifestPart {
+  const { clientNamespaces: named } = spec.networkPolicy
+  if (named === undefined || named.includes('*')) return {}
+  const values = [...new Set([meta.namespace, ...named])]
+  return { matchExpressions: [{ key: NAMESPACE_LABEL, operator: 'In', values }] }
+}
+
 function tcp(port: number): ManifestPart {
   return { protocol: 'TCP', port }
 }
@@ -42,12 +52,12 @@ export function networkPolicy(input: DesiredInput): Manifest | undefined {
   const archiver = { podSelector: { matchLabels: backupSelector(meta.name, 'archiver') } }
   const operator = {
     namespaceSelector: {
-      matchLabels: { 'kubernetes.io/metadata.name': input.settings.operatorNamespace },
+      matchLabels: { [NAMESPACE_LABEL]: input.settings.operatorNamespace },
     },
     podSelector: { matchLabels: OPERATOR_LABELS },
   }
   const labelled = {
-    namespaceSelector: {},
+    namespaceSelector: clientNamespaces(input),
     podSelector: { matchLabels: { [Label.client]: meta.name } },
   }
   const ports = clientPorts(spec).map(name => tcp(PORTS[name]))

@@ -60,7 +60,7 @@ export function readEnvironment(env: Readonly<Record<string, string | undefined>
     leaseLabels: labels('ZKCLUSTER_LEASE_LABELS', text('ZKCLUSTER_LEASE_LABELS', '')),
     healthPort: port('ZKCLUSTER_HEALTH_PORT', text('ZKCLUSTER_HEALTH_PORT', '8081')),
     metricsPort: port('ZKCLUSTER_METRICS_PORT', text('ZKCLUSTER_METRICS_PORT', '8080')),
-    upgradesMax: limit('ZKCLUSTER_MAX_UPGRADES', text('ZKCLUSTER_MAX_UPGRADES', '0')),
+    upgradesMax: limit('ZKCLUSTER_MAX_UPGRADES', text('ZKCLUSTER_MAX_UPGRADES', '1')),
     logLevel: text('LOG_LEVEL', 'info'),
     guardsPods: text('ZKCLUSTER_GUARDS_PODS', 'false') === 'true',
     detectsOpenShift: env['ZKCLUSTER_GIVES_USERS'] === 'auto',

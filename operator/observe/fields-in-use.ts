@@ -17,22 +17,52 @@ import type { EndangeredField, ObservedFields } from '../ports/observed.ts'
 
 const PARTS_BY_NAME: Readonly<Record<string, readonly Part[]>> = PARTS_OF_FIELDS
 
+type ProtectedParts = ReadonlyMap<string, readonly Part[] | undefined>
+
+/** `implied` has the fields that this operator fills in itself (desired/creation-defaults.ts). */
 export function observeFields(
   cluster: LiveObject,
   pools: readonly LiveObject[],
   ensembleMap: LiveObject | undefined,
+  implied: ProtectedParts,
 ): ObservedFields {
   const stored = ensembleMap && annotationOf(ensembleMap, Annotation.fieldsInUse)
   const before = parse(stored)
   // The pool of `spec.observers` is covered by the cluster's own record.
   const owners = [cluster, ...pools.filter(pool => controllerUid(pool) !== cluster.metadata.uid)]
-  const all = owners.map(owner => [owner, recordOf(owner, before)] as const)
-  const record = Object.fromEntries(all.map(([{ metadata }, each]) => [metadata.uid, each]))
+  const all = owners.map(owner => {
+    const record = recordOf(owner, before)
+    return [owner, owner === cluster ? withoutImplied(record, implied) : record] as const
+  })
+  const record = Object.fromEntries(
+    all.map(([owner, each]) => [
+      owner.metadata.uid,
+      owner === cluster ? withImplied(each, implied) : each,
+    ]),
+  )
   return {
     stored,
     current: canonicalJson(record),
     endangered: all.flatMap(([owner, each]) => endangeredIn(owner, each)),
   }
+}
+
+/**
+ * Records the implied fields as hidden. An operator that doesn't fill them in then holds their
+ * objects, until the user sets the fields or gives them up.
+ */
+function withImplied({ generation, fields }: FieldsInUse, implied: ProtectedParts): FieldsInUse {
+  const hidden = [...implied].flatMap(([path, parts]) =>
+    parts === undefined ? [] : [[path, { parts, problem: 'hidden' }] as const],
+  )
+  return { generation, fields: { ...fields, ...Object.fromEntries(hidden) } }
+}
+
+function withoutImplied({ generation, fields }: FieldsInUse, implied: ProtectedParts): FieldsInUse {
+  const others = Object.entries(fields).filter(
+    ([path, { problem }]) => !(implied.has(path) && problem === 'hidden'),
+  )
+  return { generation, fields: Object.fromEntries(others) }
 }
 
 function parse(text: string | undefined): unknown {

@@ -8,6 +8,7 @@ import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
+import { protectedParts, withCreationDefaults } from '../desired/creation-defaults.ts'
 import { Annotation, Label, ZONE_LABEL } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
 import { withFirstId, withMigration } from '../migration/observe.ts'
@@ -27,6 +28,7 @@ import { allowsNoEviction, budgetConflict } from './budgets.ts'
 import { observeCertificates } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isNodeClosing, isNodeDown } from './closing-nodes.ts'
+import { observeDefaults } from './creation-defaults.ts'
 import { withDnsProblems } from './dns.ts'
 import { observeFields } from './fields-in-use.ts'
 import { judgeLeaders } from './leaders.ts'
@@ -89,12 +91,15 @@ export async function observeCluster(
   const ownBudgets = budgets.filter(({ metadata }) => metadata.labels?.[Label.cluster] === name)
   const others = [...applied.flat(), ...ownBudgets]
   const ensembleMap = mapOf(others, [names.ensemble(name)])
-  const cluster = withFirstId(readCluster(found), { sets, pods, claims, ensembleMap })
+  const given = withFirstId(readCluster(found), { sets, pods, claims, ensembleMap })
   const ownPools = pools
     .filter(pool => textAt(pool, 'spec', 'cluster') === name)
     .sort((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))
   const ownSets = new Map(sets.map(object => [object.metadata.name, readStatefulSet(object)]))
-  const [seen, refusals, pending, secrets, revisions, ownClaims, forBackups] = await Promise.all([
+  const ownClaims = await observeClaims(kube, given, claims, pods)
+  const defaults = observeDefaults(given, ensembleMap, ownSets.get(names.voters(name)), ownClaims)
+  const cluster = { ...given, spec: withCreationDefaults(given.spec, defaults.names) }
+  const [seen, refusals, pending, secrets, revisions, forBackups] = await Promise.all([
     observePods(ports, cluster, pods, ownSets),
     observeRefusals(
       kube,
@@ -103,7 +108,6 @@ export async function observeCluster(
     observePending(kube, claims, pods),
     observeSecrets(kube, cluster, sets, pods),
     kube.list(KINDS.revision, namespace, selector),
-    observeClaims(kube, cluster, claims, pods),
     observeBackups(ports, cluster, others),
   ])
   const certificates = await observeCertificates(ports, cluster, [...ownSets.values(), ...seen])
@@ -149,7 +153,8 @@ export async function observeCluster(
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
     servedImage: ensembleMap?.metadata.annotations?.[Annotation.servedImage],
-    fields: observeFields(found, ownPools, ensembleMap),
+    defaults,
+    fields: observeFields(found, ownPools, ensembleMap, protectedParts(given.spec, defaults.names)),
     settings: textAt(ensembleMap, 'data', 'settings'),
     zooCfg: zooCfgOf(others, ownSets.get(names.voters(name)), seen),
     ...judgeLeaders(cluster, seen, tryParseMembership(startListOf(ensembleMap))),

@@ -31,6 +31,7 @@ import {
 } from './lifecycle/create.ts'
 import { nameTaken, otherNameTaken } from './lifecycle/name-taken.ts'
 import { pruneConfigMaps } from './lifecycle/prune.ts'
+import { recordDefaults } from './lifecycle/record-defaults.ts'
 import { labelObjects } from './lifecycle/spec-labels.ts'
 import { reportHeldStop, stopCluster } from './lifecycle/stop.ts'
 import {
@@ -155,6 +156,7 @@ const PREPARE: Rules = {
   checkArchive: always(checkArchive, { skippable: maySkipArchiveCheck }),
   foundation: always(applyPrerequisites),
   endLingeringRestore: always(endLingeringRestore, { skippable: hasMembers }),
+  recordDefaults: always(recordDefaults, { skippable: hasVoterSet }),
   extras: always(applyExtraObjects, { skippable: hasMembers }),
   awaitSecrets: always(awaitSecrets),
   awaitLogins: always(awaitLogins),

@@ -435,7 +435,15 @@ export interface ObservedFields {
   readonly endangered: readonly EndangeredField[]
 }
 
+export interface ObservedDefaults {
+  /** The defaults that the ensemble was created with. They are already filled into its spec. */
+  readonly names: readonly string[]
+  /** The record of those names on the ensemble's ConfigMap. */
+  readonly stored: string | undefined
+}
+
 export interface ObservedState {
+  readonly defaults?: ObservedDefaults | undefined
   readonly fields?: ObservedFields | undefined
   /** The settings that members re-read while they run, as the ConfigMap currently has them. */
   readonly settings?: string | undefined

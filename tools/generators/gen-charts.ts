@@ -41,6 +41,8 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
 /** The chart values that allow more than one type, with those types. */
 const LOOSE: Readonly<Record<string, readonly string[]>> = {
   replicaCount: ['integer', 'null'],
+  'tls.quorum.enabled': ['boolean', 'null'],
+  'networkPolicy.clientNamespaces': ['array', 'null'],
   maxBufferBytes: ['integer', 'null'],
   'updateStrategy.order': ['integer', 'null'],
   'backup.priorityClassName': ['string', 'null'],

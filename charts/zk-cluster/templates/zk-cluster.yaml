@@ -194,6 +194,9 @@ spec:
   networkPolicy:
     enabled: {{ .Values.networkPolicy.enabled }}
     clients: {{ ternary "Any" "Labelled" .Values.networkPolicy.allowExternal }}
+    {{- if kindIs "slice" .Values.networkPolicy.clientNamespaces }}
+    clientNamespaces: {{ toJson .Values.networkPolicy.clientNamespaces }}
+    {{- end }}
     {{- with include "zk-cluster.clientsFrom" .Values.networkPolicy }}
     clientsFrom:
       {{- . | nindent 6 }}
@@ -208,7 +211,8 @@ spec:
   {{- if and .Values.service.disableBaseClientPort (not .Values.tls.client.enabled) }}
   {{- fail "service.disableBaseClientPort: expected only with tls.client.enabled" }}
   {{- end }}
-  {{- if or .Values.tls.client.enabled .Values.tls.quorum.enabled }}
+  {{- $isQuorumChosen := kindIs "bool" .Values.tls.quorum.enabled }}
+  {{- if or .Values.tls.client.enabled $isQuorumChosen }}
   tls:
     {{- with .Values.tls.client }}
     {{- if .enabled }}
@@ -229,6 +233,9 @@ spec:
     {{- else }}
     members: {}
     {{- end }}
+    {{- else if $isQuorumChosen }}
+    members:
+      enabled: false
     {{- end }}
     {{- end }}
   {{- end }}

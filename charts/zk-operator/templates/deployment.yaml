@@ -54,7 +54,7 @@ spec:
             - name: ZKCLUSTER_NODE_IMAGE
               value: {{ include "zk-operator.image" (dict "image" .Values.nodeImage "version" .Chart.AppVersion) | quote }}
             - name: ZKCLUSTER_MAX_UPGRADES
-              value: {{ .Values.maxConcurrentUpgrades | default 0 | quote }}
+              value: {{ .Values.maxConcurrentUpgrades | quote }}
             {{- with .Values.watchNamespaces }}
             - name: ZKCLUSTER_NAMESPACES
               value: {{ join "," . | quote }}

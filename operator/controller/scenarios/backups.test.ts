@@ -166,7 +166,7 @@ test('no member and no Service exists until the restore has succeeded', async ()
     state: { terminated: { exitCode: 0, message: '{"zxid":"0x7"}' } },
   }
   runPod(world, 'Job', 'zk-restore', { phase: 'Succeeded', containerStatuses: [done] })
-  await run(world, 3)
+  await run(world, 5)
   equal(world.kube.find('StatefulSet', 'zk')?.spec?.['replicas'], 1)
   equal(textAt(world.cluster, 'status', 'restore', 'zxid'), '0x7')
   equal(textAt(world.kube.find('ConfigMap', 'zk-ensemble'), 'data', 'first-start-until'), '')

@@ -9,7 +9,7 @@ import { formatTime } from '../../api/time.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { TestOldWorkload } from '../../migration/testing/old-workload.ts'
 import { secretText } from '../../ports/kube-api.ts'
-import { assertHealthy, SEED, settled } from '../testing/scenario-helpers.ts'
+import { assertHealthy, existing, SEED, settled } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const MANAGED = { tls: { members: {} }, observers: { replicas: 1 } }
@@ -59,7 +59,7 @@ test("a new ensemble starts with TLS, and no pod can get the CA's key", async ()
 })
 
 test('a running ensemble switches to TLS without a warning, and back', async () => {
-  const world = await settled()
+  const world = await existing()
   world.edit(MANAGED)
   await assertSecure(world)
   deepEqual(
@@ -162,7 +162,7 @@ test('an ensemble recovers from certificates that have expired', async () => {
 
 for (const name of [CA, MEMBERS]) {
   test(`someone else's Secret ${name} is neither changed nor used`, async () => {
-    const world = await settled()
+    const world = await existing()
     world.issue(name)
     world.edit({ tls: { members: {} } })
     await world.settle(20)

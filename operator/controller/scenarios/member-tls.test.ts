@@ -5,7 +5,7 @@ import { API_VERSION } from '../../../lib/kubernetes/zk-cluster.ts'
 import type { JsonObject } from '../../api/manifest.ts'
 import { MEMBER_TLS_STAGES } from '../../api/member-tls.ts'
 import { listAt, objectAt, textAt } from '../../api/read.ts'
-import { assertHealthy, SEED, settled, steps, voters } from '../testing/scenario-helpers.ts'
+import { assertHealthy, existing, SEED, steps, voters } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const ON: JsonObject = { tls: { members: { secretName: 'members' } } }
@@ -40,7 +40,7 @@ test('a new ensemble with TLS needs no rolling restart', async () => {
 })
 
 test('a running ensemble with observers switches to TLS and back', async () => {
-  const world = await settled({ observers: { replicas: 2 } })
+  const world = await existing({ observers: { replicas: 2 } })
   world.issue('members')
   for (const [spec, stage] of [
     [ON, 'required'],
@@ -61,7 +61,7 @@ test('a running ensemble with observers switches to TLS and back', async () => {
 
 test('changing the TLS spec at any moment costs no quorum', async () => {
   for (let rounds = 1; rounds < 130; rounds += 13) {
-    const world = await settled()
+    const world = await existing()
     world.issue('members')
     world.edit(ON)
     await world.settle(rounds)
@@ -75,7 +75,7 @@ test('changing the TLS spec at any moment costs no quorum', async () => {
 })
 
 test('while a Secret is missing, no pod is restarted, and a condition names the Secret', async () => {
-  const world = await settled()
+  const world = await existing()
   world.log.length = 0
   world.edit(ON)
   equal(await world.settle(50), false)
@@ -99,7 +99,7 @@ test('while a Secret is missing, no pod is restarted, and a condition names the 
 })
 
 test('a missing Secret of the spec does not prevent repairs', async () => {
-  const world = await settled()
+  const world = await existing()
   world.issue('clients')
   world.edit({ tls: { clients: { secretName: 'clients', clientAuth: 'want' } } })
   ok(await world.settle())
@@ -176,7 +176,7 @@ test('a pod without its Secret reports that, and starts once the Secret exists a
 })
 
 test('an ensemble restored from a snapshot waits for its Secrets, too', async () => {
-  const world = await settled()
+  const world = await existing()
   world.snapshot('old', 0)
   world.begin({ ...ON, storage: { data: { restoreFrom: 'old' } } })
   equal(await world.settle(30), false)
@@ -190,7 +190,7 @@ test('an ensemble restored from a snapshot waits for its Secrets, too', async ()
 test('invalid certificates stop only one member, and the switch can continue or be cancelled', async () => {
   for (const stage of MEMBER_TLS_STAGES) {
     for (const isGivenUp of [true, false]) {
-      const world = await settled()
+      const world = await existing()
       world.issue('members')
       world.edit(ON)
       world.lameStage = stage
@@ -217,7 +217,7 @@ test('a spec that names a missing Secret keeps TLS with the previous Secret', as
 })
 
 test('a Secret without all keys counts as missing', async () => {
-  const world = await settled()
+  const world = await existing()
   const metadata = { name: 'acme', namespace: 'apps' }
   const data = { 'tls.key': 'a2V5', 'tls.crt': 'Y2VydA==', 'ca.crt': '' }
   world.kube.create({ apiVersion: 'v1', kind: 'Secret', metadata, data })
@@ -231,7 +231,7 @@ test('a Secret without all keys counts as missing', async () => {
 })
 
 test('switching to another Secret goes through plaintext', async () => {
-  const world = await settled()
+  const world = await existing()
   world.issue('members')
   world.issue('others')
   world.edit(ON)
@@ -247,7 +247,7 @@ test('switching to another Secret goes through plaintext', async () => {
 
 test('a port for TLS and plaintext accepts plaintext while there is no TLS', async () => {
   const both: JsonObject = { config: { 'client.portUnification': 'true' } }
-  const world = await settled()
+  const world = await existing()
   world.edit({ ...both, tls: { clients: { secretName: 'clients' } } })
   equal(await world.settle(50), false)
   equal(world.condition('QuorumAvailable')['status'], 'True')
@@ -260,7 +260,7 @@ test('a port for TLS and plaintext accepts plaintext while there is no TLS', asy
 })
 
 test('the switch to TLS is not reported as finished while orphaned observers remain', async () => {
-  const world = await settled({ observers: { replicas: 1 } })
+  const world = await existing({ observers: { replicas: 1 } })
   // kubectl delete zkobservers --cascade=orphan
   const left = world.kube.find('StatefulSet', 'zk-observers')
   if (left !== undefined) left.metadata.ownerReferences = []
@@ -294,7 +294,7 @@ test('an ensemble that does not exist yet switches to another Secret at once', a
 })
 
 test('a single voter restarts once, and members that join meanwhile can connect to it', async () => {
-  const world = await settled({ voters: 1 })
+  const world = await existing({ voters: 1 })
   world.issue('members')
   world.edit(ON)
   ok(await world.settle())
@@ -312,7 +312,7 @@ test('a single voter restarts once, and members that join meanwhile can connect 
 })
 
 test('observers that waited for a cluster use its TLS stage from the first start', async () => {
-  const world = await settled()
+  const world = await existing()
   const metadata = { name: 'team', namespace: 'apps' }
   const spec = { cluster: 'zk', replicas: 2 }
   world.kube.create({ apiVersion: API_VERSION, kind: 'ZkObservers', metadata, spec })
@@ -332,7 +332,7 @@ test('observers that waited for a cluster use its TLS stage from the first start
 })
 
 test('a cluster recreated with TLS does not wait for stopping members', async () => {
-  const world = await settled()
+  const world = await existing()
   world.issue('members')
   world.log.length = 0
   world.stranded = new Set(['zk-0', 'zk-1', 'zk-2'])
@@ -348,7 +348,7 @@ test('a cluster recreated with TLS does not wait for stopping members', async ()
 })
 
 test('members that were stopped for a while need no new Secret', async () => {
-  const world = await settled()
+  const world = await existing()
   world.edit({ ...ON, paused: true })
   const set = world.kube.find('StatefulSet', 'zk')
   ok(set !== undefined)
@@ -362,7 +362,7 @@ test('members that were stopped for a while need no new Secret', async () => {
 })
 
 test('kubectl rollout undo to a template without TLS: the template of most voters returns at once', async () => {
-  const world = await settled({ observers: { replicas: 1 } })
+  const world = await existing({ observers: { replicas: 1 } })
   const set = world.kube.find('StatefulSet', 'zk')
   ok(set !== undefined)
   const plain = structuredClone(objectAt(set, 'spec', 'template'))

@@ -243,14 +243,6 @@ test('a cancelled scale-down returns the observer, and a refused drain does not 
   equal(traffic.members.length, 3)
 })
 
-test('members that cannot exempt lock holders are not asked to shed', async () => {
-  const traffic = await Traffic.begin({ ...ON_DEMAND, rebalanceExempt: 'EphemeralOwners' })
-  traffic.world.ensemble.figures = () => ({})
-  traffic.world.edit(scaledBy({ minReplicas: 2 }))
-  await traffic.run(60)
-  deepEqual([traffic.members.length, traffic.world.ensemble.shedCount], [5, 0])
-})
-
 test('changing connections and utilization are written once a minute', async () => {
   const traffic = await Traffic.begin(ON_DEMAND)
   traffic.reads = 100

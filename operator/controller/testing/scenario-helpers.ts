@@ -7,8 +7,16 @@ import { TestWorld } from './simulated-cluster.ts'
 export const SEED = 7
 
 /** A settled cluster. */
-export async function settled(spec: JsonObject = {}, seed: number = SEED): Promise<TestWorld> {
-  const world = new TestWorld(seed, spec)
+export function settled(spec: JsonObject = {}, seed: number = SEED): Promise<TestWorld> {
+  return whenSettled(new TestWorld(seed, spec))
+}
+
+/** A settled cluster without the defaults of a new one, so its members start with plaintext. */
+export function existing(spec: JsonObject = {}, seed: number = SEED): Promise<TestWorld> {
+  return whenSettled(new TestWorld(seed, spec).withoutCreationDefaults())
+}
+
+async function whenSettled(world: TestWorld): Promise<TestWorld> {
   if (!(await world.settle())) throw new Error(`not settled: ${world.log.join('\n')}`)
   return world
 }

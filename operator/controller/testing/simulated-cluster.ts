@@ -14,7 +14,7 @@ import { parseQuantity } from '../../api/quantity.ts'
 import { booleanAt, listAt, objectAt, textAt } from '../../api/read.ts'
 import { formatTime } from '../../api/time.ts'
 import { LOGINS_VOLUME, SAMPLE_JAAS } from '../../desired/auth.ts'
-import { Annotation, Label } from '../../desired/labels.ts'
+import { Annotation, commonLabels, Label } from '../../desired/labels.ts'
 import type { OperatorSettings } from '../../desired/settings.ts'
 import { TlsVolume } from '../../desired/tls.ts'
 import { TestOldEnsemble } from '../../migration/testing/old-ensemble.ts'
@@ -102,6 +102,15 @@ export class TestWorld {
     this.kube.onRemovePod = pod => this.#judgeRestart(pod)
     this.controller = this.#makeController()
     this.#create(spec)
+  }
+
+  /** Call this before the first pass, to get an ensemble as a release before 0.9.0 created it. */
+  withoutCreationDefaults(): this {
+    const labels = commonLabels('zk')
+    const annotations = { [Annotation.creationDefaults]: '' }
+    const metadata = { name: 'zk-ensemble', namespace: 'apps', labels, annotations }
+    this.kube.create({ ...KINDS.configMap, metadata })
+    return this
   }
 
   #create(spec: JsonObject): void {

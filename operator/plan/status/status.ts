@@ -91,6 +91,7 @@ export function clusterStatus(
     ...scalingStatus(observed, plan),
     ...omitUndefined({
       rebalance: planRebalancing(observed, plan)?.map(each => each.status),
+      creationDefaults: observed.defaults?.names.length ? observed.defaults.names : undefined,
       room: roomStatus(observed, plan.step),
       voterMissingSince: voterMissingSince(observed),
       faultSince: faultSince(observed),

@@ -14,11 +14,10 @@ async function limitWith(...settings: readonly string[]): Promise<number> {
   return readEnvironment(Object.fromEntries(variables)).upgradesMax
 }
 
-test('maxConcurrentUpgrades reaches the operator, and is off unless it is set', async () => {
+test('maxConcurrentUpgrades reaches the operator, and is 1 unless it is set', async () => {
   equal(await limitWith('maxConcurrentUpgrades=2'), 2)
-  equal(await limitWith(), 0)
-  // As after `helm upgrade --reuse-values` from a chart without this value.
-  equal(await limitWith('maxConcurrentUpgrades=null'), 0)
+  equal(await limitWith(), 1)
+  equal(await limitWith('maxConcurrentUpgrades=0'), 0)
 })
 
 test('Helm refuses a limit that is not a number of ensembles', async () => {

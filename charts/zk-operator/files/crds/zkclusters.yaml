@@ -1597,9 +1597,21 @@ spec:
                         - Any
                         - Labelled
                       description: "Which pods may connect to the client ports. `Labelled` allows only pods with the label
-                        `zkcluster.dev/client: <name of the cluster>`, and the peers in
-                        `clientsFrom`."
+                        `zkcluster.dev/client: <name of the cluster>` from the namespaces in
+                        `clientNamespaces`, and the peers in `clientsFrom`."
                       default: Any
+                    clientNamespaces:
+                      type: array
+                      maxItems: 256
+                      x-kubernetes-list-type: set
+                      items:
+                        type: string
+                        pattern: ^([*]|[a-z0-9]([-a-z0-9]*[a-z0-9])?)$
+                        maxLength: 63
+                        description: The name of a namespace, or `*` for all.
+                      description: The namespaces whose labelled pods may connect, besides the ZkCluster's own. Without
+                        this field, a new ensemble admits no other namespace. An ensemble that was
+                        adopted, migrated or created before 0.9.0 admits all of them.
                     clientsFrom:
                       type: array
                       maxItems: 64
@@ -1660,6 +1672,10 @@ spec:
                     members:
                       type: object
                       properties:
+                        enabled:
+                          type: boolean
+                          description: Set this to false to turn TLS between members off. Any pod that can reach the quorum
+                            ports can then join the ensemble.
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
@@ -1671,8 +1687,8 @@ spec:
                           x-kubernetes-validations:
                             - rule: self == oldSelf
                               message: "secretName: cannot be changed, because members with the old and the new one might not
-                                trust each other; renew the content of the Secret, or remove
-                                tls.members first"
+                                trust each other; renew the content of the Secret, or first remove
+                                it and set enabled: false"
                         rotatedAt:
                           type: string
                           format: date-time
@@ -1687,18 +1703,20 @@ spec:
                             The operator renews them after a third of their lifetime. They can
                             therefore only expire if the operator is down or paused for all of the
                             remaining time. The CA is valid ten times as long as the certificates.
-                      description: Enables TLS between members. If you set it to `{}`, the operator creates a CA for this
-                        ensemble, and issues and renews the certificates. Enabling or disabling TLS
-                        in a running ensemble takes three rolling restarts, so that the members can
-                        communicate throughout.
+                      description: TLS between members. Without `secretName`, the operator creates a CA for this ensemble,
+                        and issues and renews the certificates. A new ensemble gets that even
+                        without this field, unless it is adopted or migrated. For other ensembles,
+                        set the field to `{}`. Enabling or disabling TLS in a running ensemble takes
+                        three rolling restarts, so that the members can communicate throughout.
                       x-kubernetes-validations:
                         - rule: "!has(self.secretName) || (!has(self.rotatedAt) && !has(self.lifetimeSeconds))"
                           message: rotatedAt and lifetimeSeconds apply only to certificates that the operator issues. Remove
                             them, or remove secretName
-                        - rule: has(self.secretName) == has(oldSelf.secretName) || (has(oldSelf.secretName) &&
-                            oldSelf.secretName.endsWith('-managed-tls'))
+                        - rule: has(self.secretName) == has(oldSelf.secretName) || (has(self.enabled) && !self.enabled) ||
+                            (has(oldSelf.enabled) && !oldSelf.enabled) || (has(oldSelf.secretName)
+                            && oldSelf.secretName.endsWith('-managed-tls'))
                           message: "secretName: cannot be added or removed, because members with the old and the new
-                            certificates would not trust each other; remove tls.members first"
+                            certificates would not trust each other; first set enabled: false"
                   description: Enables TLS for clients, between members, or both. If you provide your own
                     certificates, put them in Secrets in the same namespace, with the keys
                     `tls.key`, `tls.crt` and `ca.crt` that cert-manager uses. Members load renewed
@@ -2896,15 +2914,25 @@ spec:
                         maxLength: 4096
                         description: A hash.
                       description: Identifies the previous operator's pod templates that the ensemble keeps.
-                  description: "Whether the ensemble may use the operator's image yet. It is omitted unless the
-                    operator's chart sets `maxConcurrentUpgrades`. Ensembles join the queue once
-                    they are Ready, all their voters may stop, they are neither paused, stopped nor
-                    migrating, and those with a lower `spec.update.order` are done. To upgrade one
-                    sooner, set `spec.image`. New ensembles don't wait. A turn ends when the
-                    ensemble has been Ready with the new image for 30 seconds, and its backups work
-                    if they did before. With `update.strategy: OnDelete`, that can be before any pod
-                    has restarted. Deleting an ensemble ends its turn, but pausing or pinning it
+                  description: "Whether the ensemble may use the operator's image yet. It is omitted if the operator's
+                    `maxConcurrentUpgrades` is 0. Ensembles join the queue once they are Ready, all
+                    their voters may stop, they are neither paused, stopped nor migrating, and those
+                    with a lower `spec.update.order` are done. To upgrade one sooner, set
+                    `spec.image`. New ensembles don't wait. A turn ends when the ensemble has been
+                    Ready with the new image for 30 seconds, and its backups work if they did
+                    before. With `update.strategy: OnDelete`, that can be before any pod has
+                    restarted. Deleting an ensemble ends its turn, but pausing or pinning it
                     doesn't. To continue past a failed ensemble, raise the limit."
+                creationDefaults:
+                  type: array
+                  maxItems: 64
+                  x-kubernetes-list-type: atomic
+                  items:
+                    type: string
+                    maxLength: 253
+                    description: The path of a field in the spec.
+                  description: The fields that have a safer default in this ensemble, because it was created with it.
+                    For example, `tls.members` means that members use TLS unless you turn it off.
                 voterMissingSince:
                   type: string
                   format: date-time
