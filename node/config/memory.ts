@@ -75,3 +75,9 @@ export function memoryShares({ limits }: Config, systemBytes: number): MemorySha
 export function memoryLimitForData(dataBytes: number): number {
   return RUNTIME_BYTES + Math.ceil((dataBytes * 4) / 3)
 }
+
+/** Returns the memory limit at which a tree of this size is full, apart from its reserve. */
+export function memoryLimitForTree(treeBytes: number): number {
+  const dataBytes = Math.ceil((treeBytes * 16) / 15)
+  return Math.min(dataBytes * 8, memoryLimitForData(dataBytes))
+}

@@ -62,6 +62,18 @@ export function conditionAnnouncements(
   })
 }
 
+/** Warns when so many voters come to share a node that its loss would stop the ensemble. */
+export function placementAnnouncements(
+  now: ZkClusterStatus,
+  before: ZkClusterStatus,
+): readonly Announcement[] {
+  const shared = ({ conditions = [] }: ZkClusterStatus): Condition | undefined =>
+    conditions.find(({ type, reason }) => type === 'FaultTolerant' && reason === 'SharedNode')
+  const message = shared(now)?.message
+  if (message === undefined || message === shared(before)?.message) return []
+  return [{ type: 'Warning', reason: 'SharedNode', message }]
+}
+
 /**
  * Returns a warning if a restore found no data. The warning also appears when a new cluster starts
  * for the first time, because the operator can't tell a new, empty archive from a mistyped

@@ -18,6 +18,7 @@ import {
   type Announcement,
   adoptionAnnouncements,
   conditionAnnouncements,
+  placementAnnouncements,
   poolAnnouncements,
   rebalanceAnnouncements,
   restoreAnnouncements,
@@ -75,6 +76,7 @@ export async function writeStatuses(
     const events = [
       ...conditionAnnouncements(status.conditions ?? [], cluster.status.conditions ?? []),
       ...restoreAnnouncements(status, cluster.status),
+      ...placementAnnouncements(status, cluster.status),
       ...adoptionAnnouncements(status, cluster.status, observed.predecessor === undefined),
       ...roomAnnouncements(status, cluster.status),
       ...rebalanceAnnouncements(status, cluster.status),

@@ -72,6 +72,10 @@ export const Annotation = {
    * with (creation-defaults.ts).
    */
   creationDefaults: 'zkcluster.dev/creation-defaults',
+  /** On the ensemble's ConfigMap: the last attempt to separate voters that share a node. */
+  lastSeparation: 'zkcluster.dev/last-separation',
+  /** Users put this on a member's pod, with any value, to have the operator restart that member. */
+  restart: 'zkcluster.dev/restart',
   /** On the ensemble's ConfigMap: the spec fields that are in use (api/fields-in-use.ts). */
   fieldsInUse: 'zkcluster.dev/fields-in-use',
   /**

@@ -9,7 +9,12 @@ import { parseTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
 import { type KubeApi, type LiveObject, secretText } from '../ports/kube-api.ts'
-import type { CertificateSecret, ObservedCertificates, PodSetup } from '../ports/observed.ts'
+import type {
+  CertificateSecret,
+  ObservedCertificates,
+  ObservedState,
+  PodSetup,
+} from '../ports/observed.ts'
 import type { Pki } from '../ports/pki.ts'
 import { readObject } from './stateful-sets.ts'
 
@@ -35,6 +40,23 @@ export async function observeCertificates(
     }),
   )
   return { authority, members }
+}
+
+/** Reads until when clients can connect with the Secret that the members mount for them. */
+export async function observeClientCertificate(
+  { kube, pki }: { readonly kube: KubeApi; readonly pki: Pki },
+  namespace: string,
+  pods: readonly PodSetup[],
+): Promise<ObservedState['clientCertificate']> {
+  const tls = pods.find(each => each.clientTls !== undefined)?.clientTls
+  if (tls === undefined) return undefined
+  const secret = await kube.get({ ...KINDS.secret, namespace, name: tls.secretName })
+  const [own] = pki.read(secretText(secret, 'tls.crt'))
+  if (own === undefined) return undefined
+  const authorities = tls.clientAuth === 'need' ? pki.read(secretText(secret, 'ca.crt')) : []
+  const trustedMs = Math.max(...authorities.map(each => each.untilMs))
+  const untilMs = authorities.length === 0 ? own.untilMs : Math.min(own.untilMs, trustedMs)
+  return { secret: tls.secretName, untilMs }
 }
 
 function readSecret(pki: Pki, secret: LiveObject): CertificateSecret {

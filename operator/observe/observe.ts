@@ -25,7 +25,7 @@ import type {
 import type { Pki } from '../ports/pki.ts'
 import { observeBackups } from './backups.ts'
 import { allowsNoEviction, budgetConflict } from './budgets.ts'
-import { observeCertificates } from './certificates.ts'
+import { observeCertificates, observeClientCertificate } from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isNodeClosing, isNodeDown } from './closing-nodes.ts'
 import { observeDefaults } from './creation-defaults.ts'
@@ -34,6 +34,7 @@ import { observeFields } from './fields-in-use.ts'
 import { judgeLeaders } from './leaders.ts'
 import { observeLogins } from './logins.ts'
 import { askMember } from './members.ts'
+import { markOtherNodes } from './other-nodes.ts'
 import { readPod } from './pods.ts'
 import { observePredecessor } from './predecessor.ts'
 import { observePending, observeRefusals, withPodWarnings } from './refusals.ts'
@@ -153,6 +154,8 @@ export async function observeCluster(
     firstStartUntil: numberOf(textAt(ensembleMap, 'data', 'first-start-until')),
     inherited: new Set(textAt(ensembleMap, 'data', 'inherited')?.match(/(?<==).+/g)),
     servedImage: ensembleMap?.metadata.annotations?.[Annotation.servedImage],
+    lastSeparation: ensembleMap?.metadata.annotations?.[Annotation.lastSeparation],
+    clientCertificate: await observeClientCertificate(ports, namespace, seen),
     defaults,
     fields: observeFields(found, ownPools, ensembleMap, protectedParts(given.spec, defaults.names)),
     settings: textAt(ensembleMap, 'data', 'settings'),
@@ -160,7 +163,8 @@ export async function observeCluster(
     ...judgeLeaders(cluster, seen, tryParseMembership(startListOf(ensembleMap))),
   }
   const migrating = await withMigration(ports, observed, ensembleMap)
-  return await withDisks(ports, await markUnscheduledVoters(kube, migrating, pods, claims))
+  const marked = await markUnscheduledVoters(kube, migrating, pods, claims)
+  return await withDisks(ports, await markOtherNodes(kube, marked, pods, claims))
 }
 
 /**

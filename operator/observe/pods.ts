@@ -47,6 +47,7 @@ export function readPod(
     crashedMs: lastCrashTimeMs(object),
     startedMs: memberStartTimeMs(object),
     isBeingRestored: isBeingRestored(object),
+    isRestartRequested: metadata.annotations?.[Annotation.restart] !== undefined,
     namesDisposableVolumes: metadata.annotations?.[Annotation.disposableVolumes] !== undefined,
     ...readPodSetup(object),
   }

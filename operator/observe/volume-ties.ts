@@ -49,6 +49,18 @@ export async function observeStrandedVolumes(
   return (await ignoreKubeError('Forbidden', Promise.all(found)))?.find(each => each !== undefined)
 }
 
+/** Returns a test of whether a node can mount all of these claims' volumes. */
+export async function observeMountingNodes(
+  kube: KubeApi,
+  claims: readonly LiveObject[],
+): Promise<(node: LiveObject) => boolean> {
+  const bound = claims.flatMap(claim => textAt(claim, 'spec', 'volumeName') ?? [])
+  const volumes = await Promise.all(
+    bound.map(name => kube.get({ ...KINDS.volume, namespace: '', name })),
+  )
+  return node => volumes.every(volume => matchesNode(termsOf(volume), node.metadata))
+}
+
 /**
  * The node selector terms of a volume. Old volumes have their zones in a label instead of a node
  * affinity.

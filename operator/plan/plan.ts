@@ -42,6 +42,7 @@ import {
 } from './observers/observers.ts'
 import { afterPendingPodsWithdrawn, awaitRoom } from './placement/room.ts'
 import { checkArchive, maySkipArchiveCheck } from './recovery/archive-check.ts'
+import { separateVoters } from './placement/separate-voters.ts'
 import { endLingeringRestore, restoreBackup, startArchiver } from './recovery/backups.ts'
 import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recovery/recover.ts'
 import { restoreFromVolumeSnapshot } from './recovery/restore.ts'
@@ -83,6 +84,7 @@ import {
   awaitTemplate,
   handOverOnNodeDrain,
   reportHeldObservers,
+  restartOnRequest,
   rollingRestart,
 } from './updates/rolling-restart.ts'
 import { growVoters, promoteToVoter } from './voters/grow.ts'
@@ -90,6 +92,7 @@ import {
   awaitChangingMember,
   lostDisk,
   markServing,
+  restartBrokenOnRequest,
   restartUnreadyFirst,
   waitUntilSettled,
 } from './voters/repair.ts'
@@ -205,6 +208,7 @@ const REPAIR: Rules = {
   growClaims: always(growClaims, { skippable: hasVoterSet }),
   restartToGrow: always(whenPodsCanStart(restartToGrow)),
   restartUnreadyFirst: always(whenPodsCanStart(restartUnreadyFirst)),
+  restartBrokenOnRequest: always(whenPodsCanStart(restartBrokenOnRequest)),
   lostDisk: always(whenPasswordKnown(lostDisk)),
   migrate: always(whenPasswordKnown(migrate)),
 }
@@ -238,8 +242,10 @@ const CHANGE: Rules = {
   recreateSet: always(recreateStatefulSet, { skippable: hasVoterSet }),
   awaitRestoredPods: always(awaitRestoredPods),
   roll: always(afterPendingPodsWithdrawn(whenPodsCanStart(whenStatusWritable(rollingRestart)))),
+  restartOnRequest: always(afterPendingPodsWithdrawn(whenPodsCanStart(restartOnRequest))),
   awaitTemplate: always(awaitTemplate),
   beginMove: outsideMigration(whenPasswordKnown(whenPodsCanStart(beginVolumeMove))),
+  separateVoters: outsideMigration(whenPodsCanStart(separateVoters), { skippable: hasVoterSet }),
   prune: always(pruneConfigMaps),
 }
 

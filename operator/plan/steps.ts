@@ -40,7 +40,7 @@ export interface GrowingClaim extends ClaimRef {
 }
 
 /** Why a member is restarted. The value is used as the `reason` of the Kubernetes event. */
-type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved'
+type RestartReason = 'Unready' | 'Changed' | 'VolumeGrown' | 'Moved' | 'SharedNode' | 'Requested'
 
 /**
  * A change to one of the TLS Secrets that the operator manages. Omitted fields keep their current

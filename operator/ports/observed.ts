@@ -171,6 +171,13 @@ export interface ObservedPod extends PodSetup {
   /** Whether the pod's node is known not to be ready. */
   readonly isNodeDown?: boolean
   readonly unscheduled?: UnscheduledVoter
+  /**
+   * If the voter shares its node with too many others, the nodes that could take it. Absent if the
+   * operator may not read them.
+   */
+  readonly otherNodes?: readonly string[]
+  /** True if a user has annotated the pod to have it restarted. */
+  readonly isRestartRequested?: boolean
   /** The zone of its node, or undefined if the node has none or couldn't be read. */
   readonly zone?: string | undefined
   /**
@@ -506,6 +513,10 @@ export interface ObservedState {
   readonly inherited: ReadonlySet<string>
   /** The last image with which all voters have served, if the operator has recorded one. */
   readonly servedImage?: string | undefined
+  /** The record of the last restart that should have separated the voters, if it is still open. */
+  readonly lastSeparation?: string | undefined
+  /** The certificate that members present to clients, or the CA of clients if that ends sooner. */
+  readonly clientCertificate?: { readonly secret: string; readonly untilMs: number } | undefined
   /** The text of zoo.cfg in the ConfigMap that new voter pods mount. */
   readonly zooCfg?: string | undefined
   /**

@@ -124,6 +124,22 @@ test('further changes reach no second voter while the limit is too low', async (
   equal(untouched(), 0)
 })
 
+test('if the members report the size of the data, a limit below it restarts nothing', async () => {
+  const platform = await Platform.start()
+  const { ensemble } = platform.world
+  const idle = { utilizationPercent: 0, writePercent: 0, readsPerSecond: 0, flushMs: 0 }
+  const load = { ...idle, busiestClientPercent: 0, ephemeralOwners: 0 }
+  ensemble.figures = () => ({ load: { ...load, treeBytes: ensemble.treeBytes } })
+  ensemble.treeBytes = 120 * MIB
+  const before = uids(platform)
+  platform.world.edit(memory('256Mi'))
+  await platform.run(120)
+  deepEqual([uids(platform), platform.state('Degraded')], [before, 'True MemoryLimitTooLow'])
+  match(platform.summary, /limit of 256Mi is too low for the data, which needs more than 266Mi/)
+  ensemble.treeBytes = 110 * MIB
+  await platform.until('the rollout ends', () => uids(platform).every(uid => !before.includes(uid)))
+})
+
 test('a lower limit that is enough for the data is never Degraded', async () => {
   const platform = await Platform.start()
   platform.isHealthy = true

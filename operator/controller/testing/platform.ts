@@ -187,6 +187,16 @@ export class Platform {
       this.fail(`${exposed.metadata.name} can be evicted beside another voter`)
   }
 
+  #checkOutageReport(text: string): void {
+    if (!this.state('Degraded').startsWith('True')) {
+      this.fail('writes have failed for a minute, but the ZkCluster is not Degraded')
+    }
+    if (this.world.ensemble.leader !== undefined) return
+    for (const { pod } of this.world.ensemble.processes.values()) {
+      if (text.includes(`${pod} does not become ready`)) this.fail(`${pod} only lacks a quorum`)
+    }
+  }
+
   #checkStatus(): void {
     const { world, areDrainsHeld } = this
     const degraded = this.message('Degraded')
@@ -202,8 +212,9 @@ export class Platform {
       this.fail('a voter may not stop, but a drain would evict it')
     }
     const isReady = this.state('Ready').startsWith('True')
-    if (isReady && world.kube.nowMs - this.#lastWriteMs >= UNNOTICED_MS) {
-      this.fail('writes have failed for a minute, but the ZkCluster is Ready')
+    if (world.kube.nowMs - this.#lastWriteMs >= UNNOTICED_MS) {
+      if (isReady) this.fail('writes have failed for a minute, but the ZkCluster is Ready')
+      this.#checkOutageReport(`${this.summary} ${degraded}`)
     }
     if (this.isHealthy && (this.state('Degraded').startsWith('True') || areDrainsHeld)) {
       this.fail('a healthy ensemble is Degraded, or its drains are held')

@@ -1,6 +1,7 @@
 /** Finds voters that would fail together, because they share a node or a zone. */
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { isCommittedVoter, joinWithAnd, voterPods } from '../context.ts'
+import { separationObstacle } from './separate-voters.ts'
 
 export interface SharedNodeOrZone {
   readonly reason: 'SharedNode' | 'SharedZone'
@@ -36,6 +37,12 @@ export function sharedNodeOrZone(
     text === undefined ? [] : [{ reason, text, isUnwanted }],
   )
   return found.find(place => place.isUnwanted) ?? found[0]
+}
+
+/** Describes the voters that would fail together, and says whether one of them will move. */
+export function sharedText(observed: ObservedState, { reason, text }: SharedNodeOrZone): string {
+  if (reason !== 'SharedNode') return text
+  return `${text}; ${separationObstacle(observed) ?? 'the operator is about to move one of them'}`
 }
 
 function describeColocation(

@@ -34,7 +34,7 @@ import {
 import { STOPPED_TEXT, stopFinding, stoppedClusterFindings } from '../lifecycle/stop.ts'
 import { budgetFinding } from '../placement/disruption-budgets.ts'
 import { postponedSeparationText } from '../placement/separation.ts'
-import { sharedNodeOrZone } from '../placement/spread.ts'
+import { sharedNodeOrZone, sharedText } from '../placement/spread.ts'
 import type { Plan } from '../plan.ts'
 import { backupHealth } from '../recovery/backups.ts'
 import { neededDecision, splitDecision } from '../recovery/recover.ts'
@@ -59,9 +59,10 @@ import {
   conditionFalse,
   conditionTrue,
   conditionUnknown,
+  type HealthFinding,
 } from './finding.ts'
 import { HANDING_OVER, isHandingOver } from './hand-over.ts'
-import { type HealthFinding, healthFindings, writeOutage } from './health.ts'
+import { healthFindings, isWaitForVoter, writeOutage } from './health.ts'
 import { withPodNames } from './pod-names.ts'
 
 const SLOW_REASONS = {
@@ -161,8 +162,9 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
         `${text}: the ensemble will lose its quorum if one more fails`,
       )
     const shared = sharedNodeOrZone(observed, margin)
-    if (shared?.isUnwanted === true)
-      return conditionFalse(shared.reason, `${text}, but ${shared.text}`)
+    if (shared?.isUnwanted === true) {
+      return conditionFalse(shared.reason, `${text}, but ${sharedText(observed, shared)}`)
+    }
     const but = shared === undefined ? '' : `; ${shared.text}`
     return conditionTrue(
       'MarginLeft',
@@ -506,7 +508,10 @@ export function conditionFindings(
   const outage = health.find(({ isOutage }) => isOutage === true)?.degraded
   const ready = found.get('Ready')
   // An unready voter matters less than the outage, and may only be its consequence.
-  const isOfVoter = ready?.reason === 'MemberStarting' || ready?.reason === 'MemberNotReady'
+  const isOfVoter =
+    ready?.reason === 'MemberStarting' ||
+    ready?.reason === 'MemberNotReady' ||
+    isWaitForVoter(ready?.reason ?? '', health)
   if (outage !== undefined && (ready?.status === 'True' || isOfVoter)) {
     found.set('Ready', { ...outage, status: 'False' })
   }
@@ -525,7 +530,10 @@ function withHealth(own: ConditionFinding, health: readonly HealthFinding[]): Co
   const told = found.map(({ message }) => message).join('; ')
   // The message is cut at its end, where a part of a command would be worse than none.
   const first = own.message.slice(0, Math.max(0, MESSAGE_MAX - told.length - 2))
-  return isSaid ? { ...(problem ?? own), message: told } : { ...own, message: joined(first, told) }
+  if (isSaid) return { ...(problem ?? own), message: told }
+  // An outage comes first. The reason remains that of the other problem, which may be its cause.
+  const isOutage = health.some(each => each.isOutage === true)
+  return { ...own, message: isOutage ? joined(told, first) : joined(first, told) }
 }
 
 /** A command stays at the end, where it can be copied, unless the addition has its own. */

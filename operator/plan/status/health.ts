@@ -1,5 +1,5 @@
 /**
- * Finds failing writes and held drains, which the status reports beside the operator's current
+ * The list of an ensemble's problems, which the status reports beside the operator's current
  * step. These findings only affect the status, so they never delay a repair.
  */
 import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
@@ -23,18 +23,8 @@ import {
   unprovenVoters,
 } from '../stops/hidden-faults.ts'
 import { moveAdvice, overrideAdvice, releaseCommand } from '../stops/ways-out.ts'
-import { type ConditionFinding, conditionFalse, conditionTrue } from './finding.ts'
-
-export interface HealthFinding {
-  /** The contribution to the condition Degraded, which is False if no action is needed. */
-  readonly degraded: ConditionFinding
-  /** A short clause for `kubectl get zk`. */
-  readonly brief: string
-  /** True if no write can be committed. */
-  readonly isOutage?: boolean
-  /** True if the finding says why all unready voters are out, which isn't their own fault. */
-  readonly explainsAbsence?: boolean
-}
+import { conditionFalse, conditionTrue, type HealthFinding } from './finding.ts'
+import { expiredClientCertificate, missingQuorum } from './outages.ts'
 
 /** Returns the findings, the most serious first. `step` has been tried after the observation. */
 export function healthFindings(
@@ -47,7 +37,21 @@ export function healthFindings(
   const holds = holdsFinding(observed, areDrainsHeldAfter(observed, doneStep), outage !== undefined)
   const tree = reasonOfStep(step) === 'MemoryLimitTooLow' ? undefined : fullTree(observed)
   // The holds come last, because their message ends with commands.
-  return [outage, tree, holds].filter(finding => finding !== undefined)
+  const all = [outage ?? missingQuorum(observed), expiredClientCertificate(observed), tree, holds]
+  return all.filter(finding => finding !== undefined)
+}
+
+const WAITS_FOR_VOTERS: readonly string[] = [
+  'MemberStarting',
+  'MemberStopping',
+  'MemberNotReady',
+  'NotSettled',
+]
+
+/** Whether a reason only says that voters are unready, which is the consequence of an outage. */
+export function isWaitForVoter(reason: string, health: readonly HealthFinding[]): boolean {
+  const isExplained = health.some(each => each.isOutage === true && each.explainsAbsence === true)
+  return isExplained && WAITS_FOR_VOTERS.includes(reason)
 }
 
 /** Reports that the voters' disks keep the ensemble from committing any write. */

@@ -42,8 +42,8 @@ import { hasLostFiles } from '../storage/last-copy.ts'
 import { smallestClaimCapacity } from '../storage/volumes.ts'
 import { voterMissingSince } from '../voters/missing-voters.ts'
 import { conditionFindings, type StepFailure, settledText, toConditions } from './conditions.ts'
-import type { ConditionFinding } from './finding.ts'
-import { type HealthFinding, healthFindings } from './health.ts'
+import type { ConditionFinding, HealthFinding } from './finding.ts'
+import { healthFindings, isWaitForVoter } from './health.ts'
 
 export function clusterStatus(
   observed: ObservedState,
@@ -64,7 +64,7 @@ export function clusterStatus(
   return {
     observedGeneration: generation,
     conditions: toConditions(findings, cluster.status.conditions ?? [], generation, nowMs),
-    summary: summaryOf(observed, plan, failure, health, findings.get('Degraded')),
+    summary: summaryOf(observed, plan, failure, health, findings),
     ...(initialized ? { initialized } : {}),
     voters: committed === undefined ? (cluster.status.voters ?? 0) : votersOf(committed).length,
     readyVoters: voterPods(observed).filter(
@@ -121,23 +121,30 @@ function summaryOf(
   { step }: Plan,
   failure: StepFailure | undefined,
   health: readonly HealthFinding[],
-  degraded: ConditionFinding | undefined,
+  findings: ReadonlyMap<string, ConditionFinding>,
 ): string {
   const isQuiet =
     failure === undefined && step.step === 'settled' && observed.migration === undefined
   const isCauseSaid = reasonOfStep(step) === 'UnsafeToStop' && health.length > 0
   const doing = isCauseSaid ? 'the change of the ensemble waits' : step.message
-  const work = isQuiet ? [] : [failure?.message ?? doing]
+  const isConsequence = failure === undefined && isWaitForVoter(reasonOfStep(step), health)
+  const work = isQuiet || isConsequence ? [] : [failure?.message ?? doing]
   const briefs = health.map(({ brief }) => brief)
+  const degraded = findings.get('Degraded')
   const text =
     [...briefs, ...work].join('; ') ||
-    (degraded?.status === 'True' ? degraded.message : quietText(observed))
+    (degraded?.status === 'True' ? degraded.message : quietText(observed, findings))
   return text.length > SUMMARY_MAX ? `${text.slice(0, SUMMARY_MAX - 1)}…` : text
 }
 
-function quietText(observed: ObservedState): string {
+function quietText(
+  observed: ObservedState,
+  findings: ReadonlyMap<string, ConditionFinding>,
+): string {
   const backup = backupHealth(observed)
   if (backup?.status === 'False') return `backups fail: ${backup.message}`
+  const tolerance = findings.get('FaultTolerant')
+  if (tolerance?.reason === 'SharedNode') return tolerance.message
   return unreadKeys(observed.cluster.spec.config)[0] ?? settledText(observed)
 }
 

@@ -3,9 +3,10 @@
  * newer request makes the pods outdated. No restart is caused by removing the `restartedAt`
  * annotation, by recreating the ZkCluster or by rolling back the template.
  */
+import { textAt } from '../../api/read.ts'
 import { parseTime } from '../../api/time.ts'
 import { Annotation } from '../../desired/labels.ts'
-import type { ObservedState } from '../../ports/observed.ts'
+import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 
 /**
  * Returns when a restart of the whole cluster was last requested. Users request one with
@@ -17,6 +18,21 @@ export function restartAsked(observed: ObservedState): string | undefined {
   const all = [...observed.sets.values(), ...observed.pods]
   const known = all.map(each => each.restartAsked).reduce(later, undefined)
   return later(known, later(spec.restartedAt, meta.annotations[Annotation.restartedAt]))
+}
+
+/** The annotation doesn't count in a pod template, where it would restart the pods forever. */
+export function isRestartRequested({ sets }: ObservedState, pod: ObservedPod): boolean {
+  const inherited = textAt(
+    sets.get(pod.set)?.template,
+    'metadata',
+    'annotations',
+    Annotation.restart,
+  )
+  return pod.isRestartRequested === true && !pod.isTerminating && inherited === undefined
+}
+
+export function requestedRestartText({ name }: ObservedPod): string {
+  return `restarting ${name}, because its pod has the annotation ${Annotation.restart}`
 }
 
 /** When `kubectl rollout restart` was last run for each StatefulSet. */

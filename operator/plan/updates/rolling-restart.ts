@@ -18,7 +18,7 @@ import {
   voterPods,
   waitStep,
 } from '../context.ts'
-import { type LeadingPod, problemSuffix } from '../gate.ts'
+import { type Leader, type LeadingPod, problemSuffix } from '../gate.ts'
 import { fitsInPlaceOf, waitingForRoom } from '../placement/no-room.ts'
 import type { Step } from '../steps.ts'
 import { fittestToLead } from '../stops/evidence.ts'
@@ -27,6 +27,7 @@ import { growingClaims, growsAtStart, mountProblem } from '../storage/volumes.ts
 import { isUnreadyTooLong } from '../voters/repair.ts'
 import { changeText } from './changes.ts'
 import { sparingMemory } from './lowered-memory.ts'
+import { isRestartRequested, requestedRestartText } from './restarts.ts'
 
 export const rollingRestart: PlanRule = ({ observed, gate }) => {
   if (observed.cluster.spec.update.strategy === 'OnDelete' || !gate.isSettled) return undefined
@@ -36,7 +37,15 @@ export const rollingRestart: PlanRule = ({ observed, gate }) => {
   if (due.length === 0) return undefined
   const canary = canaryOf(observed)
   if (canary !== undefined) return canary
-  const { leader } = gate
+  return restartNext(observed, due, gate.leader)
+}
+
+/** Restarts one of the voters that are due, unless it couldn't work with its new pod. */
+function restartNext(
+  observed: ObservedState,
+  due: readonly ObservedPod[],
+  leader: Leader,
+): Step | undefined {
   const able = due.filter(pod => mountProblem(observed, pod) === undefined)
   const [stuck] = due
   if (able.length === 0 && stuck !== undefined) {
@@ -76,6 +85,25 @@ export const awaitTemplate: PlanRule = ({ observed }) => {
   return message === undefined ? undefined : waitStep('TemplateNotSeen', message)
 }
 
+/**
+ * Restarts a member whose pod has the annotation for that, also with the strategy OnDelete. An
+ * observer waits for the rest of its pool, and a leader hands over first.
+ */
+export const restartOnRequest: PlanRule = ({ observed, gate }) => {
+  if (!gate.isSettled) return undefined
+  const due = observed.pods.filter(pod => isRestartRequested(observed, pod))
+  const isPoolWhole = ({ set, uid }: ObservedPod): boolean => {
+    const ready = observed.pods.filter(
+      pod => pod.set === set && (pod.uid === uid || (pod.isReady && !pod.isTerminating)),
+    )
+    return ready.length >= (observed.sets.get(set)?.replicas ?? 0)
+  }
+  const observer = due.find(pod => !pod.isVoter && isPoolWhole(pod))
+  if (observer !== undefined) return restart(observed, observer)
+  const voters = due.filter(pod => pod.isVoter)
+  return voters.length === 0 ? undefined : restartNext(observed, voters, gate.leader)
+}
+
 function reasonToRestart(
   observed: ObservedState,
   pod: ObservedPod,
@@ -85,13 +113,15 @@ function reasonToRestart(
 }
 
 function restartText(observed: ObservedState, pod: ObservedPod): string {
-  return reasonToRestart(observed, pod) === 'VolumeGrown'
+  const reason = reasonToRestart(observed, pod)
+  if (reason === undefined) return requestedRestartText(pod)
+  return reason === 'VolumeGrown'
     ? `restarting ${pod.name} to finish resizing its file system`
     : `restarting ${pod.name}, because ${changeText(observed, pod)}`
 }
 
 function restart(observed: ObservedState, pod: ObservedPod): Step {
-  const reason = reasonToRestart(observed, pod) ?? 'Changed'
+  const reason = reasonToRestart(observed, pod) ?? 'Requested'
   const what = restartText(observed, pod)
   const message = restartsAsCure(observed, pod)
     ? `${what}. It could not come back as it is now, but this change may cure that, and the other voters don't need it`

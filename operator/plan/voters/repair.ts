@@ -26,6 +26,7 @@ import { strandedSuffix } from '../stops/connections.ts'
 import { holdsLastCopy } from '../storage/last-copy.ts'
 import { growingClaims } from '../storage/volumes.ts'
 import { changeText } from '../updates/changes.ts'
+import { isRestartRequested, requestedRestartText } from '../updates/restarts.ts'
 
 /**
  * Marks the PersistentVolumeClaims of a serving voter as holding data. The operator normally does
@@ -135,6 +136,14 @@ export const restartUnreadyFirst: PlanRule = ({ observed }) => {
     reason: 'Unready',
     message: `restarting ${broken.name}, because ${changeText(observed, broken)}, and the pod is not ready${problemSuffix(broken)}`,
   }
+}
+
+/** Restarts a broken member on request. The ensemble can't settle before, and doesn't need it. */
+export const restartBrokenOnRequest: PlanRule = ({ observed }) => {
+  const pod = observed.pods.find(
+    each => isRestartRequested(observed, each) && !each.isReady && isBroken(observed, each),
+  )
+  return pod && { step: 'restartPod', pod, reason: 'Requested', message: requestedRestartText(pod) }
 }
 
 /**
