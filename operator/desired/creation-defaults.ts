@@ -3,7 +3,6 @@
  * existing ensemble, so they can't be defaults of the schema. Each one is named after the field
  * that it fills in. The names are stored with the data, so they must never change.
  */
-import { NEW_ENSEMBLE_SETTINGS } from '../../node/config/new-ensemble.ts'
 import type { Part } from '../api/fields-in-use.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 
@@ -14,8 +13,8 @@ interface CreationDefault {
    * as if the field had been removed by older CRDs.
    */
   readonly protects?: (spec: ZkClusterSpec) => readonly Part[] | undefined
-  /** True if the default could break the applications of restored data. */
-  readonly needsEmptyTree?: boolean
+  /** Whether a new ensemble with this spec gets the default. Without this test, each one does. */
+  readonly suits?: (spec: ZkClusterSpec) => boolean
 }
 
 const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
@@ -28,22 +27,21 @@ const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
     protects: ({ networkPolicy: { enabled, clients, clientNamespaces } }) =>
       enabled && clients === 'Labelled' && clientNamespaces === undefined ? ['network'] : undefined,
   },
-  ...Object.fromEntries(
-    Object.entries(NEW_ENSEMBLE_SETTINGS).map(([key, value]): [string, CreationDefault] => [
-      `config.${key}`,
-      {
-        fillIn: spec => ({ ...spec, config: { [key]: value, ...spec.config } }),
-        needsEmptyTree: true,
-      },
-    ]),
-  ),
+  'config.enforceQuota': {
+    fillIn: setting('enforceQuota', 'true'),
+    // Restored data may have a forgotten quota, which would stop its application's writes.
+    suits: ({ restore, storage }) => (restore ?? storage.data.restoreFrom) === undefined,
+  },
+}
+
+function setting(key: string, value: string): CreationDefault['fillIn'] {
+  return spec => ({ ...spec, config: { [key]: value, ...spec.config } })
 }
 
 /** Returns the names of the defaults for an ensemble that doesn't exist yet. */
 export function defaultsOfNewEnsemble(spec: ZkClusterSpec): readonly string[] {
   if (spec.adoptFrom !== undefined || spec.migrateFrom !== undefined) return []
-  const isRestored = spec.restore !== undefined || spec.storage.data.restoreFrom !== undefined
-  return Object.keys(DEFAULTS).filter(name => !(isRestored && DEFAULTS[name]?.needsEmptyTree))
+  return Object.keys(DEFAULTS).filter(name => DEFAULTS[name]?.suits?.(spec) ?? true)
 }
 
 /**
