@@ -1,5 +1,5 @@
 import type { JsonObject } from '../../api/manifest.ts'
-import { settled } from '../../controller/testing/scenario-helpers.ts'
+import { existing } from '../../controller/testing/scenario-helpers.ts'
 import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
 import { buildDesiredState } from '../../desired/desired.ts'
 import { testInput } from '../../desired/testing/input.ts'
@@ -10,10 +10,10 @@ import { checkChangeGate } from '../gate.ts'
 
 /**
  * Returns what the operator observes of a healthy cluster. A test of a single rule starts from this
- * observation and changes one detail.
+ * observation and changes one detail. The cluster lacks the defaults of a new one, such as TLS.
  */
 export async function observedWhenSettled(spec: JsonObject = {}): Promise<ObservedState> {
-  return await observedIn(await settled(spec))
+  return await observedIn(await existing(spec))
 }
 
 export async function observedIn({ kube, ensemble, old, pki }: TestWorld): Promise<ObservedState> {
