@@ -3818,7 +3818,7 @@ spec:
                     description: A `Waiting` ensemble keeps its image, and an `Upgrading`
                       one counts towards the limit. A `Current` ensemble uses the
                       operator's image. A `Pinned` one sets `spec.image`, has refused
-                      a downgrade, or is too old for a rolling upgrade.
+                      a downgrade, or reports `UpgradeRefused` or `ReleaseUnsupported`.
                     enum:
                     - Waiting
                     - Upgrading

@@ -24,7 +24,7 @@ export const UPGRADE_STATUS: Field = {
       description:
         'A `Waiting` ensemble keeps its image, and an `Upgrading` one counts towards the limit. ' +
         "A `Current` ensemble uses the operator's image. A `Pinned` one sets `spec.image`, " +
-        'has refused a downgrade, or is too old for a rolling upgrade.',
+        'has refused a downgrade, or reports `UpgradeRefused` or `ReleaseUnsupported`.',
     },
     image: { ...TEXT, description: "The operator's image for members." },
     message: { ...TEXT, description: 'What the ensemble is waiting for.' },

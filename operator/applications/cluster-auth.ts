@@ -14,6 +14,7 @@ import { Annotation, Label } from '../desired/labels.ts'
 import { FIELD_MANAGER, names } from '../desired/names.ts'
 import { type Login, type Logins } from '../observe/stored-logins.ts'
 import { type Grant, TreeError, type TreeSession } from '../ports/tree-api.ts'
+import { reportNewLogins } from './earlier-data.ts'
 import { applyLoginsChange, loginsSecret } from './logins.ts'
 import { type MemberPod, membersWithOldLogins, refreshMounts } from './members.ts'
 import { isStarting } from './nodes.ts'
@@ -84,7 +85,7 @@ export async function reconcileAuth(
     const { meta } = cluster
     const effect = 'members read it without a restart, and ZkUsers keep their present passwords'
     await reportNewPassword(ports.kube, KINDS.cluster, meta, names.logins(meta.name), effect)
-  }
+  } else if (secret === undefined) await reportNewLogins(ports.kube, cluster)
   await refreshMounts(ports.kube, members, logins.revision, nowMs)
   const root = mayBeClosed ? await setRoot(state, closes) : true
   const isDone = root === true && membersWithOldLogins(members, logins.revision).length === 0

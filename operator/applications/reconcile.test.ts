@@ -73,6 +73,7 @@ function setUp(wanted: JsonObject = {}) {
       ensure: noting('ensure', undefined),
       setQuota: noting('setQuota', undefined),
       setTenantQuota: noting('setTenantQuota', undefined),
+      getRootAcl: async () => [],
       setRootAcl: noting('setRootAcl', undefined),
       remove: noting('remove', true),
       close: () => {},

@@ -24,6 +24,7 @@ import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { findTenant, reasonToKeepData, refusedNodes } from './admission.ts'
 import { mayWriteLoginsSecret, reconcileAuth } from './cluster-auth.ts'
 import { deleteData, FINALIZER, reconcileFinalizer, removeFinalizer } from './deletion.ts'
+import { checkEarlierRoot } from './earlier-data.ts'
 import { readLogins } from './logins.ts'
 import { type MemberPod, observeMembers } from './members.ts'
 import { type NodeState, reconcileNode } from './nodes.ts'
@@ -152,12 +153,17 @@ async function runPass(
   const isClosed = secret !== undefined && annotationOf(secret, Annotation.rootClosed) === 'true'
   const isUsed =
     objects.users.length + objects.nodes.length > 0 || cluster.spec.tenants !== undefined
+  const checkRoot = (): Promise<boolean> =>
+    checkEarlierRoot(kube, cluster, isClosed || cluster.spec.auth?.closeRoot === true, async () =>
+      openTree(ports, cluster, await observeMembers(ports, cluster.meta)),
+    )
   if (!isUsed && cluster.spec.auth === undefined && !isClosed) {
-    return { againMs: undefined, failed: false }
+    return { againMs: (await checkRoot()) ? undefined : AGAIN_MS.rest, failed: false }
   }
   const isDone = cluster.spec.paused
     ? await pause(ports, objects)
     : await serve(ports, cluster, secret, objects, outcome)
+  await checkRoot()
   const isSettled = isDone || cluster.spec.stopped
   return { againMs: isSettled ? AGAIN_MS.rest : AGAIN_MS.wait, failed: false, isSettled }
 }

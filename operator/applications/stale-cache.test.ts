@@ -35,6 +35,7 @@ async function scene(seed: number = SEED) {
       },
       setQuota: async () => undefined,
       setTenantQuota: async () => undefined,
+      getRootAcl: async () => [],
       setRootAcl: async () => {},
       close: () => {},
     }),

@@ -1,13 +1,15 @@
 /** Checks `spec.config` with the members' own table of keys and their own parser. */
 
+import { systemPropertiesOf } from '../../node/config/jvm-flags.ts'
 import { findKey } from '../../node/config/keys.ts'
 import { unreadKeysInZooCfg } from '../../node/config/merge-sources.ts'
-import { ConfigError } from '../../node/config/problems.ts'
+import { ConfigError, ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY } from '../../node/config/sasl-users.ts'
 import { UnreadKeys } from '../../node/config/unread-keys.ts'
 import { parseZooCfg } from '../../node/config/zoo-cfg.ts'
 import { REFUSED_CONFIG_KEYS } from '../api/limits.ts'
+import type { ZkClusterSpec } from '../api/types.ts'
 import { hasPasswords, SAMPLE_JAAS } from './auth.ts'
 import { JAAS_PATH, jaasText } from './kerberos.ts'
 import type { DesiredInput } from './settings.ts'
@@ -76,30 +78,52 @@ function isForJava(variable: unknown): boolean {
  * also returns undefined if we can't tell. That is the case with a custom image, which may accept
  * more keys, and with JVM flags in the environment, which may add to the configuration.
  */
-export function startupProblem(
+export function startupProblem(zooCfg: string, input: DesiredInput): string | undefined {
+  const hasFlags = input.cluster.spec.pod.env?.some(({ name }) => isForJava(name)) === true
+  return hasFlags ? undefined : problemWithFlags(zooCfg, input)
+}
+
+/**
+ * Like `startupProblem`, but also judges JVM flags whose values the spec spells out. It returns
+ * undefined if other flags are set, or if the flags name a file.
+ */
+export function problemWithFlags(
   zooCfg: string,
   { cluster: { spec }, settings, facts }: DesiredInput,
 ): string | undefined {
-  const isOwnImage = (spec.image ?? settings.image) === settings.image
-  const hasFlags = spec.pod.env?.some(({ name }) => isForJava(name)) === true
-  if (!isOwnImage || hasFlags) return undefined
+  const flags = literalFlags(spec)
+  if ((spec.image ?? settings.image) !== settings.image || flags === undefined) return undefined
   const servers = facts.startList.split('\n').filter(line => line.startsWith('server.'))
   const [, id] = /^server\.(\d+)=/.exec(servers[0] ?? '') ?? []
   if (id === undefined) return undefined
   const text = `${zooCfg}${servers.join('\n')}\n`
   const jaas = hasPasswords(facts) ? SAMPLE_JAAS : facts.kerberos && jaasText(facts.kerberos)
-  const systemProperties = new Map(jaas === undefined ? [] : [[JAAS_KEY, JAAS_PATH]])
+  const systemProperties = new Map(systemPropertiesOf(flags, new ConfigFindings()))
+  if (jaas !== undefined) systemProperties.set(JAAS_KEY, JAAS_PATH)
+  let needsOtherFile = false
   const readFile = (path: string): string | undefined => {
     if (path === JAAS_PATH) return jaas
-    return path.endsWith('myid') ? id : undefined
+    if (path.endsWith('myid')) return id
+    needsOtherFile ||= [...flags.values()].some(text => text.includes(path))
+    return undefined
   }
   try {
     parseZooCfg({ text, path: undefined, systemProperties, readFile })
     return undefined
   } catch (error) {
-    if (error instanceof ConfigError) return error.problems.join('; ')
-    throw error
+    if (!(error instanceof ConfigError)) throw error
+    return needsOtherFile ? undefined : error.problems.join('; ')
   }
+}
+
+function literalFlags({ pod }: ZkClusterSpec): ReadonlyMap<string, string> | undefined {
+  const flags = new Map<string, string>()
+  for (const { name, value } of pod.env ?? []) {
+    if (typeof name !== 'string' || !isForJava(name)) continue
+    if (typeof value !== 'string' || value.includes('$(')) return undefined
+    flags.set(name, value)
+  }
+  return flags
 }
 
 /** The keys and values of a zoo.cfg, as members read them. */

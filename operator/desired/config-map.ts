@@ -7,7 +7,12 @@ import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import { KINDS } from '../api/kinds.ts'
 import { contentHash, type Manifest } from '../api/manifest.ts'
 import { migrationData, ownMembers } from '../migration/desired.ts'
-import { hasSameOperatorKeys, isSameConfig, startupProblem } from './config-keys.ts'
+import {
+  hasSameOperatorKeys,
+  isSameConfig,
+  problemWithFlags,
+  startupProblem,
+} from './config-keys.ts'
 import { ownedManifest } from './manifest.ts'
 import { clientHost, memberDomain, names, voterName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
@@ -15,20 +20,31 @@ import { connectPort } from './tls.ts'
 import { hotSettings, zooCfg } from './zoo-cfg.ts'
 
 /**
- * Returns the ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so
- * running members never see a partial change. The current ConfigMap is kept in two cases:
- * - The new zoo.cfg differs only in lines that members ignore.
+ * Returns the zoo.cfg for new pods. The current one is kept in two cases:
+ * - The new zoo.cfg differs only in lines that members ignore, unless it corrects such a line that
+ *   a newer release refuses.
  * - Members would refuse to start with the new zoo.cfg, so the first member to restart wouldn't
  *   come back. This case applies only if the keys that the operator itself sets are unchanged.
  */
-export function configMap(input: DesiredInput): Manifest {
+export function nextZooCfg(input: DesiredInput): string {
   const { cluster, facts } = input
   const text = zooCfg(cluster.spec, facts.memberTls, facts.kerberos, facts.auth)
   const running = facts.zooCfg ?? ''
-  const isKept =
-    isSameConfig(running, text) ||
-    (hasSameOperatorKeys(running, text) && startupProblem(text, input) !== undefined)
-  const data = { 'zoo.cfg': isKept ? running : text }
+  if (running === text) return text
+  const isRefused = (each: string): boolean => problemWithFlags(each, input) !== undefined
+  const isKept = isSameConfig(running, text)
+    ? !isRefused(running) || isRefused(text)
+    : hasSameOperatorKeys(running, text) && startupProblem(text, input) !== undefined
+  return isKept ? running : text
+}
+
+/**
+ * Returns the ConfigMap with zoo.cfg. Each change of the configuration creates a new ConfigMap, so
+ * running members never see a partial change.
+ */
+export function configMap(input: DesiredInput): Manifest {
+  const { cluster } = input
+  const data = { 'zoo.cfg': nextZooCfg(input) }
   return ownedManifest(input, KINDS.configMap, names.config(cluster.meta.name, contentHash(data)), {
     immutable: true,
     data,

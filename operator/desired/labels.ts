@@ -76,6 +76,11 @@ export const Annotation = {
   lastSeparation: 'zkcluster.dev/last-separation',
   /** Users put this on a member's pod, with any value, to have the operator restart that member. */
   restart: 'zkcluster.dev/restart',
+  /**
+   * On the ensemble's ConfigMap: `closed` while the data of an earlier ZkCluster still has its
+   * restricted root znode, and otherwise `checked` (applications/earlier-data.ts).
+   */
+  earlierRoot: 'zkcluster.dev/earlier-root',
   /** On the ensemble's ConfigMap: the spec fields that are in use (api/fields-in-use.ts). */
   fieldsInUse: 'zkcluster.dev/fields-in-use',
   /**

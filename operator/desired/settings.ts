@@ -47,8 +47,8 @@ export interface ObservedFacts {
    */
   readonly credentialsUid: string
   /**
-   * The image that the members keep, if the one in the spec would be a downgrade, or if their
-   * release is too old for a rolling upgrade.
+   * The image that the members keep, because the one in the spec would be a downgrade or would
+   * refuse their configuration, or because their release is too old for a rolling upgrade.
    */
   readonly heldImage: string | undefined
   /** The reloadable settings that stay, because a rollback has endangered a field. */

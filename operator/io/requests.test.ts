@@ -180,6 +180,7 @@ test('znodes get their ACLs and hard quotas, and a removal takes nothing else al
     for (const path of ['/t/empty/x', '/t/used/x', '/u/x']) await tree.ensure(path, anyone(31))
     await tree.ensure('/u/x', anyone(3))
     await tree.setRootAcl(anyone(5))
+    deepEqual(await tree.getRootAcl(), anyone(5))
     deepEqual(await perms('/u', '/u/x', '/', '/zookeeper', '/zookeeper/quota'), [1, 3, 5, 5, 5])
 
     await tree.setQuota('/u/x', { znodes: 9, bytes: 50 })

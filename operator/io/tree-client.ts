@@ -71,6 +71,7 @@ export class TreeClient implements TreeApi {
       setQuota: (path, limits) => run(zk => setQuota(zk, path, limits)),
       setTenantQuota: (path, limits) => run(zk => setTenantQuota(zk, path, limits)),
       remove: (path, tenantPaths) => run(zk => remove(zk, path, tenantPaths)),
+      getRootAcl: () => run(async zk => (await zk.getAcl('/')).acl),
       setRootAcl: acl =>
         run(async zk => {
           for (const path of ['/', SYSTEM_PATH, QUOTA_PATH]) await ensure(zk, path, acl)

@@ -156,6 +156,7 @@ export async function observeCluster(
     servedImage: ensembleMap?.metadata.annotations?.[Annotation.servedImage],
     lastSeparation: ensembleMap?.metadata.annotations?.[Annotation.lastSeparation],
     clientCertificate: await observeClientCertificate(ports, namespace, seen),
+    isEarlierRootClosed: ensembleMap?.metadata.annotations?.[Annotation.earlierRoot] === 'closed',
     defaults,
     fields: observeFields(found, ownPools, ensembleMap, protectedParts(given.spec, defaults.names)),
     settings: textAt(ensembleMap, 'data', 'settings'),

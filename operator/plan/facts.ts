@@ -29,6 +29,7 @@ import { clientTlsOf } from './security/tls-secrets.ts'
 import { drainPolicy } from './stops/budget.ts'
 import { heldImage } from './updates/downgrade.ts'
 import { keptForMembers } from './updates/endangered-fields.ts'
+import { withoutRefusedUpgrade } from './updates/refused-upgrade.ts'
 import { restartAsked, rolloutRestartTimes } from './updates/restarts.ts'
 import { unsupportedImage } from './updates/unsupported-release.ts'
 
@@ -42,7 +43,7 @@ export function desiredInput(observed: ObservedState, settings: OperatorSettings
   const { cluster } = observed
   const { tls, ...spec } = cluster.spec
   const clients = clientTlsOf(observed)
-  return {
+  return withoutRefusedUpgrade(observed, {
     // While a TLS Secret is missing, pods can't use the spec's client TLS settings. So put the
     // settings that they can use now into the spec. That way, the Services and all other objects
     // for clients match the pods.
@@ -50,7 +51,7 @@ export function desiredInput(observed: ObservedState, settings: OperatorSettings
     pools: poolsWithIds(observed),
     settings,
     facts: factsOf(observed, settings),
-  }
+  })
 }
 
 function factsOf(observed: ObservedState, settings: OperatorSettings): ObservedFacts {

@@ -41,8 +41,8 @@ import {
   observersReady,
 } from './observers/observers.ts'
 import { afterPendingPodsWithdrawn, awaitRoom } from './placement/room.ts'
-import { checkArchive, maySkipArchiveCheck } from './recovery/archive-check.ts'
 import { separateVoters } from './placement/separate-voters.ts'
+import { checkArchive, maySkipArchiveCheck } from './recovery/archive-check.ts'
 import { endLingeringRestore, restoreBackup, startArchiver } from './recovery/backups.ts'
 import { applyRequestedRecovery, awaitDecision, haltDuringSplitBrain } from './recovery/recover.ts'
 import { restoreFromVolumeSnapshot } from './recovery/restore.ts'
@@ -80,6 +80,7 @@ import { growClaims, recreateStatefulSet, restartToGrow, volumesGrown } from './
 import { reportEndangeredFields, sparingFields } from './updates/endangered-fields.ts'
 import { configRefused, reportDowngrade, reportUnsupportedRelease } from './updates/held-values.ts'
 import { reportOldCrds, whenStatusWritable } from './updates/old-crds.ts'
+import { reportRefusedUpgrade } from './updates/refused-upgrade.ts'
 import {
   awaitTemplate,
   handOverOnNodeDrain,
@@ -267,6 +268,7 @@ const REPORT: Rules = {
   reportOldObservers: always(reportOldObservers),
   reportObserversWithoutKerberos: always(reportObserversWithoutKerberos),
   downgrade: always(reportDowngrade),
+  reportRefusedUpgrade: always(reportRefusedUpgrade),
   configRefused: always(configRefused),
   reportRestoredLimit: always(reportRestoredLimit),
   reportAuth: always(reportAuth),

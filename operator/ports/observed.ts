@@ -517,6 +517,8 @@ export interface ObservedState {
   readonly lastSeparation?: string | undefined
   /** The certificate that members present to clients, or the CA of clients if that ends sooner. */
   readonly clientCertificate?: { readonly secret: string; readonly untilMs: number } | undefined
+  /** True if `/` is still closed by an earlier ZkCluster, whose data this one has taken over. */
+  readonly isEarlierRootClosed?: boolean
   /** The text of zoo.cfg in the ConfigMap that new voter pods mount. */
   readonly zooCfg?: string | undefined
   /**

@@ -54,6 +54,7 @@ export interface TreeSession {
    * false if the deletion is unfinished, in which case the caller must call `remove` again.
    */
   remove(path: string, tenantPaths: readonly string[]): Promise<boolean>
+  getRootAcl(): Promise<readonly Grant[]>
   /** Sets the ACL of `/`, `/zookeeper` and `/zookeeper/quota`. */
   setRootAcl(acl: readonly Grant[]): Promise<void>
   close(): void

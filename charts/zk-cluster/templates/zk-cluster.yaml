@@ -212,7 +212,7 @@ spec:
   {{- fail "service.disableBaseClientPort: expected only with tls.client.enabled" }}
   {{- end }}
   {{- $isQuorumChosen := kindIs "bool" .Values.tls.quorum.enabled }}
-  {{- if or .Values.tls.client.enabled $isQuorumChosen }}
+  {{- if or .Values.tls.client.enabled $isQuorumChosen .Values.tls.quorum.rotatedAt }}
   tls:
     {{- with .Values.tls.client }}
     {{- if .enabled }}
@@ -236,6 +236,9 @@ spec:
     {{- else if $isQuorumChosen }}
     members:
       enabled: false
+    {{- else if .rotatedAt }}
+    members:
+      rotatedAt: {{ .rotatedAt | quote }}
     {{- end }}
     {{- end }}
   {{- end }}

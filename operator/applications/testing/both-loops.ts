@@ -1,6 +1,10 @@
 import { KubeError } from '../../../lib/kubernetes/errors.ts'
 import type { TestWorld } from '../../controller/testing/simulated-cluster.ts'
+import type { Grant } from '../../ports/tree-api.ts'
 import { reconcileApplications } from '../reconcile.ts'
+
+/** The ACL of `/` in each world, once the operator or a test has set it. */
+export const rootAcls: WeakMap<TestWorld, readonly Grant[]> = new WeakMap()
 
 /** Reconciles the cluster and its applications in turn. Returns whether the cluster has settled. */
 export async function runBothLoops(world: TestWorld, rounds: number): Promise<boolean> {
@@ -12,7 +16,8 @@ export async function runBothLoops(world: TestWorld, rounds: number): Promise<bo
       setQuota: async () => undefined,
       setTenantQuota: async () => undefined,
       remove: async () => true,
-      setRootAcl: async () => {},
+      getRootAcl: async () => rootAcls.get(world) ?? [],
+      setRootAcl: async (acl: readonly Grant[]) => void rootAcls.set(world, acl),
       close: () => {},
     }),
   }

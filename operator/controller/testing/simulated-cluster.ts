@@ -74,6 +74,8 @@ export class TestWorld {
    * were invalid.
    */
   lameStage: MemberTls['stage'] | undefined
+  /** An image that starts with any zoo.cfg, as an older release may. */
+  lenientImage: string | undefined
   /** Pods on unreachable nodes: they are deleted, but never stop. */
   stranded: ReadonlySet<string> = new Set<string>()
   /** Pods whose kubelets don't update the mounted Secrets. */
@@ -388,7 +390,8 @@ export class TestWorld {
     const zooCfg = this.#zooCfgOf(volumes)
     const hasLogins = volumes.some(each => textAt(each, 'name') === LOGINS_VOLUME)
     const jaas = hasLogins ? SAMPLE_JAAS : textAt(pod, 'metadata', 'annotations', Annotation.jaas)
-    const refusal = image.includes('bad') ? `${image} does not start` : refusalOf(zooCfg, jaas)
+    const problem = image === this.lenientImage ? undefined : refusalOf(zooCfg, jaas)
+    const refusal = image.includes('bad') ? `${image} does not start` : problem
     if (refusal !== undefined) {
       const waiting = { reason: 'CrashLoopBackOff', message: 'back-off' }
       const at = formatTime(this.kube.nowMs)

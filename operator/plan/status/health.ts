@@ -6,8 +6,10 @@ import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import { judgeStops } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
 import { isQuorum } from '../../../lib/wire/quorum-rule.ts'
 import { KINDS } from '../../api/kinds.ts'
+import { kubectlCommand } from '../../api/kubectl.ts'
+import { MEMBER_CONTAINER_NAME } from '../../api/limits.ts'
 import { Annotation } from '../../desired/labels.ts'
-import { names } from '../../desired/names.ts'
+import { names, podName } from '../../desired/names.ts'
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { lastCondition } from '../clocks.ts'
 import { isInitialized, isStopping, knownVoters, voterPods } from '../context.ts'
@@ -37,7 +39,13 @@ export function healthFindings(
   const holds = holdsFinding(observed, areDrainsHeldAfter(observed, doneStep), outage !== undefined)
   const tree = reasonOfStep(step) === 'MemoryLimitTooLow' ? undefined : fullTree(observed)
   // The holds come last, because their message ends with commands.
-  const all = [outage ?? missingQuorum(observed), expiredClientCertificate(observed), tree, holds]
+  const all = [
+    outage ?? missingQuorum(observed),
+    expiredClientCertificate(observed),
+    tree,
+    closedRoot(observed),
+    holds,
+  ]
   return all.filter(finding => finding !== undefined)
 }
 
@@ -93,6 +101,19 @@ function fullTree(observed: ObservedState): HealthFinding | undefined {
   const remedy =
     'Reads, deletes and locks still work. Raise spec.resources.limits.memory or delete znodes, as described in docs/troubleshooting/memory.md'
   return { degraded: conditionTrue('OutOfMemory', `${brief}. ${remedy}`), brief }
+}
+
+function closedRoot({ cluster, isEarlierRootClosed }: ObservedState): HealthFinding | undefined {
+  const { meta, spec } = cluster
+  if (isEarlierRootClosed !== true || spec.stopped) return undefined
+  const kubectl = (...words: readonly string[]): string => kubectlCommand(meta.namespace, ...words)
+  const secret = kubectl('get', 'secret', names.secret(meta.name), '-o=jsonpath={.data.digest}')
+  const exec = kubectl('exec', podName(names.voters(meta.name), 0), '-c', MEMBER_CONTAINER_NAME)
+  const open = `${exec} -- env ZK_AUTH="digest:$(${secret} | base64 -d)" zk setAcl $znode world:anyone:cdrwa`
+  const hasLogins = (spec.auth ?? spec.kerberos) !== undefined
+  const brief = `/ is still closed by an earlier ZkCluster${hasLogins ? '' : ', and nobody has a login'}`
+  const message = `${brief}. To keep it closed, set auth.closeRoot again, and create the users. To open it to all clients: for znode in / /zookeeper /zookeeper/quota; do ${open}; done`
+  return { degraded: conditionTrue('RootClosed', message), brief }
 }
 
 /** The status describes the budget as it is, which isn't always what the operator wants. */

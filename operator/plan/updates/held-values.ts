@@ -15,6 +15,7 @@ import {
   unsupportedImage,
   unsupportedReleaseText,
 } from './unsupported-release.ts'
+import { isOlderVersion } from './versions.ts'
 
 /**
  * Reports a configuration that members would refuse. desired/config-map.ts keeps the members on
@@ -39,6 +40,7 @@ export const reportDowngrade: PlanRule = ({ observed, desired }) => {
 export function downgradeText(observed: ObservedState, input: DesiredInput): string | undefined {
   const held = input.facts.heldImage
   if (held === undefined || unsupportedImage(observed) !== undefined) return undefined
+  if (!isOlderVersion(wantedImage(input), held)) return undefined
   const way = 'update.allowDowngrade: true allows it'
   return `${wantedImage(input)} is older than ${held}, which all voters have run; ${way}`
 }

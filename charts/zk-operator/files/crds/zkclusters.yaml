@@ -2892,7 +2892,8 @@ spec:
                         - Pinned
                       description: A `Waiting` ensemble keeps its image, and an `Upgrading` one counts towards the limit.
                         A `Current` ensemble uses the operator's image. A `Pinned` one sets
-                        `spec.image`, has refused a downgrade, or is too old for a rolling upgrade.
+                        `spec.image`, has refused a downgrade, or reports `UpgradeRefused` or
+                        `ReleaseUnsupported`.
                     image:
                       type: string
                       maxLength: 4096
