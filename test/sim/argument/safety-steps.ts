@@ -3,7 +3,7 @@
  * election follow in the right order, so the argument's conclusion alone would hardly ever fail.
  * `Promises` and `OnDisks` check that the messages of steps 1, 2, 5 and 6 follow the disk.
  */
-import { counterOf } from '../../../lib/wire/ids.ts'
+import { counterOf, epochOf } from '../../../lib/wire/ids.ts'
 import { PacketType, type QuorumPacket, readAckEpoch } from '../../../lib/wire/records/quorum.ts'
 import { configOfTxn } from '../../../node/zab/membership/membership-tracker.ts'
 import type { PeerDescription } from '../../../node/zab/peer-description.ts'
@@ -51,6 +51,8 @@ export class SafetySteps implements Property {
   readonly #recoveries = new Map<number, Machine>()
   /** Epochs up to this one are from before the newest recovery. */
   #recoveredEpoch = 0
+  /** The epochs whose leaders have the history of the newest recovery. */
+  readonly #recoveryEpochs = new Set<number>()
   #problem: string | undefined = undefined
 
   onLog(
@@ -83,7 +85,7 @@ export class SafetySteps implements Property {
     if (type === PacketType.ack) {
       const isOfHistory = counterOf(zxid) === 0
       const initial = this.#ledger.epochs.get(machine.peer?.epoch ?? -1)?.initial ?? 0n
-      if (isOfHistory && this.#ledger.epochs.has(machine.peer?.epoch ?? -1)) this.#join(machine)
+      if (isOfHistory && this.#recoveryEpochs.has(epochOf(zxid))) this.#join(machine)
       const acked = isOfHistory ? initial : zxid
       if (acked > account.acked) account.acked = acked
     } else if (type === PacketType.ackEpoch && data !== null) {
@@ -111,6 +113,7 @@ export class SafetySteps implements Property {
     this.#ledger = new Ledger()
     this.#isFirstHistory = false
     this.#recoveredEpoch = 0
+    this.#recoveryEpochs.clear()
     this.#accounts.clear()
   }
 
@@ -178,7 +181,10 @@ export class SafetySteps implements Property {
   #onEntering(machine: Machine, epoch: number): void {
     const { peer } = machine
     if (peer === undefined || epoch <= this.#recoveredEpoch) return
-    this.#join(machine)
+    if (recoveryOn(machine) === this.#recoveredEpoch) {
+      this.#recoveryEpochs.add(epoch)
+      this.#join(machine)
+    }
     this.refresh()
     const ledger = this.#ledger
     const { committed } = ledger
@@ -274,7 +280,7 @@ export class SafetySteps implements Property {
   /** The recovery's history has replaced whatever was wrong with the member's disk. */
   #join(machine: Machine): void {
     const account = this.#accountOf(machine)
-    if (account.hasJoined || recoveryOn(machine) !== this.#recoveredEpoch) return
+    if (account.hasJoined) return
     account.hasJoined = true
     account.isTrusted = true
     machine.isHarmed = false
