@@ -113,6 +113,8 @@ async function prepare({ voters, observers, dataDir }: LaptopOptions): Promise<L
   const urls = members.map(each => `${each.id}=http://127.0.0.1:${portOf(each, 'admin')}`)
   const lines = [
     ...members.map(each => serverLine(each, each.id <= voters ? 'participant' : 'observer')),
+    // An earlier run may have had more voters, but none of them is running now.
+    ...(voters === 1 ? ['allowSingleServer=true'] : []),
     'dashboard.enabled=true',
     'dashboard.writable=true',
     `dashboard.members=${urls.join(',')}`,

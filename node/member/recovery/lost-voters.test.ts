@@ -61,6 +61,10 @@ for (const [name, lines] of [
   })
 }
 
+test('the observer of a single voter does not start standalone', async () => {
+  await assert.rejects(start(await served([2])), { kind: 'lostVoters' })
+})
+
 test('the confirmation is needed once, and again after the server was in an ensemble', async () => {
   const disk = await served([1, 2, 3])
   await start(disk, 'allowSingleServer=true')

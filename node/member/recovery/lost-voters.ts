@@ -8,6 +8,7 @@ import { epochOf, NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import type { Config } from '../../config/config.ts'
+import { readText } from '../../storage/disk.ts'
 import type { DiskRecords } from '../../storage/metadata/disk-records.ts'
 import { readLastLogged } from '../../storage/metadata/last-logged.ts'
 import { LOCAL_FILES } from '../../storage/metadata/side-files.ts'
@@ -16,6 +17,8 @@ import type { RecoveryOptions } from '../../storage/recovery/recovery.ts'
 import { StorageError } from '../../storage/storage-error.ts'
 import type { Database } from '../../tree/database.ts'
 import { parseConfig } from '../../zab/membership/membership-tracker.ts'
+
+const MYID_MAX_BYTES = 4096
 
 type Options = Pick<RecoveryOptions, 'dirs' | 'disk'>
 
@@ -41,7 +44,8 @@ async function checkStandalone(
 ): Promise<void> {
   const { disk, dirs } = options
   // A copy of the data that is opened for inspection has no id, so it isn't a member's own.
-  if ((await disk.size(`${dataDirOf(dirs)}/myid`)) === undefined) return
+  const myid = await readText(disk, `${dataDirOf(dirs)}/myid`, MYID_MAX_BYTES)
+  if (myid === undefined) return
   const hasRunAlone = (await disk.size(`${dirs.snapshots}/${LOCAL_FILES.lastLogged}`)) !== undefined
   if (hasRunAlone && (await readLastLogged(options)) >= (committed ?? NO_ZXID)) return
   // Releases before 0.9.0 don't record the voters. Their last commit shows that they served in an
@@ -49,7 +53,9 @@ async function checkStandalone(
   const wasMember = committed !== undefined && epochOf(database.lastZxid) <= epochOf(committed)
   if (recorded === undefined && !wasMember) return
   const voters = recorded ?? votersInTree(database)
-  if (voters?.length !== 1) throw refusal(options, voters)
+  // The file may have a byte order mark, or be in UTF-16.
+  const me = /\d+/.exec(myid.replaceAll('\0', ''))?.[0]
+  if (voters?.length !== 1 || voters[0] !== Number(me)) throw refusal(options, voters)
 }
 
 function votersInTree({ tree }: Database): readonly PeerId[] | undefined {

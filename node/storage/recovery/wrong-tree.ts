@@ -32,7 +32,7 @@ export function wrongTreeReason(last: Zxid): string {
 export async function recoverRightTree(attempt: () => RecoveryOptions): Promise<RecoveredDatabase> {
   const options = attempt()
   const first = await recoverDatabase(options)
-  const { digestVerdict, isMarkedNew, lastZxid, snapshot } = first
+  const { digestMismatches, digestVerdict, isMarkedNew, lastZxid, snapshot } = first
   if (digestVerdict !== 'wrong' || snapshot === null) return first
   const snapshots = await listSnapshots(options.disk, options.dirs.snapshots)
   if (!snapshots.some(file => file.zxid < snapshot.zxid)) return first
@@ -44,7 +44,7 @@ export async function recoverRightTree(attempt: () => RecoveryOptions): Promise<
     for (const file of snapshots) if (file.zxid > right.zxid) await options.disk.remove(file.path)
     await options.disk.syncDir(options.dirs.snapshots)
   }
-  return { ...(await recoverDatabase(attempt())), isMarkedNew }
+  return { ...(await recoverDatabase(attempt())), digestMismatches, isMarkedNew }
 }
 
 async function findRightSnapshot(

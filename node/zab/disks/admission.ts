@@ -347,9 +347,11 @@ export class DiskAdmission {
   #lastKept(cut: DiskStep): Zxid {
     if (cut.step === 'truncate') return cut.log
     if (cut.step !== 'install') return NO_ZXID
-    const { committed, terms } = this.#own
-    // An Apache leader doesn't say which transactions its snapshot has.
-    return lastCommonZxid(terms, this.#leader?.terms ?? []) ?? committed
+    const { committed, last, terms } = this.#own
+    // An Apache leader doesn't say which transactions its snapshot has. Without a record of the
+    // last commit, the whole log would be in doubt, and `onStart` decides about setting it aside.
+    const certain = this.#core.disk.hasNoRecord ? last : committed
+    return lastCommonZxid(terms, this.#leader?.terms ?? []) ?? certain
   }
 
   /**

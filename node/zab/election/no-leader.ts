@@ -132,6 +132,7 @@ export function adminQuestionOf(
   const isHere = (id: PeerId): boolean => isThere(statuses, id)
   if (
     core.disk.isTreeWrong &&
+    !core.isObserver &&
     areQuorum(isHere) &&
     ![...statuses.values()].includes('withLeader')
   ) {
