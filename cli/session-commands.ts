@@ -1,8 +1,6 @@
 /** Commands of zkCli.sh for permissions, watches and the session. */
 
-import { ignoreSkippedZnode } from '../client/subtree/job.ts'
-import { readSubtree, subtreePaths } from '../client/subtree/paths.ts'
-import { mapConcurrently } from '../client/subtree/requests.ts'
+import { setSubtreeAcl } from '../client/subtree/set-acl.ts'
 import { aclJson, permsText } from '../client/subtree/znode-json.ts'
 import type { WatchType } from '../client/watch-registrar.ts'
 import type { WatchKind } from '../client/watches.ts'
@@ -10,7 +8,7 @@ import { escapeName } from '../lib/base/escape-text.ts'
 import { parseAcl } from './acl-text.ts'
 import { readVersionOption } from './argument-values.ts'
 import type { Command } from './command.ts'
-import { CommandError, errorWithOutcome } from './errors.ts'
+import { CommandError } from './errors.ts'
 import { choiceOption, flagOption, valueOption } from './options.ts'
 import { statJson, statText } from './stat-text.ts'
 
@@ -83,19 +81,7 @@ export const SESSION_COMMANDS: Readonly<Record<string, Command>> = {
       const acl = parseAcl(text)
       const version = readVersionOption(given)
       if (given.flags.has('R')) {
-        const paths = subtreePaths(await readSubtree(world, path))
-        let changed = 0
-        const change = async (each: string): Promise<void> => {
-          const request = zk.setAcl(each, acl, { version })
-          if (await ignoreSkippedZnode(world, each, request, 'you may not change its ACL'))
-            changed++
-        }
-        const onDone = (done: number): void => world.progress('changing', done, paths.length)
-        // Change the children before their parents, because a parent's new ACL may lock the user
-        // out.
-        await mapConcurrently(paths.toReversed(), change, onDone).catch((error: unknown) => {
-          throw errorWithOutcome(error, `${changed} of ${paths.length} ACLs are changed`)
-        })
+        const changed = await setSubtreeAcl(world, path, each => zk.setAcl(each, acl, { version }))
         return { json: { path, changed } }
       }
       const stat = await zk.setAcl(path, acl, { version })
