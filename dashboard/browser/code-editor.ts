@@ -18,12 +18,15 @@ import { EditorView, highlightSpecialChars, keymap, lineNumbers } from '@codemir
 import { tags } from '@lezer/highlight'
 import { parseXml } from '@rgrove/parse-xml'
 import { jsonSyntaxProblem, type TextFormat } from '../../client/values/text.ts'
+import { EXACT_LINE_ENDS } from './line-ends.ts'
 
 export interface EditorOptions {
   readonly text: string
   readonly format: TextFormat | undefined
   readonly label: string
   readonly isReadOnly: boolean
+  /** Whether the editor takes the keyboard's focus when it appears. */
+  readonly isFocused?: boolean
   /** Called after each edit, with whether the text now differs from the initial one. */
   readonly onEdit: (isChanged: boolean) => void
 }
@@ -54,6 +57,7 @@ const THEME = EditorView.theme({
     border: '1px solid var(--line)',
     fontSize: '100%',
   },
+  '.cm-carriageReturn': { color: 'var(--soft)', fontSize: '70%', padding: '0 0.3em' },
   '.cm-searchMatch': { background: 'color-mix(in srgb, var(--warn) 30%, transparent)' },
 })
 
@@ -64,6 +68,16 @@ const LANGUAGES: Readonly<Record<TextFormat, () => Extension>> = {
 
 /** Characters that change the writing direction, and that CodeMirror wouldn't show by itself. */
 const DIRECTION_MARKS = /[\u202a-\u202c\u2068]/
+
+/** Shows a carriage return as letters, because many fonts lack its symbol. */
+function specialCharMark(code: number, description: string | null, symbol: string): HTMLElement {
+  const isCr = code === 0x0d
+  return Object.assign(document.createElement('span'), {
+    className: isCr ? 'cm-carriageReturn' : 'cm-specialChar',
+    textContent: isCr ? 'CR' : symbol,
+    title: description ?? '',
+  })
+}
 
 /**
  * Replaces selected text with typed text. If Chrome did that itself, it would try to keep the
@@ -95,14 +109,15 @@ export class CodeEditor {
   readonly #wrapping = new Compartment()
   readonly #initial: Text
 
-  constructor(host: HTMLElement, { text, format, label, isReadOnly, onEdit }: EditorOptions) {
+  constructor(host: HTMLElement, options: EditorOptions) {
+    const { text, format, label, isReadOnly, isFocused = false, onEdit } = options
     // In a shadow root, CodeMirror adds its styles through the CSS object model. Elsewhere it would
     // add a style element, which the Content-Security-Policy forbids.
     const root = host.shadowRoot ?? host.attachShadow({ mode: 'open' })
     const extensions = [
       lineNumbers(),
       foldGutter(),
-      highlightSpecialChars({ addSpecialChars: DIRECTION_MARKS }),
+      highlightSpecialChars({ addSpecialChars: DIRECTION_MARKS, render: specialCharMark }),
       history(),
       bracketMatching(),
       search({ top: true }),
@@ -112,8 +127,7 @@ export class CodeEditor {
       TYPING_OVER,
       format === undefined ? [] : LANGUAGES[format](),
       this.#wrapping.of([]),
-      // By default, CodeMirror would turn every carriage return into a line feed.
-      text.includes('\r') ? EditorState.lineSeparator.of('\n') : [],
+      EXACT_LINE_ENDS,
       EditorState.readOnly.of(isReadOnly),
       EditorView.contentAttributes.of({ 'aria-label': label }),
       EditorView.updateListener.of(({ docChanged, state }) => {
@@ -122,7 +136,7 @@ export class CodeEditor {
     ]
     this.#view = new EditorView({ doc: text, extensions, parent: root, root })
     this.#initial = this.#view.state.doc
-    if (!isReadOnly) this.#view.focus()
+    if (isFocused) this.#view.focus()
   }
 
   get text(): string {

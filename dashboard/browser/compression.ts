@@ -6,7 +6,6 @@ import {
   DECOMPRESSED_MAX_BYTES,
   type DecompressedValue,
   findCompressedStream,
-  frameLikeOriginal,
   type InflateResult,
   inflatedContent,
   plainContent,
@@ -27,18 +26,9 @@ export async function decompress(value: Uint8Array | null): Promise<Decompressed
   return inflatedContent(data, found.compression, await inflate(found))
 }
 
-/** Compresses `bytes` in the same way as the value `old`. */
-export async function compressLike(
-  old: Uint8Array,
-  compression: Compression,
-  bytes: Uint8Array,
-): Promise<Uint8Array> {
+export async function compress(compression: Compression, bytes: Uint8Array): Promise<Uint8Array> {
   const stream = inPieces(bytes).pipeThrough(new CompressionStream(FORMATS[compression]))
-  return frameLikeOriginal(
-    old,
-    new Uint8Array(await new Response(stream).arrayBuffer()),
-    bytes.length,
-  )
+  return new Uint8Array(await new Response(stream).arrayBuffer())
 }
 
 /**

@@ -1,10 +1,15 @@
 /** Input that the user has not saved yet. */
 import { useLayoutEffect } from 'preact/hooks'
 
-let drafts = 0
+const drafts = new Set<unknown>()
 
 export function hasDraft(): boolean {
-  return drafts > 0
+  return drafts.size > 0
+}
+
+/** Lets the page go to another znode without a question, because the input has just been saved. */
+export function forgetDrafts(): void {
+  drafts.clear()
 }
 
 /**
@@ -15,10 +20,10 @@ export function useDraft(isChanged: boolean): void {
   useLayoutEffect(() => {
     if (!isChanged) return undefined
     const ask = (event: Event): void => event.preventDefault()
-    drafts++
+    drafts.add(ask)
     addEventListener('beforeunload', ask)
     return () => {
-      drafts--
+      drafts.delete(ask)
       removeEventListener('beforeunload', ask)
     }
   }, [isChanged])

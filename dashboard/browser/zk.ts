@@ -10,7 +10,7 @@ import {
   type Transport,
 } from '../../client/driver.ts'
 import { authInfoOf, type SaslUser } from '../../client/login.ts'
-import { hasErrorCode } from '../../client/retry.ts'
+import { hasErrorCode, raceWithAbort } from '../../client/retry.ts'
 import { splitIntoMessages } from '../state/frames.ts'
 import { findPasswordDoubt } from './login-check.ts'
 
@@ -119,6 +119,7 @@ export class PageSession {
   readonly #endpoint: Endpoint
   #client: ZkClient | undefined = undefined
   #login: Login | undefined = undefined
+  #endedLogins = 0
 
   constructor(endpoint: Endpoint) {
     this.#endpoint = endpoint
@@ -131,7 +132,7 @@ export class PageSession {
     // Open a new session if the old one has ended for good, which happens when a server refuses its
     // credentials.
     if (this.#client === undefined || this.#client.isOver) {
-      this.#login = undefined
+      this.logOut()
       this.#client = openSession(this.#endpoint)
     }
     return this.#client
@@ -148,18 +149,25 @@ export class PageSession {
     return login?.isSasl === false ? `digest ${login.user}:${login.password}` : undefined
   }
 
+  /** Counts the logins that have ended. A view must forget all that it knows when this changes. */
+  get endedLogins(): number {
+    return this.#endedLogins
+  }
+
   /**
-   * Opens a new session as this user. If the login is refused, the current session stays in use.
+   * Opens a new session as this user. If the login is refused or `signal` aborts, the current
+   * session stays in use.
    *
    * Servers accept a digest login with any password. So if the path `selected` is given, this
    * method tests such a login by reading znodes, starting at that path. It rejects with DoubtError
    * unless the new session can see more than an anonymous session.
    */
-  async logIn(login: Login, selected: string | undefined): Promise<void> {
+  async logIn(login: Login, selected: string | undefined, signal: AbortSignal): Promise<void> {
     const client = openSession(this.#endpoint, login)
     try {
-      await client.whoAmI()
-      if (!login.isSasl && selected !== undefined) await this.#check(login, client, selected)
+      await client.whoAmI({ signal })
+      if (!login.isSasl && selected !== undefined)
+        await raceWithAbort(this.#check(login, client, selected), signal)
     } catch (error) {
       void client.close()
       if (hasErrorCode(error, 'sessionClosedRequireSaslAuth') && !login.isSasl) {
@@ -183,6 +191,7 @@ export class PageSession {
 
   /** Logs out by ending the session, because a session can't drop an identity. */
   logOut(): void {
+    if (this.#login !== undefined) this.#endedLogins++
     void this.#client?.close()
     this.#client = undefined
     this.#login = undefined

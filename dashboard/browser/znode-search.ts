@@ -4,7 +4,7 @@ import { childPathOf } from '../../client/chroot.ts'
 import type { ZkClient } from '../../client/client.ts'
 import { hasErrorCode } from '../../client/retry.ts'
 import { type EnteredZnode, walkSubtree } from '../../client/walk.ts'
-import { errorMessageOf } from '../../lib/base/error-message.ts'
+import { faultText } from '../state/faults.ts'
 import { Observable } from './observable.ts'
 
 export interface SearchState {
@@ -28,6 +28,7 @@ const AT_ONCE = 32
 const FOUND_MAX = 1000
 const SEEN_MAX = 2_000_000
 const PUBLISH_MS = 150
+const STOPPED = 'You have stopped the search, so there may be more matches.'
 
 export class ZnodeSearch {
   readonly search: Observable<SearchState>
@@ -63,7 +64,7 @@ export class ZnodeSearch {
     }
     const enter = async (path: string): Promise<EnteredZnode<null> | undefined> => {
       try {
-        const { children } = await this.#zk.getChildren(path)
+        const { children } = await this.#zk.getChildren(path, { signal: this.#stop.signal })
         seen += children.length
         for (const name of children) {
           // Stop at the limit even within one znode's children. There may be 100,000 matches among
@@ -90,7 +91,7 @@ export class ZnodeSearch {
     try {
       await walkSubtree('/', { enter, progress, atOnce: AT_ONCE })
     } catch (error) {
-      if (!this.#stop.signal.aborted) fault = errorMessageOf(error)
+      fault = this.#stop.signal.aborted ? STOPPED : faultText(error)
     }
     publish(false)
   }

@@ -4,8 +4,8 @@ import { isWatchRefusal } from '../../client/errors.ts'
 import type { Children } from '../../client/reads.ts'
 import { hasErrorCode, retryTransient } from '../../client/retry.ts'
 import type { WatchEvent } from '../../client/watches.ts'
-import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
+import { faultText } from '../state/faults.ts'
 import { foldersAbove, type OpenFolders, sortedNames } from '../state/tree.ts'
 import { Observable } from './observable.ts'
 
@@ -58,7 +58,7 @@ export class ZnodeTree {
     } catch (error) {
       this.#set(folders => folders.delete(path))
       if (hasErrorCode(error, 'noNode')) return
-      this.tree.set({ ...this.tree.value, fault: errorMessageOf(error) })
+      this.tree.set({ ...this.tree.value, fault: faultText(error) })
     }
   }
 
@@ -109,8 +109,10 @@ export class ZnodeTree {
     try {
       return await this.#zk.exists(path)
     } catch (error) {
-      if (hasErrorCode(error, 'noAuth')) return undefined
-      throw error
+      if (!hasErrorCode(error, 'noAuth')) throw error
+      // The member sends no more events for this folder, so its rows would become outdated.
+      if (this.tree.value.folders.has(path)) this.close(path)
+      return undefined
     }
   }
 

@@ -10,45 +10,58 @@ import {
 import { plainUtf8Bytes } from '../../lib/wire/utf8.ts'
 
 /** The content of an editor, and how it is converted back to bytes. */
-export interface EditorDraft {
+export type EditorDraft = TypedDraft | FileDraft
+
+export interface TypedDraft {
   /** `indented` is JSON that is stored without whitespace, and only shown with indentation. */
   readonly as: 'text' | 'hex' | 'indented'
   readonly text: string
-  /**
-   * The line break that `\n` in `text` stands for. If the data mixes both kinds, this is `\n`, and
-   * the carriage returns stay in `text`.
-   */
-  readonly lineEnd: '\n' | '\r\n'
 }
 
-export function draftFromBytes(data: Uint8Array): EditorDraft {
-  const text = decodeIfUtf8(data)
-  if (text === undefined) return { as: 'hex', text: hexOf(data), lineEnd: '\n' }
-  if (text.includes('\r\n') && !/(?<!\r)\n|\r(?!\n)/.test(text)) {
-    return { as: 'text', text: text.replaceAll('\r\n', '\n'), lineEnd: '\r\n' }
-  }
-  return { as: 'text', text, lineEnd: '\n' }
+interface FileDraft {
+  readonly as: 'file'
+  readonly name: string
+  readonly bytes: Uint8Array
+}
+
+export const NOT_HEX = 'Enter the data as pairs of hex digits.'
+
+const ESCAPE = 0x1b
+
+/**
+ * Chooses how a value is edited at first. A small binary number such as `00 00 00 05` is valid
+ * UTF-8, so control characters that texts don't use also count as a sign of binary data.
+ */
+export function draftFromBytes(data: Uint8Array): TypedDraft {
+  const isBinary = data.some(byte => byte < 0x09 || (byte > 0x0d && byte < 0x20 && byte !== ESCAPE))
+  return (isBinary ? undefined : draftAs('text', data)) ?? { as: 'hex', text: hexOf(data) }
+}
+
+/** Returns undefined if text is wanted, but the data isn't valid UTF-8. */
+export function draftAs(as: 'text' | 'hex', data: Uint8Array): TypedDraft | undefined {
+  const text = as === 'hex' ? hexOf(data) : decodeIfUtf8(data)
+  return text === undefined ? undefined : { as, text }
 }
 
 /**
  * Indents a draft for editing. That is possible only for JSON without any whitespace, because only
  * then does removing the whitespace restore every part that the user hasn't changed.
  */
-export function indentedDraft({ as, text, lineEnd }: EditorDraft): EditorDraft | undefined {
+export function indentedDraft({ as, text }: TypedDraft): TypedDraft | undefined {
   if (as !== 'text' || guessTextFormat(text) !== 'JSON' || text.includes('\n')) return undefined
   const lines = prettyPrint(text)
   if (lines === undefined || lines === text || compactJson(lines) !== text) return undefined
-  return { as: 'indented', text: lines, lineEnd }
+  return { as: 'indented', text: lines }
 }
 
 /** The text that a draft stores. Invalid JSON stays as it is, because its tokens are unclear. */
-export function storedText({ as, text, lineEnd }: EditorDraft): string {
-  if (as === 'indented' && jsonSyntaxProblem(text) === undefined) return compactJson(text)
-  return lineEnd === '\n' ? text : text.replaceAll('\n', lineEnd)
+export function storedText({ as, text }: TypedDraft): string {
+  return as === 'indented' && jsonSyntaxProblem(text) === undefined ? compactJson(text) : text
 }
 
 /** Converts a draft back to bytes. Returns undefined if it should be hex but isn't valid. */
 export function bytesOfDraft(draft: EditorDraft): Uint8Array | undefined {
+  if (draft.as === 'file') return draft.bytes
   if (draft.as !== 'hex') return plainUtf8Bytes(storedText(draft))
   const digits = draft.text.replaceAll(/\s/g, '')
   if (digits.length % 2 === 1 || /[^0-9a-f]/i.test(digits)) return undefined

@@ -45,8 +45,9 @@ test('an edit that changes nothing saves the same bytes', () => {
   for (const data of [...values, Uint8Array.of(0xff, 0, 0x80)]) {
     deepEqual([...(bytesOfDraft(draftFromBytes(data)) ?? [])], [...data])
   }
-  equal(draftFromBytes(new TextEncoder().encode('a\r\nb\r\n')).text, 'a\nb\n')
-  equal(bytesOfDraft({ as: 'hex', text: '0', lineEnd: '\n' }), undefined)
+  deepEqual(draftFromBytes(Uint8Array.of(0, 0, 0, 5)), { as: 'hex', text: '00 00 00 05' })
+  equal(draftFromBytes(new TextEncoder().encode('a\tb\r\n')).as, 'text')
+  equal(bytesOfDraft({ as: 'hex', text: '0' }), undefined)
 })
 
 test('JSON is indented for editing only if saving restores the unchanged parts', () => {

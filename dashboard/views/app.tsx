@@ -1,7 +1,6 @@
 /** The frame around the views, with the state of the connection. */
 import type { JSX } from 'preact'
 import { useLayoutEffect, useState } from 'preact/hooks'
-import { escapeName } from '../../lib/base/escape-text.ts'
 import { capitalize } from '../../lib/verdicts/findings/finding.ts'
 import { hasDraft } from '../browser/drafts.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
@@ -13,7 +12,7 @@ import { liveFindings, memberNameOf } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { parseRoute, type Route, urlHashOf, VIEWS } from '../state/route.ts'
 import { Alerts } from './alerts.tsx'
-import { Dialog } from './dialog.tsx'
+import { DiscardDialog } from './dialog.tsx'
 import { EnsembleView } from './ensemble.tsx'
 import { LoadView } from './load.tsx'
 import { ProtectedView } from './protected-view.tsx'
@@ -76,17 +75,7 @@ export function App({ link, session }: AppProps): JSX.Element {
           </ProtectedView>
         )}
       </main>
-      {wanted !== undefined && (
-        <Dialog
-          title="Discard your changes?"
-          action="Discard"
-          isDangerous
-          onAction={leave}
-          onClose={stay}
-        >
-          <p>Your changes to {escapeName(route.path)} are not saved.</p>
-        </Dialog>
-      )}
+      {wanted !== undefined && <DiscardDialog path={route.path} onDiscard={leave} onClose={stay} />}
     </>
   )
 }

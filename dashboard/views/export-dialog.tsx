@@ -5,9 +5,9 @@ import type { ZkClient } from '../../client/client.ts'
 import { printExport } from '../../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { readZnodes } from '../../client/subtree/read.ts'
-import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { baseNameOf } from '../../lib/wire/paths.ts'
+import { faultText } from '../state/faults.ts'
 import { formatFigure } from '../state/load.ts'
 import { Dialog, Fault } from './dialog.tsx'
 
@@ -40,9 +40,7 @@ export function ExportDialog({ zk, path, onClose }: ExportProps): JSX.Element {
       closed.signal.throwIfAborted()
       setState(`${done.toLocaleString('en')} znodes, ${what}…`)
     }
-    exportOf(zk, path, progress).then(setExported, (error: unknown) =>
-      setFault(errorMessageOf(error)),
-    )
+    exportOf(zk, path, progress).then(setExported, (error: unknown) => setFault(faultText(error)))
     return () => closed.abort()
   }, [zk, path])
   const { file, notes = [] } = exported ?? {}

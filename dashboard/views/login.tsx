@@ -1,7 +1,7 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { DoubtError, type PageSession } from '../browser/zk.ts'
-import { Dialog } from './dialog.tsx'
+import { type ActionControl, Dialog } from './dialog.tsx'
 
 export interface LoginProps {
   readonly session: PageSession
@@ -26,9 +26,13 @@ export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element
   const [doubted, setDoubted] = useState<string | undefined>(undefined)
   const [isWanted, setWanted] = useState(false)
   const isDoubted = !isSasl && doubted === `${user}:${password}`
-  const logIn = async (): Promise<void> => {
+  const logIn = async ({ signal }: ActionControl): Promise<void> => {
     try {
-      await session.logIn({ user, password, isSasl }, isDoubted && isWanted ? undefined : path)
+      await session.logIn(
+        { user, password, isSasl },
+        isDoubted && isWanted ? undefined : path,
+        signal,
+      )
     } catch (error) {
       if (error instanceof DoubtError) setDoubted(`${user}:${password}`)
       throw error
@@ -39,6 +43,7 @@ export function LoginDialog({ session, path, onClose }: LoginProps): JSX.Element
       title="Log in"
       action="Log in"
       isReady={user !== '' && !user.includes(':')}
+      cancel="closes"
       onAction={logIn}
       onClose={onClose}
     >

@@ -5,19 +5,22 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
 import { hasErrorCode } from '../../client/retry.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
-import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { CONFIG_PATH, QUOTA_PATH, SYSTEM_PATH } from '../../lib/wire/paths.ts'
+import { forgetDrafts } from '../browser/drafts.ts'
 import type { LiveLink } from '../browser/live-link.ts'
-import { followZnode, type ZnodeWithAcl } from '../browser/znode-follow.ts'
+import { followZnode, POLL_MS, type ZnodeFacts } from '../browser/znode-follow.ts'
+import { faultText } from '../state/faults.ts'
 import { addToHistory, type PastValue } from '../state/history.ts'
+import { clockTime } from '../state/load.ts'
 import { requestMaxBytes } from '../state/sizes.ts'
 import { parentFolderOf } from '../state/tree.ts'
 import { AclDialog } from './acl-dialog.tsx'
 import { Fault } from './dialog.tsx'
 import { ExportDialog } from './export-dialog.tsx'
+import { CreateDialog } from './znode-create-dialog.tsx'
 import { ZnodeData as DataView } from './znode-data.tsx'
-import { CreateDialog, DeleteDialog } from './znode-dialogs.tsx'
+import { DeleteDialog } from './znode-delete-dialog.tsx'
 import { ZnodeEditor } from './znode-editor.tsx'
 import { ZnodeHistory } from './znode-history.tsx'
 import { ZnodeStat } from './znode-stat.tsx'
@@ -36,15 +39,16 @@ type Doing = 'edit' | 'create' | 'delete' | 'acl' | 'export' | undefined
 
 export function ZnodeDetails(props: DetailsProps): JSX.Element {
   const { zk, link, path, isWritable, onSelect } = props
-  // Counts the user's ACL changes, so that the znode is read again after each. Watches don't report
-  // a new ACL.
+  // Counts the user's ACL changes, so that the znode is read again right after each.
   const [aclChanges, setAclChanges] = useState(0)
-  const { found, last, past, fault } = useZnode(zk, path, aclChanges)
+  const { facts, readAtMs, last, past, fault } = useZnode(zk, path, aclChanges)
+  const { znode, access } = facts ?? {}
   const [doing, setDoing] = useState<Doing>(undefined)
-  // While editing, show the last known state, so that the user's text stays if the znode is
-  // deleted.
-  const shown = doing === 'edit' ? last : found
   const stop = (): void => setDoing(undefined)
+  const goTo = (next: string): void => {
+    forgetDrafts()
+    onSelect(next)
+  }
   const isSystem = ['/', SYSTEM_PATH, CONFIG_PATH, QUOTA_PATH].includes(path)
   const button = (what: Doing, text: string): JSX.Element => (
     <button type="button" class={what === 'delete' ? 'danger' : ''} onClick={() => setDoing(what)}>
@@ -55,47 +59,48 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
     <section class="panel details" aria-label="Selected znode">
       <header class="tools">
         <h1>{escapeName(path)}</h1>
-        {found !== undefined && doing !== 'edit' && (
+        {facts?.exists === true && doing !== 'edit' && (
           <p class="buttons">
-            {isWritable && button('edit', 'Edit')}
-            {isWritable && button('acl', 'Change ACL')}
+            {isWritable && znode !== undefined && button('edit', 'Edit')}
+            {isWritable && access !== undefined && button('acl', 'Change ACL')}
             {isWritable && button('create', 'New znode')}
-            {button('export', 'Export')}
-            {isWritable && !isSystem && button('delete', 'Delete')}
+            {znode !== undefined && button('export', 'Export')}
+            {isWritable && access !== undefined && !isSystem && button('delete', 'Delete')}
           </p>
         )}
       </header>
       <Fault text={fault} />
-      {shown === undefined && fault === undefined && <p class="hint">No data yet.</p>}
-      {shown !== undefined && (
-        <>
-          {doing === 'edit' ? (
-            <ZnodeEditor
-              zk={zk}
-              path={path}
-              latest={shown.znode}
-              requestMaxBytes={() => requestMaxBytes(link.live.value.members)}
-              onClose={stop}
-            />
-          ) : (
-            <DataView data={shown.znode.data} />
-          )}
-          <ZnodeHistory past={past} />
-          <ZnodeStat stat={shown.znode.stat} acl={shown.acl} link={link} />
-          {!isWritable && (
-            <p class="hint">
-              The dashboard is read-only. Set dashboard.writable=true to allow changes.
-            </p>
-          )}
-        </>
+      {facts === undefined && fault === undefined && <p class="hint">No data yet.</p>}
+      {facts !== undefined && <Age zk={zk} readAtMs={readAtMs} />}
+      {/* The editor stays open when the znode is deleted or hidden, to keep the user's text. */}
+      {doing === 'edit' && last !== undefined && (
+        <ZnodeEditor
+          zk={zk}
+          path={path}
+          latest={last}
+          requestMaxBytes={() => requestMaxBytes(link.live.value.members)}
+          onClose={stop}
+        />
       )}
-      {doing === 'create' && <CreateDialog zk={zk} path={path} onClose={stop} onDone={onSelect} />}
+      {doing !== 'edit' && znode !== undefined && <DataView data={znode.data} />}
+      {znode !== undefined && <ZnodeHistory past={past} />}
+      {access !== undefined && (
+        <ZnodeStat stat={znode?.stat ?? access.stat} acl={access.acl} link={link} />
+      )}
+      {access !== undefined && !isWritable && (
+        <p class="hint">
+          The dashboard is read-only. Set dashboard.writable=true to allow changes.
+        </p>
+      )}
+      {doing === 'create' && (
+        <CreateDialog zk={zk} path={path} parentAcl={access?.acl} onClose={stop} onDone={goTo} />
+      )}
       {doing === 'acl' && (
         <AclDialog
           zk={zk}
           path={path}
           onClose={stop}
-          onDone={() => setAclChanges(aclChanges + 1)}
+          onChange={() => setAclChanges(count => count + 1)}
         />
       )}
       {doing === 'export' && <ExportDialog zk={zk} path={path} onClose={stop} />}
@@ -104,50 +109,79 @@ export function ZnodeDetails(props: DetailsProps): JSX.Element {
           zk={zk}
           paths={[path]}
           onClose={stop}
-          onDone={() => onSelect(parentFolderOf(path))}
+          onDone={() => goTo(parentFolderOf(path))}
         />
       )}
     </section>
   )
 }
 
-/** The present state of the znode, updated by a watch. */
-function useZnode(
-  zk: ZkClient,
-  path: string,
-  aclChanges: number,
-): {
-  readonly found: ZnodeWithAcl | undefined
-  /** The current znode, or its last state if it was deleted. */
-  readonly last: ZnodeWithAcl | undefined
+/** Says how old the facts are, unless they are current. */
+function Age({
+  zk,
+  readAtMs,
+}: {
+  readonly zk: ZkClient
+  readonly readAtMs: number
+}): JSX.Element | null {
+  const [lateForMs, setLateForMs] = useState<number | undefined>(undefined)
+  useEffect(() => {
+    const timer = setTimeout(() => setLateForMs(readAtMs), 2 * POLL_MS)
+    return () => clearTimeout(timer)
+  }, [readAtMs])
+  if (zk.state === 'connected' && lateForMs !== readAtMs) return null
+  return (
+    <p class="gap" role="status">
+      This znode was last read at {clockTime(readAtMs)}, and may be outdated.
+    </p>
+  )
+}
+
+interface Followed {
+  readonly facts: ZnodeFacts | undefined
+  readonly readAtMs: number
+  /** The current znode, or its last state if it was deleted or has become unreadable. */
+  readonly last: ZnodeData | undefined
   readonly past: readonly PastValue[]
   readonly fault: string | undefined
-} {
-  const [past, setPast] = useState<readonly PastValue[]>([])
-  const [found, setFound] = useState<ZnodeWithAcl | undefined>(undefined)
-  const [last, setLast] = useState<ZnodeWithAcl | undefined>(undefined)
-  const [fault, setFault] = useState<string | undefined>(undefined)
+}
+
+const UNKNOWN: Followed = {
+  facts: undefined,
+  readAtMs: 0,
+  last: undefined,
+  past: [],
+  fault: undefined,
+}
+
+/** The present state of the znode. */
+function useZnode(zk: ZkClient, path: string, aclChanges: number): Followed {
+  const [followed, setFollowed] = useState(UNKNOWN)
   useEffect(() => {
     const controller = new AbortController()
     const { signal } = controller
     const follow = async (): Promise<void> => {
-      for await (const now of followZnode(zk, path, signal)) {
+      for await (const facts of followZnode(zk, path, signal)) {
         if (signal.aborted) return
-        setPast(before => addToHistory(before, pastOf(now?.znode)))
-        setFound(now)
-        setLast(before => now ?? before)
-        setFault(now === undefined ? 'There is no such znode.' : undefined)
+        setFollowed(before => withFacts(before, facts))
       }
     }
     follow().catch((error: unknown) => {
-      if (signal.aborted) return
-      setFault(hasErrorCode(error, 'noAuth') ? REFUSED : errorMessageOf(error))
-      // After a logout, data that only the logged-in user may read must not stay on the page.
-      if (hasErrorCode(error, 'noAuth')) setFound(undefined)
+      // A login closes the old session, and the next effect follows the znode in the new one.
+      if (signal.aborted || hasErrorCode(error, 'closing')) return
+      setFollowed(({ last }) => ({ ...UNKNOWN, last, fault: faultText(error) }))
     })
     return () => controller.abort()
   }, [zk, path, aclChanges])
-  return { found, last, past, fault }
+  return followed
+}
+
+function withFacts({ last, past }: Followed, facts: ZnodeFacts): Followed {
+  const { exists, znode } = facts
+  const now = { facts, readAtMs: Date.now(), last: znode ?? last }
+  if (exists && znode === undefined) return { ...now, past: [], fault: REFUSED }
+  const fault = exists ? undefined : 'There is no such znode.'
+  return { ...now, past: addToHistory(past, pastOf(znode)), fault }
 }
 
 function pastOf(znode: ZnodeData | undefined): PastValue {

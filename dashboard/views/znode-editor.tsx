@@ -1,17 +1,23 @@
 import type { JSX } from 'preact'
-import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { ZkClient } from '../../client/client.ts'
-import { guessTextFormat, jsonSyntaxProblem } from '../../client/values/text.ts'
 import type { ZnodeData } from '../../client/znodes.ts'
 import { escapeText } from '../../lib/base/escape-text.ts'
-import type { CodeEditor } from '../browser/code-editor.ts'
 import { decompress } from '../browser/compression.ts'
 import { useDraft } from '../browser/drafts.ts'
 import { preventRedirect } from '../browser/fallback.ts'
-import { checkSize, dataToSave, type ReplacedValue, syntaxWarning } from '../browser/znode-save.ts'
-import { draftFromBytes, type EditorDraft, indentedDraft, storedText } from '../state/znode-text.ts'
-import { CodeBox } from './code-box.tsx'
-import { Fault, useAction } from './dialog.tsx'
+import {
+  checkSize,
+  dataToSave,
+  type EnteredValue,
+  isResultOf,
+  type ReplacedValue,
+  type Save,
+  saveData,
+  syntaxWarning,
+} from '../browser/znode-save.ts'
+import { DiscardDialog, Fault, useAction } from './dialog.tsx'
+import { ValueField } from './value-field.tsx'
 
 export interface EditorProps {
   readonly zk: ZkClient
@@ -24,7 +30,7 @@ export interface EditorProps {
 }
 
 /**
- * The editor for a znode's data. Saving fails if the znode's version has changed since the edit
+ * The editor for a znode's data. Saving fails if the znode was changed or replaced since the edit
  * began.
  */
 export function ZnodeEditor(props: EditorProps): JSX.Element {
@@ -40,7 +46,7 @@ export function ZnodeEditor(props: EditorProps): JSX.Element {
       {...props}
       key={String(opened.stat.mzxid)}
       opened={opened}
-      onTakeTheirs={() => void open(latest)}
+      onTakeTheirs={() => open(latest)}
     />
   )
 }
@@ -49,92 +55,67 @@ interface Opened extends ReplacedValue, Pick<ZnodeData, 'stat'> {}
 
 interface FormProps extends EditorProps {
   readonly opened: Opened
-  readonly onTakeTheirs: () => void
+  readonly onTakeTheirs: () => Promise<void>
 }
 
 function EditForm(props: FormProps): JSX.Element {
   const { zk, path, latest, opened, requestMaxBytes, onTakeTheirs, onClose } = props
-  const { compression } = opened.content
   // The version that saving replaces. It differs from `opened` after "Keep mine".
   const [base, setBase] = useState(opened.stat)
-  const original = useMemo(() => draftFromBytes(opened.content.bytes), [])
-  const canIndent = useMemo(() => indentedDraft(original) !== undefined, [])
-  // The draft that the editor started with. Its current text is read only when it is needed,
-  // because copying megabytes after each key would make typing slow.
-  const [start, setStart] = useState({ draft: original, isChanged: false })
-  const editor = useRef<CodeEditor | undefined>(undefined)
-  const current = (): EditorDraft => ({
-    ...start.draft,
-    text: editor.current?.text ?? start.draft.text,
-  })
-  const [isEdited, setEdited] = useState(false)
+  const reader = useRef<(() => EnteredValue) | undefined>(undefined)
+  const [isChanged, setChanged] = useState(false)
   const [warning, setWarning] = useState<string | undefined>(undefined)
-  const [notice, setNotice] = useState<string | undefined>(undefined)
-  useDraft(isEdited || start.isChanged)
+  const [isAsking, setAsking] = useState(false)
+  useDraft(isChanged)
 
+  // The last save, which may have been applied even if it seemed to fail.
+  const sent = useRef<{ readonly save: Save; isEditedSince: boolean } | undefined>(undefined)
+  const isOwn = sent.current !== undefined && isResultOf(sent.current.save, latest)
   const isConfirmed = useRef(false)
   const { isBusy, fault, run } = useAction(async () => {
-    const draft = current()
-    const found = isConfirmed.current ? undefined : await syntaxWarning(opened.content, draft)
+    const entered = reader.current!()
+    const found = isConfirmed.current
+      ? undefined
+      : await syntaxWarning(opened.content, entered.draft)
     setWarning(found)
     if (found !== undefined) return
-    const data = await dataToSave(opened, draft)
+    const data = await dataToSave(opened, entered)
     checkSize(path, data, requestMaxBytes())
-    await zk.setData(path, data, { version: base.version })
+    sent.current = { save: { base, data }, isEditedSince: false }
+    await saveData(zk, path, sent.current.save)
     onClose()
   })
   const save = (isAnyway: boolean): void => {
     isConfirmed.current = isAnyway
     void run()
   }
-
-  const toggleIndent = (): void => {
-    const now = current()
-    const stored: EditorDraft = { ...now, as: 'text', text: storedText(now) }
-    const draft = now.as === 'indented' ? stored : indentedDraft(stored)
-    if (draft === undefined || jsonSyntaxProblem(now.text) !== undefined) {
-      return setNotice('This needs valid JSON without whitespace between its parts.')
-    }
-    editor.current = undefined
-    setStart({ draft, isChanged: stored.text !== original.text })
-    setEdited(false)
-  }
+  useLayoutEffect(() => {
+    if (!isOwn || isBusy) return
+    if (sent.current?.isEditedSince === true) setBase(latest.stat)
+    else onClose()
+  }, [isOwn, isBusy])
 
   // Compare the zxid rather than the version, because a znode that was deleted and created again
   // can have the same version.
-  const isOld = latest.stat.mzxid !== base.mzxid
-  const { as, text } = start.draft
+  const isOld = latest.stat.mzxid !== base.mzxid && !isOwn
   return (
     <div class="editor">
-      <CodeBox
-        key={as}
-        text={text}
-        format={as === 'hex' ? undefined : guessTextFormat(text)}
-        label={as === 'hex' ? 'Data as hex digits' : 'Data'}
-        isReadOnly={false}
-        onReady={ready => {
-          editor.current = ready
-        }}
-        onEdit={isChanged => {
-          setEdited(isChanged)
-          setWarning(undefined)
-          setNotice(undefined)
-        }}
-      >
-        {canIndent && (
-          <button type="button" aria-pressed={as === 'indented'} onClick={toggleIndent}>
-            Indent
-          </button>
-        )}
-      </CodeBox>
-      {as === 'indented' && <p class="hint">The JSON is saved without indentation, as it was.</p>}
-      {compression !== undefined && (
-        <p class="hint">The value is saved with {compression} again.</p>
-      )}
+      <div inert={isBusy}>
+        <ValueField
+          content={opened.content}
+          reader={reader}
+          isFocused
+          onEdit={differs => {
+            if (sent.current !== undefined) sent.current.isEditedSince = true
+            setChanged(differs)
+            setWarning(undefined)
+          }}
+        />
+      </div>
       {isOld && !isBusy && (
         <p class="notice" role="status">
           Another client has changed this znode since you began to edit it.{' '}
-          <button type="button" onClick={onTakeTheirs}>
+          <button type="button" onClick={() => (isChanged ? setAsking(true) : void onTakeTheirs())}>
             Take theirs
           </button>{' '}
           <button type="button" onClick={() => setBase(latest.stat)}>
@@ -155,9 +136,9 @@ function EditForm(props: FormProps): JSX.Element {
           </button>
         </p>
       )}
-      <Fault text={notice ?? fault} />
+      <Fault text={fault} />
       <p class="buttons">
-        <button type="button" onClick={onClose}>
+        <button type="button" disabled={isBusy} onClick={onClose}>
           Cancel
         </button>
         <button
@@ -166,9 +147,12 @@ function EditForm(props: FormProps): JSX.Element {
           disabled={isBusy || isOld}
           onClick={() => save(false)}
         >
-          Save as version {base.version + 1}
+          {isBusy ? 'Saving…' : `Save as version ${base.version + 1}`}
         </button>
       </p>
+      {isAsking && (
+        <DiscardDialog path={path} onDiscard={onTakeTheirs} onClose={() => setAsking(false)} />
+      )}
     </div>
   )
 }

@@ -7,7 +7,7 @@ import { useObservable } from '../browser/observable.ts'
 import type { ZnodeSearch } from '../browser/znode-search.ts'
 import { urlHashOf } from '../state/route.ts'
 import { topmostPaths } from '../state/tree.ts'
-import { DeleteDialog } from './znode-dialogs.tsx'
+import { DeleteDialog } from './znode-delete-dialog.tsx'
 
 interface SearchProps {
   readonly zk: ZkClient
@@ -26,7 +26,7 @@ export function SearchResults(props: SearchProps): JSX.Element {
     <>
       <p role="status">
         {found.length.toLocaleString('en')} found in {seen.toLocaleString('en')} znodes
-        {isRunning ? '…' : '.'}
+        {isRunning ? '…' : fault === undefined ? '.' : ' so far. The search is incomplete.'}
         {hidden > 0 && ` ${hidden.toLocaleString('en')} skipped for lack of permission.`}
       </p>
       {fault !== undefined && <p class="hint">{escapeName(fault)}</p>}

@@ -1,9 +1,11 @@
 /** The tree of znodes, and details of the selected one. */
 import type { JSX } from 'preact'
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { ZkClient } from '../../client/client.ts'
 import type { SessionState } from '../../client/session.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { invalidPathReason } from '../../lib/wire/paths.ts'
+import { hasDraft } from '../browser/drafts.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useObservable } from '../browser/observable.ts'
 import type { PageSession } from '../browser/zk.ts'
@@ -11,6 +13,7 @@ import { ZnodeSearch } from '../browser/znode-search.ts'
 import { ZnodeTree } from '../browser/znode-tree.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { urlHashOf } from '../state/route.ts'
+import { DiscardDialog, Fault } from './dialog.tsx'
 import { LoginDialog } from './login.tsx'
 import { ZnodeDetails } from './znode-details.tsx'
 import { ZnodeRows } from './znode-rows.tsx'
@@ -23,16 +26,46 @@ export interface ZnodesProps {
   readonly path: string
 }
 
-export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Element {
+export function ZnodesView(props: ZnodesProps): JSX.Element {
+  const { session, path } = props
   const zk = session.client
-  const { user } = session
   const [, redraw] = useState({})
   useEffect(() => {
     // The client's connection state may have changed between the rendering and this effect.
     redraw({})
     return zk.on('state', () => redraw({}))
   }, [zk])
-  const [isLogin, setLogin] = useState(false)
+  const [dialog, setDialog] = useState<'login' | 'logout' | undefined>(undefined)
+  const close = (): void => setDialog(undefined)
+  const logOut = async (): Promise<void> => {
+    session.logOut()
+    redraw({})
+  }
+  return (
+    <>
+      {/* The key discards all state of the panels, so that nothing of a login outlasts it. */}
+      <Panels
+        {...props}
+        key={session.endedLogins}
+        zk={zk}
+        onLogIn={() => setDialog('login')}
+        onLogOut={() => (hasDraft() ? setDialog('logout') : void logOut())}
+      />
+      {dialog === 'login' && <LoginDialog session={session} path={path} onClose={close} />}
+      {dialog === 'logout' && <DiscardDialog path={path} onDiscard={logOut} onClose={close} />}
+    </>
+  )
+}
+
+interface PanelsProps extends ZnodesProps {
+  readonly zk: ZkClient
+  readonly onLogIn: () => void
+  readonly onLogOut: () => void
+}
+
+function Panels({ live, link, session, path, zk, onLogIn, onLogOut }: PanelsProps): JSX.Element {
+  const { user } = session
+  const [pathFault, setPathFault] = useState<string | undefined>(undefined)
   const [words, setWords] = useState('')
   const [search, setSearch] = useState<ZnodeSearch | undefined>(undefined)
   useEffect(() => () => search?.stop(), [search])
@@ -54,8 +87,10 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
               setSearch(words === '' ? undefined : new ZnodeSearch(zk, words))
               return
             }
-            if (invalidPathReason(words) !== undefined) return
-            select(words)
+            const wanted = words.replace(/(?<=.)\/$/, '')
+            const reason = invalidPathReason(wanted)
+            if (reason !== undefined) return setPathFault(`This is not a valid path: ${reason}.`)
+            select(wanted)
             setWords('')
           }}
         >
@@ -66,27 +101,25 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
             aria-label="Name to filter by, or a path to go to"
             spellcheck={false}
             autocapitalize="off"
-            onInput={event => setWords(event.currentTarget.value)}
+            onInput={event => {
+              setWords(event.currentTarget.value)
+              setPathFault(undefined)
+            }}
           />
           <button disabled={words === ''}>{words.startsWith('/') ? 'Go' : 'Search all'}</button>
           {user === undefined && (
-            <button type="button" onClick={() => setLogin(true)}>
+            <button type="button" onClick={onLogIn}>
               Log in
             </button>
           )}
         </form>
+        <Fault text={pathFault} />
         {user !== undefined && (
           <p class="tools">
             <span>
               Logged in as <strong>{escapeName(user)}</strong>
             </span>
-            <button
-              type="button"
-              onClick={() => {
-                session.logOut()
-                redraw({})
-              }}
-            >
+            <button type="button" onClick={onLogOut}>
               Log out
             </button>
           </p>
@@ -125,7 +158,6 @@ export function ZnodesView({ live, link, session, path }: ZnodesProps): JSX.Elem
         isWritable={live.isWritable}
         onSelect={select}
       />
-      {isLogin && <LoginDialog session={session} path={path} onClose={() => setLogin(false)} />}
     </div>
   )
 }

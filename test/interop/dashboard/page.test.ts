@@ -99,6 +99,7 @@ void describe('the dashboard in a browser', () => {
     await page.getByText('Another client has changed this znode').waitFor()
     equal(await page.getByRole('button', { name: /^Save/ }).isDisabled(), true)
     await page.getByRole('button', { name: 'Take theirs' }).click()
+    await page.getByRole('button', { name: 'Discard' }).click()
     await page.getByLabel('Data', { exact: true }).getByText('theirs').waitFor()
     await page.getByRole('button', { name: 'Cancel' }).click()
   })
