@@ -415,8 +415,9 @@ interface Message {
 }
 
 test('/live sends the state, and answers queries', async () => {
-  const zk = await connect(server.connectString)
-  const socket = new WebSocket(`ws://127.0.0.1:${server.adminPort}/live`)
+  // The other server has protected znodes by now.
+  const zk = await connect(reader.connectString)
+  const socket = new WebSocket(`ws://127.0.0.1:${reader.adminPort}/live`)
   const messages: Message[] = []
   const next = async (type: string): Promise<Message> => {
     for (;;) {

@@ -127,7 +127,13 @@ for (const kind of serverKinds()) {
     assert.match(out, /^Warning: .*\/app ha\w+ hard limits, but quotas are not enforced/m)
     assert.match(out, /^Warning: Every client may change \/:/m)
     assert.match(out, /^Warning: Purging is off on the server /m)
-    assert.match(out, /^Warning: forceSync is off /m)
+    // Some znodes are protected, so our member shows its settings only after a login.
+    assert.match(
+      out,
+      kind === 'ours'
+        ? /^Not checked: the settings, .* need a login/m
+        : /^Warning: forceSync is off /m,
+    )
     // The order of the children decides which of the two closed znodes is named.
     assert.match(out, /^Not checked: \/(c2|secret) and 1 more, which you may not read/m)
     assert.equal(exitCode, kind === 'ours' ? 1 : 0, 'only our member tells its certificate')

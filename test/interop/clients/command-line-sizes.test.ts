@@ -2,7 +2,7 @@
 import { doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
-import { connect, op } from '../../../client/io/index.ts'
+import { connect, digestAcl, op } from '../../../client/io/index.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { OURS, withEnsemble } from '../ensemble/ensemble.ts'
 import { startServer } from '../harness/server.ts'
@@ -41,8 +41,10 @@ test('doctor compares sizes with the real limit, with or without the AdminServer
       line,
     )
   }
-  await zk.setAcl('/near', [{ scheme: 'digest', id: 'ann:x', perms: 31 }])
-  match(await findings(reachable), /^The value of \/near/, 'a znode that the user may not read')
+  await zk.setAcl('/near', [digestAcl('ann', 'x', 31)])
+  equal(await findings(reachable), '', 'the member names no znode to a stranger')
+  const auth = [{ scheme: 'digest', auth: 'ann:x' }]
+  match(await findings(`${reachable} --quick`, { auth }), /^The value of \/near/)
   await zk.delete('/near')
 
   await zk.create('/list')

@@ -69,7 +69,8 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
   let reports = 0
   const report = async (): Promise<string> => {
     const { out } = await site.zk('report', '--output', site.file(`report-${++reports}`))
-    assert.doesNotMatch(out, /password-of|need a login/)
+    assert.doesNotMatch(out, /password-of/)
+    if (isSecured) assert.doesNotMatch(out, /need a login/)
     const first = /What is wrong:\n- (.*(?:\n {2}.*)*)/.exec(out)?.[1] ?? out
     return first.startsWith('Nothing was found') ? '' : first
   }

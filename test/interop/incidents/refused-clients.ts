@@ -34,12 +34,14 @@ async function closeZnode(site: Site): Promise<void> {
   await zk.create('/app', 'value', { acl: [{ scheme: 'digest', id: 'app:hash', perms: 31 }] })
 }
 
+/** The dashboard shows no address of a refused client if some znode is protected. */
 export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
   'client-with-wrong-password': {
     needsSecurity: true,
     plant: site =>
       keepTrying(site, `await session({ sasl: { user: 'app', password: 'password-of-old' } })`),
     first: `keep refusing logins.*${FROM_APP}.*wrong password`,
+    onPage: 'keep refusing logins',
     isHarmless: true,
   },
   'client-with-wrong-digest': {
@@ -51,7 +53,9 @@ export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
         await zk.getData('/app').finally(() => zk.close())`,
       )
     },
-    first: `keep refusing requests for lack of permission.*${FROM_APP}.*getData /app was denied.*digest login`,
+    first: 'keep refusing requests for lack of permission.*only after a login',
+    firstIfSecured: `keep refusing requests for lack of permission.*${FROM_APP}.*getData /app was denied.*digest login`,
+    onPage: 'keep refusing requests for lack of permission',
     isHarmless: true,
   },
   'client-with-foreign-certificate': {
@@ -62,6 +66,7 @@ export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
       return keepTrying(site, `await session({ tls: ${JSON.stringify(tls)} })`)
     },
     first: `keep refusing clients because of their TLS certificates.*${FROM_APP}`,
+    onPage: 'keep refusing clients because of their TLS certificates',
     isHarmless: true,
   },
   'plain-text-on-tls-port': {
@@ -69,6 +74,7 @@ export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
     settings: { secureClientPort: TLS_PORT },
     plant: site => keepTrying(site, `await session({}, ${TLS_PORT})`),
     first: `keep refusing clients that connect without TLS.*${FROM_APP}`,
+    onPage: 'keep refusing clients that connect without TLS',
     isHarmless: true,
   },
   'request-too-large': {
@@ -79,6 +85,7 @@ export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
         await zk.create('/big', new Uint8Array(2e6)).finally(() => zk.close())`,
       ),
     first: `keep refusing requests that are too large.*${FROM_APP}.*create /big`,
+    onPage: 'keep refusing requests that are too large',
     isHarmless: true,
   },
   // A Java client keeps sending this ConnectRequest after its ensemble was restored from a backup.
@@ -95,6 +102,7 @@ export const REFUSED_CLIENTS: Readonly<Record<string, Incident>> = {
         send(request)`,
       ),
     first: `keep refusing clients that have seen a newer zxid.*${FROM_APP}.*0x9900000007.*restore`,
+    onPage: 'keep refusing clients that have seen a newer zxid',
     isHarmless: true,
   },
   'probes-and-one-typo': {

@@ -75,7 +75,8 @@ void test('znodes keep their ACLs beyond 2^31 ids, through restarts and a return
         assert.deepEqual(ids, ['anyone', `${path}:hash`], `${path} on ${kind}`)
       }
       await client.close()
-      if (kind === 'ours') assert.equal((await command({ adminPort }, 'snapshot')).status, 200)
+      if (kind === 'ours')
+        assert.equal((await command({ adminPort }, 'snapshot?streaming=false')).status, 200)
     })
   }
 })
