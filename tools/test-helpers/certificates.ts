@@ -8,6 +8,7 @@ export interface Certificate {
 }
 
 export interface Subject {
+  /** The common name, or '' for a certificate without a subject. */
   readonly name: string
   readonly hosts?: readonly string[]
   readonly addresses?: readonly string[]
@@ -69,7 +70,7 @@ export class Authority {
     certificate.serialNumber = `01${(++this.#issued).toString(16).padStart(4, '0')}`
     certificate.validity.notBefore = new Date(Date.now() - DAY_MS)
     certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS)
-    certificate.setSubject([{ name: 'commonName', value: name }])
+    certificate.setSubject(name === '' ? [] : [{ name: 'commonName', value: name }])
     certificate.setIssuer([{ name: 'commonName', value: this.#name }])
     certificate.setExtensions([...extensions])
     // Sign with node:crypto, because node-forge's own RSA takes a tenth of a second for each
