@@ -5,7 +5,7 @@ import type { ConfigFindings, ProblemCause } from './problems.ts'
 import { isOffValue, PROTECTIVE_NAMES, protectiveKeyLike } from './protective-keys.ts'
 import { quotableName } from './secret-typos.ts'
 import type { RawSettings } from './settings.ts'
-import { PROPERTY_PREFIX } from './unread-keys.ts'
+import { OF_EVERY_JVM, PROPERTY_PREFIX } from './unread-keys.ts'
 
 /** The search is slow, and a file with more unknown names than this is not a configuration. */
 const COMPARED_MAX = 1000
@@ -56,7 +56,7 @@ export function refuseProtectiveTypos(
     !isOffValue(key, value) &&
     given.get(key.name)?.toLowerCase() !== value.toLowerCase()
   for (const { settings, isRead, placeOf, spellingOf, separator, cause } of [zooCfg, commandLine]) {
-    const unread = [...settings].filter(([name]) => !isRead(name))
+    const unread = [...settings].filter(([name]) => !isRead(name) && !OF_EVERY_JVM.test(name))
     for (const [name, value] of unread.slice(0, COMPARED_MAX)) {
       const key = protectiveKeyLike(name)
       if (!isLost(key, value)) continue

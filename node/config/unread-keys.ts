@@ -17,7 +17,7 @@ const COMPARED_MAX = 100
  * Matches properties that every JVM has, such as `user.home`. They aren't compared with the known
  * keys, because that would slow down every start.
  */
-const OF_EVERY_JVM = /^(?:user|file|java\.io)\./
+export const OF_EVERY_JVM: RegExp = /^(?:user|file|java\.io)\./
 /** Matches the properties that Apache's scripts set for its log, such as `zookeeper.log.dir`. */
 const OF_LOGGING = /^(?:log|root|console|tracelog)\./
 const PLAIN_VALUE = /^(?:-?\d{1,10}|true|false|)$/i
