@@ -26,8 +26,11 @@ export interface CommandContext extends WritingJob {
    * absolute.
    */
   readonly here: string | undefined
-  /** Asks a user on a terminal, and rejects unless the answer is yes. Scripts are not asked. */
-  readonly confirm: (question: string) => Promise<void>
+  /**
+   * Asks a user on a terminal, and rejects unless the answer is yes. Scripts are not asked.
+   * `afterYes` runs only if a user has answered, to check that the question was still accurate.
+   */
+  readonly confirm: (question: string, afterYes?: () => Promise<void>) => Promise<void>
   /** Prints the events of a watch. */
   readonly watch: Watcher
   /**

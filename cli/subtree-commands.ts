@@ -2,6 +2,7 @@
 
 import { countDeletable, deleteSubtree } from '../client/subtree/delete.ts'
 import { ignoreSkippedZnode } from '../client/subtree/job.ts'
+import { checkNothingCreatedSince } from '../client/subtree/listing.ts'
 import { readSubtree, type SubtreeBranch, subtreePaths } from '../client/subtree/paths.ts'
 import { mapConcurrently, readValues } from '../client/subtree/requests.ts'
 import { escapeName } from '../lib/base/escape-text.ts'
@@ -107,10 +108,14 @@ async function find(
 /** Asks before more than one znode is deleted, unless the user has given `-f`. */
 export function confirmDelete(
   { words: [path = ''], flags }: CommandArgs,
-  { confirm }: CommandContext,
+  world: CommandContext,
 ): (count: number) => Promise<void> {
   return async count => {
-    if (count > 1 && !flags.has('f')) await confirm(`Delete ${count} znodes at and below ${path}?`)
+    if (count <= 1 || flags.has('f')) return
+    const { lastZxid } = world.zk
+    await world.confirm(`Delete ${count} znodes at and below ${path}?`, () =>
+      checkNothingCreatedSince(world, path, lastZxid),
+    )
   }
 }
 

@@ -124,13 +124,10 @@ test('rm and deleteall ask first, and delete only their subtree', async () => {
     deepEqual(await dataOf('/rm', '/rm-not'), [undefined, '/rm-not'])
   }
   await create('/rm/a')
-  equal(
-    await run(
-      'rm /rm',
-      meanwhile(() => create('/rm/a/late')),
-    ),
-    '3 deleted\n',
-  )
+  const late = meanwhile(() => create('/rm/a/late'))
+  await refused('rm /rm', /has created \/rm\/a\/late in the meantime; nothing was deleted/, late)
+  const leaving = meanwhile(() => zk.delete('/rm/a/late'))
+  equal(await run('rm /rm', leaving), '2 deleted\n')
 })
 
 test('a branch without permission stops rm and mv, and cp reports that it is left out', async () => {

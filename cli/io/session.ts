@@ -343,11 +343,12 @@ export class CliSession {
     { signal, terminal }: CommandRun,
     { refusesScripts = false } = {},
   ): CommandContext['confirm'] {
-    return async question => {
+    return async (question, afterYes) => {
       terminal.endProgress()
       const isConfirmed = await this.confirm(question, signal)
       signal.throwIfAborted()
       if (isConfirmed === false) throw new CommandError('Nothing was changed')
+      if (isConfirmed === true) await afterYes?.()
       if (isConfirmed === undefined && refusesScripts) {
         throw new CommandError(
           'Nothing was changed: this command needs a confirmation, and there is no terminal to ask on',

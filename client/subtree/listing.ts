@@ -4,6 +4,7 @@
  */
 import { formatCount } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
+import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
 import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
@@ -84,6 +85,38 @@ export async function deleteListed(
     const part = `${least}${formatCount(deleted)} of ${formatCount(total)} znodes are deleted`
     throw new UnfinishedError(cause, deleted === 0 && least === '' ? 'nothing was deleted' : part)
   }
+}
+
+/**
+ * Rejects if the subtree has a znode that was created after `zxid`. It is for a user who has seen
+ * only the number of znodes, and needs no memory for a listing.
+ */
+export async function checkNothingCreatedSince(
+  { zk, progress }: SubtreeWalkOptions,
+  top: string,
+  zxid: bigint,
+): Promise<void> {
+  await zk.sync(top)
+  // The state of a znode says whether its list of children has changed.
+  await walkSubtree<boolean>(top, {
+    enter: async (path, hasParentChanged = false) => {
+      try {
+        const stat = await zk.exists(path)
+        if (stat !== undefined && stat.czxid > zxid) throw createdError(path)
+        if (stat === undefined || stat.numChildren === 0) return undefined
+        return { state: stat.pzxid > zxid, children: await ChildNameReader.open(zk, path) }
+      } catch (error) {
+        if (!hasErrorCode(error, 'noAuth', 'noNode')) throw error
+        // The age of an unreadable znode is unknown, so it counts as new if it could be.
+        if (error.code === 'noAuth' && hasParentChanged)
+          throw new SubtreeError(`Another client may have created ${escapeName(path)}`)
+        return undefined
+      }
+    },
+    progress: done => progress?.('checking', done, undefined),
+  }).catch((error: unknown) => {
+    throw new UnfinishedError(error, 'nothing was deleted', 'check the subtree, and try again')
+  })
 }
 
 /** Returns the paths that still exist. Throws if one of the znodes has been replaced. */
