@@ -44,8 +44,8 @@ interface Own {
  * Executes the operations as one transaction. Returns false if it wasn't applied and can be tried
  * again. If an operation fails, rejects with a MultiError whose `index` counts the operations from
  * 1. An error's `mayHaveHappened` is true only if it is impossible to find out whether the
- * transaction was applied. That is the case if the session has ended, or if the only operation was a
- * delete that had to be sent without a witness znode.
+ * transaction was applied. That is the case if the session has ended, or if the only operation was
+ * a delete that had to be sent without a witness znode.
  */
 export type WitnessedWrite = (...operations: readonly WriteOp<unknown>[]) => Promise<boolean>
 

@@ -1,6 +1,7 @@
 /**
  * The selected znode, kept up to date. A watch reports changes of its data. Its ACL and stat are
- * polled, because servers send no event for a new ACL, and none at all to a user who has lost access.
+ * polled, because servers send no event for a new ACL, and none at all to a user who has lost
+ * access.
  */
 
 import type { ZkClient } from '../../client/client.ts'
