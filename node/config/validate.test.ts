@@ -128,6 +128,11 @@ const TOLERATED: readonly (readonly [string, RegExp, (config: Config) => boolean
     ({ quorum }) => quorum?.election.maxNotificationIntervalMs === 200,
   ],
   [
+    'dataDir=/data\nsecureClientPort=2281\nssl.keyStore.location=/k.pem\nssl.trustStore.location=/t.pem\ndashboard.enabled=true',
+    /^the dashboard admits nobody, because clients need a certificate/,
+    ({ admin }) => admin.dashboard !== undefined,
+  ],
+  [
     `${BASE}dashboard.enabled=true\ndashboard.members=1=http://a:8080,b`,
     /^dashboard.members=b is ignored/,
     ({ admin }) => admin.dashboard?.memberUrls.join() === '1=http://a:8080',

@@ -8,11 +8,13 @@ import type { Timers } from '../../../lib/base/ports.ts'
 import { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
 import { silentMember } from '../../../lib/wire/live-member.ts'
+import { NEEDS_LOGIN } from '../../../lib/wire/top.ts'
 import { FAKE_CONNECTION, FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
 import type { AdminView, QuorumView } from '../../admin/view.ts'
 import { NO_LOG, testConfig } from '../../pipeline/testing/member.ts'
 import { systemClock, systemTimers } from '../clock.ts'
 import { startAdminServer } from '../http/admin-server.ts'
+import { until } from '../testing/server.ts'
 import { LiveState } from './live-state.ts'
 import { MemberProbe } from './member-probe.ts'
 import { ObserverReports } from './observer-reports.ts'
@@ -35,8 +37,8 @@ class Page extends EventEmitter {
   }
 }
 
-/** The test fires the timers. No other member is queried. */
-function scene(view: Partial<AdminView> = {}) {
+/** The test fires the timers. Other members are queried only at `adminUrls`. */
+function scene(view: Partial<AdminView> = {}, adminUrls = new Map<number, string>()) {
   const alarms = new Set<() => void>()
   const soon: (() => void)[] = []
   let quorum: QuorumView = FAKE_QUORUM
@@ -53,7 +55,12 @@ function scene(view: Partial<AdminView> = {}) {
   const self = () => ({ ...silentMember(known, 'leading', null), znodes: ++calls })
   const live = new LiveState({
     view: fakeView({ quorum: () => quorum, ...view }),
-    probe: { self, others: () => {}, adminUrls: () => new Map() } as unknown as MemberProbe,
+    probe: {
+      self,
+      others: () => {},
+      adminUrls: () => adminUrls,
+      commandUrl: '/commands',
+    } as unknown as MemberProbe,
     // Time stands still, so short answers come at once.
     slices: new TimeSlicer({ monotonicMs: () => 0 }, systemTimers),
     clock: systemClock,
@@ -173,6 +180,35 @@ async function serve(t: TestContext, changes: Partial<AdminView>): Promise<strin
   t.after(() => server.close())
   return `http://${HOST}:${server.port}`
 }
+
+test('a query needs the right to read every znode, and its login goes only to listed members', async t => {
+  const gotLogin: number[] = []
+  const urls = new Map<number, string>()
+  for (const id of [2, 9]) {
+    const hasRight: AdminView['hasRight'] = (_right, { login }) => {
+      if (login !== undefined) gotLogin.push(id)
+      return login !== undefined
+    }
+    urls.set(id, await serve(t, { hasRight }))
+  }
+  const members = [1, 2].map(id => ({ ...FAKE_QUORUM.members[0]!, id }))
+  const view: Partial<AdminView> = {
+    quorum: () => ({ ...FAKE_QUORUM, peerId: 1, members }),
+    hasRight: (_right, { login }) => login?.auth === 'super:x',
+  }
+  const page = scene(view, urls).add()
+  const answerTo = async (id: number, auth?: string): Promise<unknown> => {
+    const find = () => page.sent.find(text => text.startsWith(`{"type":"answer","id":${id},`))
+    page.emit('message', JSON.stringify({ ask: 'expiries', id, auth }))
+    await until(() => find() !== undefined)
+    return JSON.parse(find()!)
+  }
+  partialDeepStrictEqual(await answerTo(1, 'digest eve:x'), { needsLogin: true })
+  partialDeepStrictEqual(await answerTo(2, 'digest super:x'), {
+    missing: [{ member: 9, reason: NEEDS_LOGIN }],
+  })
+  deepEqual(gotLogin, [2])
+})
 
 test('the clients of another member have exact ids, and are asked for again after two seconds', async t => {
   const { sessionId } = FAKE_CONNECTION

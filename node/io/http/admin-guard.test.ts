@@ -160,3 +160,33 @@ test('a client is local if it uses loopback or the own address, without a proxy'
     equal(from('127.0.0.1', '127.0.0.1', { [name]: '127.0.0.1' }), false, name)
   }
 })
+
+test('a download or a restore fails if a znode becomes protected while it runs', async t => {
+  let isOpen = true
+  const { snapshots } = fakeView()
+  const protect = (): void => {
+    isOpen = false
+    now.ms += 1000
+  }
+  const view = fakeView({
+    hasRight: () => isOpen,
+    snapshots: {
+      ...snapshots,
+      take: () => snapshots.take().finally(protect),
+      restore: body => {
+        const chunks = body[Symbol.asyncIterator]()
+        const first = chunks.next()
+        protect()
+        return first.then(() => snapshots.restore(body))
+      },
+    },
+  })
+  const { ask, now } = await start(t, view)
+  for (const [method, command] of [
+    ['GET', 'snapshot'],
+    ['POST', 'restore'],
+  ] as const) {
+    isOpen = true
+    match(String((await ask(method, command, ANY_USER)).error), /needs the right to .* every znode/)
+  }
+})
