@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { configFromEnvironment } from './env.ts'
 import { findKey } from './keys.ts'
-import { NEW_ENSEMBLE_SETTINGS } from './new-ensemble.ts'
+import { ENSEMBLE_DEFAULTS_FILE, NEW_ENSEMBLE_SETTINGS } from './new-ensemble.ts'
 
 /** Starts a container on `volume`, which keeps the files below /data and /datalog. */
 function enforcesQuotas(volume: Map<string, string>, variables: object = {}): boolean {
@@ -18,6 +18,7 @@ function enforcesQuotas(volume: Map<string, string>, variables: object = {}): bo
     config.warnings.filter(warning => warning.includes('enforceQuota')),
     [],
   )
+  equal(config.sessions.passwords === 'secret', volume.has(`/data/${ENSEMBLE_DEFAULTS_FILE}`))
   return config.limits.enforceQuota
 }
 

@@ -7,11 +7,12 @@ import { PROPERTY_PREFIX } from './unread-keys.ts'
 
 /**
  * Every configuration that we generate for a new ensemble has these settings. An existing ensemble
- * must not get them unasked. For example, a forgotten quota would stop its writes. Each key must
- * also work as a system property.
+ * must not get them unasked. A forgotten quota would stop its writes, and secret session passwords
+ * would keep it from rolling back. Each key must also work as a system property.
  */
 export const NEW_ENSEMBLE_SETTINGS: Readonly<Record<string, string>> = {
   enforceQuota: 'true',
+  'session.passwords': 'secret',
 }
 
 /** The same settings as lines of zoo.cfg. */

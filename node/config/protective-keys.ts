@@ -20,6 +20,7 @@ const OFF_VALUES: ReadonlyMap<string, string | undefined> = new Map([
   ['enforce.auth.schemes', undefined],
   ['sasl.rootUsers', undefined],
   ['DigestAuthenticationProvider.enabled', 'true'],
+  ['session.passwords', 'public'],
   ['fips-mode', 'false'],
   ['audit.enable', 'false'],
   ['enforceQuota', 'false'],

@@ -42,6 +42,7 @@ const TYPOS: readonly (readonly [setting: string, remedy: string])[] = [
   [' -Dzookeeper.enforce.auth.enabled=true', 'write it as enforce.auth.enabled,'],
   ['sslQuroum=true', 'write it as sslQuorum,'],
   ['quorum.auth.serverRequiresSASL=true', 'write it as quorum.auth.serverRequireSasl,'],
+  ['session.password=secret', 'write it as session.passwords,'],
   ['audit.enabled=true', 'write it as audit.enable,'],
   ['admin.serverAdress=127.0.0.1', 'write it as admin.serverAddress,'],
   ['-DsessionRequireClientSASLAuth=true', 'as -Dzookeeper.sessionRequireClientSASLAuth,'],

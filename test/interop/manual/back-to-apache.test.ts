@@ -53,6 +53,11 @@ void test('the commands of the manual lead back to Apache', async t => {
     const [, variables, command] = /^EnvironmentFile=(.*)\nExecStart=(.*)/m.exec(unit) ?? []
     return inBackground(id, `. ${variables}; exec ${command}`)
   }
+  const startOurs = (id: number): string =>
+    inBackground(
+      id,
+      `set -a; . zk${id}/default/zkcluster; exec zkcluster zk${id}/zkcluster/zoo.cfg`,
+    )
   const assertAllRunApache = async (): Promise<void> => {
     const status = await shell.run('zk status --wait 60')
     assert.equal(status.match(/ Apache 3\.9\./g)?.length, IDS.length, status)
@@ -69,9 +74,14 @@ void test('the commands of the manual lead back to Apache', async t => {
       ${configure}${enableReconfig}
       sed -i 's/FLAGS="/&-Djute.maxbuffer=4194304 /' /etc/default/zkcluster
       ${createService}
-      ${inBackground(id, 'set -a; . /etc/default/zkcluster; exec zkcluster /etc/zkcluster/zoo.cfg')}`,
+      ${startOurs(id)}`,
     )
   }
+  await shell.run('zk status --wait 60')
+  await on(1, commandBlocks(PAGE, 'Before you begin')[0], {
+    'systemctl restart zkcluster': `${stop(1)}; ${startOurs(1)}`,
+    doctor: `doctor --admin-port ${IDS.map(id => portOf(id, 8080)).join(',')}`,
+  })
   await shell.run('zk status --wait 60')
   await using zk = await connect(SERVERS, LOGIN)
   await zk.create('/orders', 'kept', { acl: [digestAcl('ann', 'secret')] })
