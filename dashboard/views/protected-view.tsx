@@ -11,7 +11,7 @@ interface ProtectedViewProps {
   readonly children: ComponentChildren
 }
 
-/** Shows a view with paths, sessions and users, or asks for a login if the member withholds those. */
+/** Shows a view with paths, sessions and users, or asks for the login that it needs. */
 export function ProtectedView({ link, session, children }: ProtectedViewProps): JSX.Element {
   const [isRefused, setRefused] = useState(false)
   const [isLogin, setLogin] = useState(false)

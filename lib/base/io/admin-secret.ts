@@ -53,7 +53,7 @@ function unmapped(address: string): string {
 
 /** The secrets that this user can read. A tool looks only in places that no server has named. */
 class LocalSecrets {
-  /** Only tools turn this on. A member must not lend its rights to those for whom it asks others. */
+  /** Only tools turn this on. A member must not lend these rights to the dashboard's users. */
   isUsed = false
   readonly #dataDirs = new Set(USUAL_DATA_DIRS)
 

@@ -136,7 +136,7 @@ async function sendHttp(
   return { status: response.statusCode ?? 0, text }
 }
 
-/** Waits for the connection if there may be proofs, because they depend on the address it reaches. */
+/** Waits for the connection if there may be proofs, because they depend on its address. */
 function sendWithProofs(call: ClientRequest, body: string | undefined): void {
   if (!LOCAL_SECRETS.isUsed) return void call.end(body)
   call.once('socket', socket => {

@@ -55,7 +55,7 @@ The scheme is always x509, because custom Java classes cannot be loaded.
   property ssl.authProvider=x509
 The AdminServer supports HTTP/1.1 and older clients.
   property admin.httpVersion=11
-The AdminServer protects its details by itself, as soon as a znode is protected or clients need a login.
+The AdminServer hides its details by itself, as soon as the ensemble protects any data.
   property admin.loginForDetails=false
 Metrics are recorded without worker threads or a queue.
   zoo.cfg metricsProvider.numWorkerThreads=1 metricsProvider.maxQueueSize=1000000

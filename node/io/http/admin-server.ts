@@ -393,7 +393,7 @@ class AdminHttp {
     return this.#send(response, commandAnswer('restore', [['last_zxid', lastZxid]], null))
   }
 
-  /** A caller could otherwise begin a restore on an open tree, and finish it once that is protected. */
+  /** A caller could otherwise begin on an open tree, and finish after it has been protected. */
   async *#bodyWhileAllowed(request: IncomingMessage): AsyncGenerator<Uint8Array> {
     const { clock } = this.#options
     let checkedAtMs = clock.monotonicMs()
