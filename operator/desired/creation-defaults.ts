@@ -32,6 +32,12 @@ const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
     // Restored data may have a forgotten quota, which would stop its application's writes.
     suits: ({ restore, storage }) => (restore ?? storage.data.restoreFrom) === undefined,
   },
+  'config.session.passwords': {
+    // With this value, the members take the step back by themselves during a rollback.
+    fillIn: setting('session.passwords', 'secretUntilRollback'),
+    // A pinned image may be of the previous release, whose members don't know the key.
+    suits: ({ image }) => !/:v?0\.[0-8]\.\d/.test(image ?? ''),
+  },
 }
 
 function setting(key: string, value: string): CreationDefault['fillIn'] {

@@ -31,8 +31,14 @@ test('a new ensemble starts with TLS between members and with quotas, without a 
   const world = await settled()
   deepEqual(stagesOf(world), ['required'])
   match((await observedIn(world)).zooCfg ?? '', /^enforceQuota=true$/m)
+  match((await observedIn(world)).zooCfg ?? '', /^session.passwords=secretUntilRollback$/m)
   ok(!steps(world).some(step => step.endsWith('restartPod')))
   ok(listAt(world.cluster, 'status', 'creationDefaults').includes('tls.members'))
+})
+
+test('an ensemble that starts with an image of 0.8.0 keeps the public session passwords', async () => {
+  const world = await settled({ image: 'zkcluster-node:0.8.0' })
+  equal((await observedIn(world)).zooCfg?.includes('session.passwords'), false)
 })
 
 test('the operator may crash at any moment of the creation', async () => {

@@ -3,6 +3,7 @@
  * write.
  */
 import assert from 'node:assert/strict'
+import { Annotation, commonLabels } from '../../../operator/desired/labels.ts'
 import { poll } from '../../interop/harness/wait.ts'
 import {
   apply,
@@ -56,6 +57,15 @@ export async function createEnsemble(spec: object, name: string = NAME): Promise
     metadata: { name, namespace: 'default' },
     spec,
   })
+}
+
+/** Creates an ensemble as releases before 0.9.0 did, so its members start with plaintext. */
+export async function createOlderEnsemble(spec: object): Promise<void> {
+  const labels = commonLabels(NAME)
+  const annotations = { [Annotation.creationDefaults]: '' }
+  const metadata = { name: `${NAME}-ensemble`, namespace: 'default', labels, annotations }
+  await apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata })
+  await createEnsemble(spec)
 }
 
 export async function patch(spec: object): Promise<void> {

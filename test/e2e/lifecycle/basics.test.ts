@@ -58,6 +58,26 @@ void describe('the basics', () => {
     assert.equal((await members()).length, 3)
   })
 
+  void test('by default, the members refuse a stranger on their election port', async () => {
+    // This pod passes the NetworkPolicy, as every pod would without an enforcing network plug-in.
+    const script = `
+      const end = verdict => () => { console.log(verdict); process.exit() }
+      const socket = tls.connect(3888, '${NAME}-0.${NAME}-headless', { rejectUnauthorized: false })
+      socket.on('secureConnect', () => { console.log('TLS'); setTimeout(end('accepted'), 10000) })
+      socket.on('error', () => {}).on('close', end('refused')).resume()`
+    const printed = await kubectl(
+      'exec',
+      `${NAME}-1`,
+      '-c',
+      'zookeeper',
+      '--',
+      'node',
+      '-e',
+      script,
+    )
+    assert.equal(printed.trim(), 'TLS\nrefused')
+  })
+
   void test('the dashboard requires its password, and shows all members', async () => {
     const { url, stop } = await forward(`service/${NAME}-dashboard`, 80)
     try {

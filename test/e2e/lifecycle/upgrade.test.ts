@@ -148,12 +148,9 @@ void describe('the previous release', () => {
     await assertRuns(CURRENT)
   })
 
-  void test('creates an ensemble with managed TLS', async () => {
+  void test('creates an ensemble with the defaults of this release', async () => {
     const update = { allowDowngrade: true, minReadySeconds: 1 }
-    await createEnsemble(
-      { tls: { members: {} }, storage: { whenDeleted: 'Delete' }, update },
-      SECURED,
-    )
+    await createEnsemble({ storage: { whenDeleted: 'Delete' }, update }, SECURED)
     await awaitSettled(SECURED, 3, 2 * STEP_MS)
   })
 
@@ -166,6 +163,9 @@ void describe('the previous release', () => {
     })
     assert.equal(await zk('get', '/between'), 'from this release')
     await kubectl('exec', ARCHIVER, '--', 'node', '/app/bin/zk', 'backups', '--verify')
+    await awaitStatus(SECURED, status => has(status, 'Degraded', 'FieldsUnknown'))
+    const named = JSON.stringify({ spec: { tls: { members: {} } } })
+    await kubectl('patch', 'zk', SECURED, '--type=merge', '-p', named)
     await awaitStatus(
       SECURED,
       status =>

@@ -8,7 +8,7 @@ import { apply, kubectl } from '../harness/kube.ts'
 import { removeEnsemble } from '../harness/members.ts'
 import {
   assertUnnoticed,
-  createEnsemble,
+  createOlderEnsemble,
   installOperator,
   member,
   NAME,
@@ -38,7 +38,7 @@ void describe('log-ins for a running ensemble', () => {
     const kind = { apiVersion: 'v1', kind: 'Secret' }
     await apply({ ...kind, metadata: { ...metadata, name: 'nameless' }, stringData })
     const tls = { members: { secretName: 'nameless' } }
-    await createEnsemble({ tls, update: { minReadySeconds: 1 } })
+    await createOlderEnsemble({ tls, update: { minReadySeconds: 1 } })
     await ready(3)
   })
 

@@ -8,6 +8,7 @@ import { removeEnsemble, uids } from '../harness/members.ts'
 import {
   assertUnnoticed,
   createEnsemble,
+  createOlderEnsemble,
   installOperator,
   killOperator,
   members,
@@ -66,7 +67,7 @@ void describe('member TLS that the operator manages', () => {
   })
 
   void test('is enabled on a running ensemble, and clients do not notice', async () => {
-    await createEnsemble({ ...SPEC, voters: 3, observers: { replicas: 1 } })
+    await createOlderEnsemble({ ...SPEC, voters: 3, observers: { replicas: 1 } })
     await ready(3)
     assertUnnoticed(
       await underLoad('to-managed', async () => void (await follow(PAGE, 'Members')), LOAD),
@@ -78,10 +79,7 @@ void describe('member TLS that the operator manages', () => {
   })
 
   void test('keeps a member of another ZkCluster out', async () => {
-    await createEnsemble(
-      { ...SPEC, voters: 1, storage: { ephemeral: true }, tls: { members: {} } },
-      OTHER,
-    )
+    await createEnsemble({ ...SPEC, voters: 1, storage: { ephemeral: true } }, OTHER)
     await awaitSettled(OTHER, 1, READY_MS)
     assert.equal(await verdictFor(`${NAME}-observers-0`), 'accepted')
     assert.equal(await verdictFor(`${OTHER}-0`), 'refused')

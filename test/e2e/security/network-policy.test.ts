@@ -102,9 +102,16 @@ void describe('a network policy', () => {
 
   void test('labelled clients, and those of an admitted namespace, are served', async () => {
     assert.equal(await reach('labelled', 'default', SERVICE, 2181), 'open')
+    assert.equal(await reach('plain', LABELLED, SERVICE, 2181), 'open')
+  })
+
+  void test('the label counts in another namespace only once that is named', async () => {
+    assert.equal(await reach('labelled', UNLABELLED, SERVICE, 2181), 'dropped')
+    const spec = { networkPolicy: { clientNamespaces: [UNLABELLED] } }
+    await kubectl('patch', 'zk', CLUSTER, '--type=merge', '-p', JSON.stringify({ spec }))
+    await awaitSettled(CLUSTER, 3, READY_MS)
     assert.equal(await reach('labelled', UNLABELLED, SERVICE, 2181), 'open')
     assert.equal(await reach('labelled', UNLABELLED, MEMBER, 2181), 'open')
-    assert.equal(await reach('plain', LABELLED, SERVICE, 2181), 'open')
   })
 
   void test('only members reach their ports, and every pod reads metrics', async () => {

@@ -9,6 +9,7 @@ import { awaitCondition, eventMessages, removeEnsemble, uids } from '../harness/
 import {
   assertUnnoticed,
   createEnsemble,
+  createOlderEnsemble,
   installOperator,
   members,
   NAME,
@@ -135,7 +136,7 @@ void describe('TLS', () => {
 
   void test('a missing Secret changes nothing, and a condition names it', async () => {
     // The test connects to ports that the NetworkPolicy would reserve for members.
-    await createEnsemble({ voters: 3, networkPolicy: { enabled: false } })
+    await createOlderEnsemble({ voters: 3, networkPolicy: { enabled: false } })
     await awaitSettled(NAME, 3, READY_MS)
     const old = await uids()
     await follow('kubernetes/tls.md', 'Use your own CA for members')

@@ -201,3 +201,14 @@ test("without a Secret, the operator issues the members' certificates", async ()
     deepEqual(tls, { members })
   }
 })
+
+test('TLS between members is as decided at the creation, unless a value says otherwise', async () => {
+  const rotatedAt = '2026-11-25T14:05:59Z'
+  for (const [quorum, tls] of [
+    [{}, undefined],
+    [{ enabled: false }, { members: { enabled: false } }],
+    [{ rotatedAt }, { members: { rotatedAt } }],
+  ]) {
+    deepEqual((await specOf({ tls: { quorum } }))['tls'], tls)
+  }
+})
