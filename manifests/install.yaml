@@ -2679,17 +2679,44 @@ spec:
                   cert-manager uses. Members load renewed certificates without a restart.
                 properties:
                   clients:
-                    description: Enables TLS for clients on port 2281.
+                    description: Enables TLS for clients on port 2281. If you set
+                      it to `{}`, the operator creates a CA for clients, and issues
+                      and renews the members' certificate. ZkUsers can then ask for
+                      certificates of their own.
                     properties:
                       clientAuth:
                         default: need
                         description: Whether a client certificate is required (`need`),
-                          optional (`want`) or not requested (`none`).
+                          optional (`want`) or not requested (`none`). `auto` is the
+                          Helm chart's default. It means `need`, except in an ensemble
+                          that was adopted, migrated or created before 0.9.0, where
+                          it means `none`.
                         enum:
                         - need
                         - want
                         - none
+                        - auto
                         type: string
+                      dnsNames:
+                        description: Further host names for the certificate that the
+                          operator issues, such as that of a load balancer. It always
+                          has `localhost`, and the names of the Services and pods.
+                        items:
+                          description: A host name, which may begin with `*.`.
+                          maxLength: 253
+                          pattern: ^([*][.])?[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                      lifetimeSeconds:
+                        description: How long the certificates that the operator issues
+                          for the members and for ZkUsers are valid. The default is
+                          one year. They are renewed after a third of that time.
+                        format: int64
+                        maximum: 63072000
+                        minimum: 120
+                        type: integer
                       plaintext:
                         default: true
                         description: Whether clients may also connect without TLS,
@@ -2697,14 +2724,16 @@ spec:
                           user can use that port.
                         type: boolean
                       secretName:
-                        description: Name of a Secret with the server certificate,
+                        description: Name of a Secret with your own server certificate,
                           its key, and the CA that signs client certificates.
                         maxLength: 253
                         pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                         type: string
-                    required:
-                    - secretName
                     type: object
+                    x-kubernetes-validations:
+                    - message: dnsNames and lifetimeSeconds apply only to certificates
+                        that the operator issues. Remove them, or remove secretName
+                      rule: '!has(self.secretName) || (!has(self.dnsNames) && !has(self.lifetimeSeconds))'
                   members:
                     description: TLS between members. Without `secretName`, the operator
                       creates a CA for this ensemble, and issues and renews the certificates.
@@ -2769,8 +2798,8 @@ spec:
                     with a certificate from its ca.crt can join the ensemble, and
                     clients have such certificates'
                   rule: '!has(self.clients) || !has(self.members) || self.clients.clientAuth
-                    == "none" || !has(self.members.secretName) || self.clients.secretName
-                    != self.members.secretName'
+                    == "none" || !has(self.clients.secretName) || !has(self.members.secretName)
+                    || self.clients.secretName != self.members.secretName'
               update:
                 default: {}
                 description: Controls how the operator restarts members after a change.
@@ -5334,6 +5363,13 @@ spec:
           spec:
             description: The name, password and allowed paths of the user.
             properties:
+              certificate:
+                description: Adds a client certificate to the user's Secret, as `tls.key`,
+                  `tls.crt`, `ca.crt` and `tls-combined.pem`, and renews it. A client
+                  with this certificate is logged in as the user, without a password.
+                  The cluster needs `tls.clients` without a `secretName`, and members
+                  of 0.9.0 or later. `rotatedAt` also replaces and revokes the certificate.
+                type: boolean
               cluster:
                 description: Name of the ZkCluster.
                 maxLength: 63
@@ -5427,6 +5463,9 @@ spec:
             - message: 'username: cannot be changed'
               rule: 'has(self.username) ? has(oldSelf.username) && self.username ==
                 oldSelf.username : !has(oldSelf.username)'
+            - message: 'certificate: needs the Secret that the operator generates,
+                so remove password'
+              rule: '!has(self.password) || !has(self.certificate) || !self.certificate'
           status:
             default:
               observedGeneration: 0

@@ -24,6 +24,7 @@ import { counterOf, hex, type Zxid } from '../lib/wire/ids.ts'
 import { handleFourLetterWord, isFourLetterWord, parseWhitelist } from './admin/four-letter.ts'
 import { connectGauges } from './admin/gauges.ts'
 import { MemberView, type SystemInfo } from './admin/member-view.ts'
+import type { CertificateLogins } from './auth/certificate-logins.ts'
 import type { PasswordOf } from './auth/sasl.ts'
 import type { AllowedSubtreesLookup } from './auth/subtrees.ts'
 import { X509 } from './auth/x509.ts'
@@ -72,6 +73,11 @@ import { ConnectionDrain } from './pipeline/connections/drain.ts'
 import { ClientShedding } from './pipeline/connections/shed.ts'
 import { Pipeline } from './pipeline/pipeline.ts'
 import type { ProposalPort } from './pipeline/ports.ts'
+import {
+  certificateLogin,
+  logInByCertificate,
+  REVOKED_TEXT,
+} from './pipeline/security/certificate-users.ts'
 import { adoptSessions, PeriodicRoleTasks } from './pipeline/sessions/expiry.ts'
 import { PIPELINE_STAGES } from './pipeline/stages.ts'
 import type { Compression, Disk } from './storage/disk.ts'
@@ -119,6 +125,8 @@ export interface ServerPorts {
    * while the member runs.
    */
   readonly subtreesOf?: AllowedSubtreesLookup | undefined
+  /** Returns the users of certificates, if they can change while the member runs. */
+  readonly currentCertificates?: (() => CertificateLogins) | undefined
   /** The Kerberos keys for clients, if the configuration names some. */
   readonly acceptor?: GssAcceptor | undefined
   /**
@@ -306,6 +314,12 @@ export class Server {
     const { pipeline } = this
     if (!pipeline.limits.connections.admits(listener, remote.address)) return undefined
     const connection = pipeline.accept(transport, remote, listener)
+    const login = certificateLogin(pipeline, remote)
+    if (login === 'revoked') {
+      connection.refuse(REVOKED_TEXT, 'certificate')
+      return undefined
+    }
+    if (login !== undefined) logInByCertificate(pipeline, connection, login.user)
     if (!listener.secure) pipeline.stats.countPlaintext(isLoopback(remote.address))
     const { schemes } = pipeline
     const proof = remote.subject === undefined ? undefined : schemes.get(X509)

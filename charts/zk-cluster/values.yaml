@@ -392,10 +392,14 @@ tls:
   client:
     # Enable TLS for clients on port 2281, in addition to plaintext on port 2181.
     enabled: false
-    # Whether clients must present a certificate: need, want or none.
-    auth: none
-    # Secret with `tls.key`, `tls.crt` and `ca.crt`, in the format of cert-manager.
+    # Whether clients must present a certificate: need, want or none. Default: need, except with an `existingSecret` in an
+    # ensemble that was adopted, migrated or created before 0.9.0.
+    auth: ""
+    # Secret with `tls.key`, `tls.crt` and `ca.crt`, in the format of cert-manager. Without it, the operator creates a CA,
+    # and issues and renews the certificates of the members and of ZkUsers.
     existingSecret: ""
+    # Further host names for the certificate that the operator issues, such as that of a load balancer.
+    dnsNames: []
   quorum:
     # Whether members use TLS with each other. Default: as decided when the ensemble was created, which is on for a new
     # one. Changing this in a running ensemble takes three rolling restarts.

@@ -1645,30 +1645,57 @@ spec:
                   properties:
                     clients:
                       type: object
-                      required:
-                        - secretName
                       properties:
                         secretName:
                           type: string
                           pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
                           maxLength: 253
-                          description: Name of a Secret with the server certificate, its key, and the CA that signs client
-                            certificates.
+                          description: Name of a Secret with your own server certificate, its key, and the CA that signs
+                            client certificates.
+                        dnsNames:
+                          type: array
+                          maxItems: 64
+                          x-kubernetes-list-type: set
+                          items:
+                            type: string
+                            pattern: ^([*][.])?[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                            maxLength: 253
+                            description: A host name, which may begin with `*.`.
+                          description: Further host names for the certificate that the operator issues, such as that of a load
+                            balancer. It always has `localhost`, and the names of the Services and
+                            pods.
+                        lifetimeSeconds:
+                          type: integer
+                          format: int64
+                          minimum: 120
+                          maximum: 63072000
+                          description: How long the certificates that the operator issues for the members and for ZkUsers are
+                            valid. The default is one year. They are renewed after a third of that
+                            time.
                         clientAuth:
                           type: string
                           enum:
                             - need
                             - want
                             - none
+                            - auto
                           description: Whether a client certificate is required (`need`), optional (`want`) or not requested
-                            (`none`).
+                            (`none`). `auto` is the Helm chart's default. It means `need`, except in
+                            an ensemble that was adopted, migrated or created before 0.9.0, where it
+                            means `none`.
                           default: need
                         plaintext:
                           type: boolean
                           description: Whether clients may also connect without TLS, on port 2181. If it is false, only the
                             operator's super user can use that port.
                           default: true
-                      description: Enables TLS for clients on port 2281.
+                      description: Enables TLS for clients on port 2281. If you set it to `{}`, the operator creates a CA
+                        for clients, and issues and renews the members' certificate. ZkUsers can
+                        then ask for certificates of their own.
+                      x-kubernetes-validations:
+                        - rule: "!has(self.secretName) || (!has(self.dnsNames) && !has(self.lifetimeSeconds))"
+                          message: dnsNames and lifetimeSeconds apply only to certificates that the operator issues. Remove
+                            them, or remove secretName
                     members:
                       type: object
                       properties:
@@ -1723,8 +1750,8 @@ spec:
                     certificates without a restart.
                   x-kubernetes-validations:
                     - rule: '!has(self.clients) || !has(self.members) || self.clients.clientAuth == "none" ||
-                        !has(self.members.secretName) || self.clients.secretName !=
-                        self.members.secretName'
+                        !has(self.clients.secretName) || !has(self.members.secretName) ||
+                        self.clients.secretName != self.members.secretName'
                       message: "members: use a separate Secret, because every program with a certificate from its ca.crt
                         can join the ensemble, and clients have such certificates"
                 kerberos:

@@ -12,6 +12,11 @@ import {
   type SaslSide,
 } from '../../lib/wire/digest-md5.ts'
 import type { Id } from '../../lib/wire/records/data.ts'
+import {
+  type CertificateLogin,
+  type CertificateLogins,
+  loginOfCertificate,
+} from './certificate-logins.ts'
 import type { AllowedSubtrees, AllowedSubtreesLookup } from './subtrees.ts'
 
 export type { PasswordOf }
@@ -20,6 +25,7 @@ export interface ClientSaslOptions {
   readonly hash: Hash
   readonly passwordOf: PasswordOf
   readonly subtreesOf?: AllowedSubtreesLookup
+  readonly currentCertificates?: () => CertificateLogins
   /** If this is set, all clients must use GSSAPI. Otherwise they all use DIGEST-MD5. */
   readonly kerberos?:
     | { readonly acceptor: GssAcceptor; readonly naming: PrincipalNaming }
@@ -73,6 +79,11 @@ export class ClientSasl {
   /** Returns the subtrees that the user is confined to, or undefined if the user isn't confined. */
   subtreesOf(user: string): AllowedSubtrees | undefined {
     return this.#options.subtreesOf?.(user)
+  }
+
+  loginOfCertificate(subject: string): CertificateLogin {
+    const logins = this.#options.currentCertificates?.()
+    return logins && loginOfCertificate(logins, subject, user => this.hasUser(user))
   }
 
   idsOf(user: string): readonly Id[] {

@@ -183,6 +183,7 @@ export function buildClientLogins(
     users: sections.isKerberos(section) ? undefined : buildClientUsers(read, sections, findings),
     subtrees: sections.subtreesOf(section),
     previousPasswords: sections.previousPasswordsOf(section),
+    certificates: sections.certificatesOf(section),
     revision: sections.revisionOf(section),
   }
 }

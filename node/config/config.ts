@@ -96,6 +96,12 @@ export interface ClientLogins {
   readonly users: SaslUsers | undefined
   /** Previous passwords that are still accepted while clients switch to the current ones. */
   readonly previousPasswords: SaslUsers
+  readonly certificates: {
+    /** The user of each subject. */
+    readonly users: ReadonlyMap<string, string>
+    /** A subject with this ending must belong to a user, so removing the user revokes it. */
+    readonly reservedSuffix: string | undefined
+  }
   /** The paths to which users are confined. Other users may use the whole tree. */
   readonly subtrees: ReadonlyMap<string, readonly string[]>
   /**

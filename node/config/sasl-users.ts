@@ -2,7 +2,7 @@
 
 import type { KerberosLogin, KerberosService } from '../../lib/kerberos/ports.ts'
 import { invalidPathReason } from '../../lib/wire/paths.ts'
-import type { SaslLogin, SaslUsers } from './config.ts'
+import type { ClientLogins, SaslLogin, SaslUsers } from './config.ts'
 import type { ReadFile } from './ensemble.ts'
 import {
   expandSystemProperties,
@@ -18,6 +18,7 @@ import { Secret } from './secret.ts'
 export const JAAS_KEY = 'java.security.auth.login.config'
 const USER_PREFIX = 'user_'
 const PREVIOUS_PREFIX = 'previous_'
+const CERTIFICATE_PREFIX = 'certificate_'
 const SUBTREES_PREFIX = 'subtrees_'
 /** Where Java looks for a keytab that the section does not name, on most machines. */
 const DEFAULT_KEYTAB = '/etc/krb5.keytab'
@@ -173,6 +174,15 @@ export class SaslSections {
       subtrees.set(user, paths)
     }
     return subtrees
+  }
+
+  /** Reads `"certificate_<subject>"="<user>"` and `userCertificates`, which Apache ignores. */
+  certificatesOf(section: string): ClientLogins['certificates'] {
+    const options = this.#presentOptions(section)
+    const users = [...options]
+      .filter(([name]) => name.startsWith(CERTIFICATE_PREFIX) && name !== CERTIFICATE_PREFIX)
+      .map(([name, user]) => [name.slice(CERTIFICATE_PREFIX.length), user] as const)
+    return { users: new Map(users), reservedSuffix: options.get('userCertificates') }
   }
 
   /** Reads `revision="<number>"`, which Apache ignores. */

@@ -15,6 +15,7 @@ import { memoryShares } from '../config/memory.ts'
 import { openConfigFiles } from '../member/consensus/config-files.ts'
 import { hasOtherVoters } from '../member/options.ts'
 import { closeRemovedUsers } from '../pipeline/security/auth-requests.ts'
+import { closeRevokedCertificates } from '../pipeline/security/certificate-users.ts'
 import { updateConfinements } from '../pipeline/security/confinement.ts'
 import { Server } from '../server.ts'
 import { remedyFor } from '../storage/error-reactions.ts'
@@ -181,6 +182,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
     askOracle: oracleOf(config),
     passwordOf: logins.passwordOf,
     subtreesOf: logins.subtreesOf,
+    currentCertificates: logins.currentCertificates,
     acceptor: kerberos?.clients,
     onFatal: error => {
       const advice = error.kind === 'io' ? remedyFor(error) : undefined
@@ -193,6 +195,7 @@ export async function runMember(settings: MemberSettings, version: string): Prom
   server.view.certificate = security.certificate
   logins.onChange(users => {
     closeRemovedUsers(server.pipeline, user => users.has(user))
+    closeRevokedCertificates(server.pipeline)
     updateConfinements(server.pipeline)
   })
   memberTimers.every(TREND_SAMPLE_MS, () => server.view.sampleGrowth())

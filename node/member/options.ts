@@ -4,6 +4,7 @@ import type { Crc32, Hash, Random } from '../../lib/base/ports.ts'
 import type { GssAcceptor } from '../../lib/kerberos/ports.ts'
 import { votersOf } from '../../lib/wire/config-string.ts'
 import { ProtocolFeature } from '../../lib/wire/records/quorum.ts'
+import type { CertificateLogins } from '../auth/certificate-logins.ts'
 import { ClientSasl, type PasswordOf } from '../auth/sasl.ts'
 import { AuthSchemes, saslScheme } from '../auth/schemes.ts'
 import type { AllowedSubtreesLookup } from '../auth/subtrees.ts'
@@ -38,13 +39,15 @@ export interface LoginPorts {
    * while the member runs.
    */
   readonly subtreesOf?: AllowedSubtreesLookup | undefined
+  /** Returns the users of certificates, if they can change while the member runs. */
+  readonly currentCertificates?: (() => CertificateLogins) | undefined
   /** The member's Kerberos keys, if the configuration names some for clients. */
   readonly acceptor?: GssAcceptor | undefined
 }
 
 export function buildAuthSchemes(
   config: Config,
-  { hash, passwordOf, subtreesOf, acceptor }: LoginPorts,
+  { hash, passwordOf, subtreesOf, currentCertificates, acceptor }: LoginPorts,
 ): AuthSchemes {
   const { digest, sasl, x509, ensembleNames, hasEnsembleScheme, skipAcl, fipsMode } = config.auth
   const { users } = sasl
@@ -65,6 +68,7 @@ export function buildAuthSchemes(
         isFipsMode: fipsMode,
         passwordOf: passwordOf ?? (user => users?.get(user)?.reveal()),
         subtreesOf: subtreesOf ?? (user => sasl.subtrees.get(user)),
+        currentCertificates: currentCertificates ?? (() => sasl.certificates),
       }),
   })
   if (sasl.isInAcls) schemes.add(saslScheme(sasl.letAnySaslUserDoX))

@@ -1,6 +1,6 @@
 /**
- * Writes the Secrets for TLS between members, if the operator manages those certificates
- * (plan/security/certificates.ts).
+ * Writes the Secrets for TLS that the operator manages (certificates.ts and
+ * client-certificates.ts in plan/security).
  */
 import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
@@ -63,7 +63,9 @@ export async function writeCertificates(
  */
 function labelsOf(secret: string, { name }: ObjectMeta): Labels {
   const { [Label.cluster]: _cluster, ...others } = commonLabels(name)
-  return secret === names.managedCa(name) ? others : commonLabels(name)
+  return [names.managedCa(name), names.clientCa(name)].includes(secret)
+    ? others
+    : commonLabels(name)
 }
 
 async function newPair(
@@ -73,7 +75,7 @@ async function newPair(
 ): Promise<KeyPair> {
   const request = { ...validity, name: cluster.name }
   if (member === undefined) return await pki.createAuthority(request)
-  const name = names.managedCa(cluster.name)
+  const name = member.issuerSecret ?? names.managedCa(cluster.name)
   const secret = await kube.get({ ...KINDS.secret, namespace: cluster.namespace, name })
   const key = secretText(secret, 'tls.key')
   if (!pki.hasKey(member.issuer, key)) throw changed(name)

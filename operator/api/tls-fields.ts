@@ -7,6 +7,8 @@ export const CLIENT_AUTH_MODES = ['need', 'want', 'none'] as const
 /** The default lifetime of the certificates that the operator issues. */
 export const CERTIFICATE_LIFETIME_SECONDS: number = 365 * 86_400
 
+const LIFETIME = integerSchema(120, 2 * CERTIFICATE_LIFETIME_SECONDS)
+
 export const TLS_SCHEMA: Field = {
   kind: 'object',
   name: 'Tls',
@@ -18,6 +20,7 @@ export const TLS_SCHEMA: Field = {
     {
       rule:
         '!has(self.clients) || !has(self.members) || self.clients.clientAuth == "none" || ' +
+        '!has(self.clients.secretName) || ' +
         '!has(self.members.secretName) || self.clients.secretName != self.members.secretName',
       message:
         'members: use a separate Secret, because every program with a certificate ' +
@@ -28,22 +31,53 @@ export const TLS_SCHEMA: Field = {
     clients: {
       kind: 'object',
       name: 'ClientTls',
-      description: 'Enables TLS for clients on port 2281.',
+      description:
+        'Enables TLS for clients on port 2281. If you set it to `{}`, the operator creates a CA ' +
+        "for clients, and issues and renews the members' certificate. ZkUsers can then ask for " +
+        'certificates of their own.',
+      rules: [
+        {
+          rule: '!has(self.secretName) || (!has(self.dnsNames) && !has(self.lifetimeSeconds))',
+          message:
+            'dnsNames and lifetimeSeconds apply only to certificates that the operator issues. ' +
+            'Remove them, or remove secretName',
+        },
+      ],
       fields: {
         secretName: {
           ...OBJECT_NAME_SCHEMA,
-          required: true,
           description:
-            'Name of a Secret with the server certificate, its key, and the CA that signs ' +
+            'Name of a Secret with your own server certificate, its key, and the CA that signs ' +
             'client certificates.',
+        },
+        dnsNames: {
+          kind: 'list',
+          listType: 'set',
+          maxItems: 64,
+          description:
+            'Further host names for the certificate that the operator issues, such as that of a ' +
+            'load balancer. It always has `localhost`, and the names of the Services and pods.',
+          items: {
+            kind: 'string',
+            maxLength: 253,
+            pattern: '^([*][.])?[a-z0-9]([-a-z0-9.]*[a-z0-9])?$',
+            description: 'A host name, which may begin with `*.`.',
+          },
+        },
+        lifetimeSeconds: {
+          ...LIFETIME,
+          description:
+            'How long the certificates that the operator issues for the members and for ZkUsers ' +
+            'are valid. The default is one year. They are renewed after a third of that time.',
         },
         clientAuth: {
           kind: 'string',
-          enum: CLIENT_AUTH_MODES,
+          enum: [...CLIENT_AUTH_MODES, 'auto'],
           default: 'need',
           description:
             'Whether a client certificate is required (`need`), optional (`want`) or not ' +
-            'requested (`none`).',
+            "requested (`none`). `auto` is the Helm chart's default. It means `need`, except in " +
+            'an ensemble that was adopted, migrated or created before 0.9.0, where it means `none`.',
         },
         plaintext: {
           kind: 'boolean',
@@ -114,7 +148,7 @@ export const TLS_SCHEMA: Field = {
             'field to a new timestamp, such as `2026-11-25T14:05:59Z`.',
         },
         lifetimeSeconds: {
-          ...integerSchema(120, 2 * CERTIFICATE_LIFETIME_SECONDS),
+          ...LIFETIME,
           description:
             'How long the certificates that the operator issues are valid. The default is one ' +
             'year. The operator renews them after a third of their lifetime. They can therefore ' +

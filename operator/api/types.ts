@@ -399,15 +399,25 @@ export interface NetworkPolicy {
 /** Enables TLS for clients on port 2281. */
 export interface ClientTls {
   /**
-   * Name of a Secret with the server certificate, its key, and the CA that signs client
-   * certificates.
+   * Name of a Secret with your own server certificate, its key, and the CA that signs
+   * client certificates.
    */
-  readonly secretName: string
+  readonly secretName?: string
+  /**
+   * Further host names for the certificate that the operator issues, such as that of a load
+   * balancer.
+   */
+  readonly dnsNames?: readonly string[]
+  /**
+   * How long the certificates that the operator issues for the members and for ZkUsers are
+   * valid.
+   */
+  readonly lifetimeSeconds?: number
   /**
    * Whether a client certificate is required (`need`), optional (`want`) or not requested
    * (`none`).
    */
-  readonly clientAuth: 'need' | 'want' | 'none'
+  readonly clientAuth: 'need' | 'want' | 'none' | 'auto'
   /** Whether clients may also connect without TLS, on port 2181. */
   readonly plaintext: boolean
 }
@@ -1309,6 +1319,11 @@ export interface ZkUserSpec {
   readonly username?: string
   /** Reads the password from a Secret that you provide. */
   readonly password?: PasswordSource
+  /**
+   * Adds a client certificate to the user's Secret, as `tls.key`, `tls.crt`, `ca.crt` and
+   * `tls-combined.pem`, and renews it.
+   */
+  readonly certificate?: boolean
   /** Restricts the user to these subtrees. */
   readonly paths?: readonly string[]
   /**

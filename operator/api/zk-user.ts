@@ -39,6 +39,15 @@ export const ZK_USER: ResourceDefinition = {
           "can't change this field later.",
       },
       password: PASSWORD_SCHEMA,
+      certificate: {
+        kind: 'boolean',
+        description:
+          "Adds a client certificate to the user's Secret, as `tls.key`, `tls.crt`, `ca.crt` " +
+          'and `tls-combined.pem`, and renews it. A client with this certificate is logged in ' +
+          'as the user, without a password. The cluster needs `tls.clients` without a ' +
+          '`secretName`, and members of 0.9.0 or later. `rotatedAt` also replaces and revokes ' +
+          'the certificate.',
+      },
       paths: {
         kind: 'list',
         listType: 'atomic',
@@ -68,7 +77,14 @@ export const ZK_USER: ResourceDefinition = {
           'How long the previous password remains valid after a password change, in seconds.',
       },
     },
-    rules: [immutableRule('clusterNamespace'), immutableRule('username')],
+    rules: [
+      immutableRule('clusterNamespace'),
+      immutableRule('username'),
+      {
+        rule: '!has(self.password) || !has(self.certificate) || !self.certificate',
+        message: 'certificate: needs the Secret that the operator generates, so remove password',
+      },
+    ],
   },
   status: {
     kind: 'object',

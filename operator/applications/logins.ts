@@ -10,6 +10,7 @@ import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
 import { LOGINS_STATE_KEY, type Logins, storedLogins } from '../observe/stored-logins.ts'
 import { secretData } from './passwords.ts'
+import { USER_SUBJECT_SUFFIX } from './user-certificates.ts'
 
 /**
  * A placeholder user, because a JAAS section needs at least one user. No ZkUser can have this name.
@@ -41,10 +42,14 @@ export function loginsSecret(cluster: ObjectMeta, logins: Logins, annotations: L
   const forClients = jaasSection('Server', [
     ['revision', String(revision)],
     [`user_${PLACEHOLDER}`, placeholder],
-    ...users.flatMap(({ name, password, previous, subtrees }) => [
+    ['userCertificates', USER_SUBJECT_SUFFIX],
+    ...users.flatMap(({ name, password, previous, subtrees, subject, previousSubject }) => [
       [`user_${name}`, password] as const,
       ...(previous === undefined ? [] : [[`previous_${name}`, previous] as const]),
       ...(subtrees === undefined ? [] : [[`subtrees_${name}`, subtrees] as const]),
+      ...[subject ?? [], previousSubject ?? []]
+        .flat()
+        .map(each => [`certificate_${each}`, name] as const),
     ]),
   ])
   return {

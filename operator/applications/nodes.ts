@@ -6,7 +6,7 @@ import type { JsonObject } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { textAt } from '../api/read.ts'
 import type { ZkNodeStatus } from '../api/types.ts'
-import { withCreationDefaults } from '../desired/creation-defaults.ts'
+import { appliedSpec } from '../desired/creation-defaults.ts'
 import { joinWithAnd } from '../plan/context.ts'
 import type { ConditionFinding } from '../plan/status/finding.ts'
 import { conditionFalse, conditionTrue } from '../plan/status/finding.ts'
@@ -123,8 +123,7 @@ export function isStarting({ cluster, members }: Pick<NodeState, 'cluster' | 'me
 }
 
 function quotaProblem(state: NodeState): ConditionFinding | undefined {
-  const { spec, status } = state.cluster
-  const { auth, config } = withCreationDefaults(spec, status.creationDefaults ?? [])
+  const { auth, config } = appliedSpec(state.cluster, state.cluster.status.creationDefaults ?? [])
   const given = config['enforceQuota']
   if (given === undefined ? auth === undefined : given.trim().toLowerCase() !== 'true') {
     const expected = given === undefined ? 'spec.auth, or enforceQuota' : 'enforceQuota'

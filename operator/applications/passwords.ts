@@ -18,6 +18,7 @@ import type { KubeApi } from '../ports/kube-api.ts'
 import { NotReadyError } from './not-ready.ts'
 import type { ZkUser } from './objects.ts'
 import { applyIfChanged, getOwnedObject, ownedObjectMetadata } from './owned-objects.ts'
+import type { UserCertificate, UserCertificates } from './user-certificates.ts'
 
 export interface PasswordPorts {
   readonly kube: KubeApi
@@ -81,15 +82,16 @@ export async function givenPassword(
 }
 
 /**
- * Returns the generated password, and maintains the Secret that is named after the ZkUser. Throws
- * NotReadyError or KubeError.
+ * Returns the generated password and certificate, and maintains the Secret that is named after the
+ * ZkUser. Throws NotReadyError or KubeError.
  */
-export async function generatedPassword(
+export async function generatedCredentials(
   { kube, random }: PasswordPorts,
   cluster: ZkCluster,
   user: ZkUser,
   username: string,
-): Promise<string> {
+  certificates: UserCertificates,
+): Promise<UserCertificate & { readonly password: string }> {
   const found = await getOwnedObject(kube, KINDS.secret, user)
   const known = found && annotationOf(found, Annotation.rotatedAt)
   // Removing `spec.rotatedAt` doesn't rotate the password.
@@ -98,19 +100,24 @@ export async function generatedPassword(
   const where = `the key password of Secret ${user.meta.name}`
   const password = kept === undefined ? newPassword(random) : checked(kept, where)
   const login = { username, password }
+  const certificate = await certificates.of(user, kept === undefined ? undefined : found)
   const wanted = {
     ...KINDS.secret,
     metadata: {
       ...ownedObjectMetadata(user, found),
-      annotations: { [Annotation.rotatedAt]: rotatedAt },
+      annotations: { [Annotation.rotatedAt]: rotatedAt, ...certificate.annotations },
     },
     type: 'Opaque',
-    data: secretData({ ...login, 'jaas.conf': jaasSection('Client', Object.entries(login)) }),
+    data: secretData({
+      ...login,
+      'jaas.conf': jaasSection('Client', Object.entries(login)),
+      ...certificate.files,
+    }),
   }
   await applyIfChanged(kube, cluster, wanted, found)
   const { kind, meta, status } = user
   if (status.secretName === meta.name && secretText(found, 'password') === undefined) {
     await reportNewPassword(kube, kind, meta, meta.name, 'clients must read the Secret again')
   }
-  return password
+  return { ...certificate, password }
 }

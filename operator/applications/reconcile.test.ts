@@ -34,7 +34,7 @@ import { secretData } from './passwords.ts'
 import { reconcileApplications } from './reconcile.ts'
 
 function setUp(wanted: JsonObject = {}) {
-  const { kube, ensemble, random, cluster } = new TestWorld(SEED, {
+  const { kube, ensemble, random, pki, cluster } = new TestWorld(SEED, {
     auth: { required: true },
     ...wanted,
   })
@@ -85,6 +85,7 @@ function setUp(wanted: JsonObject = {}) {
         kube,
         ensemble,
         random,
+        pki,
         clock,
         tree: { open: () => session },
         namespaces: ['apps', 'a', 'b'],

@@ -20,6 +20,7 @@ import type { ConditionFinding } from '../plan/status/finding.ts'
 import { conditionFalse } from '../plan/status/finding.ts'
 import type { EnsembleApi } from '../ports/ensemble-api.ts'
 import type { LiveObject } from '../ports/kube-api.ts'
+import type { Pki } from '../ports/pki.ts'
 import type { TreeApi, TreeSession } from '../ports/tree-api.ts'
 import { findTenant, reasonToKeepData, refusedNodes } from './admission.ts'
 import { mayWriteLoginsSecret, reconcileAuth } from './cluster-auth.ts'
@@ -45,6 +46,7 @@ import { judgeUsers, userStatus } from './users.ts'
 export interface ApplicationPorts extends PasswordPorts, ListPorts {
   readonly ensemble: EnsembleApi
   readonly tree: TreeApi
+  readonly pki: Pki
   readonly clock: Clock
   /**
    * Why the logins of a cluster (`namespace/name`) couldn't be updated in its last pass. The

@@ -40,7 +40,16 @@ async function scene(seed: number = SEED) {
       close: () => {},
     }),
   }
-  const ports = { kube: index.kube, index, ensemble, random, clock, tree, loginFailures }
+  const ports = {
+    kube: index.kube,
+    index,
+    ensemble,
+    random,
+    pki: world.pki,
+    clock,
+    tree,
+    loginFailures,
+  }
   const pass = async (times: number = 1): Promise<void> => {
     for (let i = 0; i < times; i++) {
       kube.nowMs += 1000

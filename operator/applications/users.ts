@@ -7,12 +7,14 @@ import { type Login, type Logins } from '../observe/stored-logins.ts'
 import { joinWithAnd } from '../plan/context.ts'
 import type { ConditionFinding } from '../plan/status/finding.ts'
 import { conditionFalse, conditionTrue } from '../plan/status/finding.ts'
+import type { Pki } from '../ports/pki.ts'
 import { allowedSubtrees, loginName, refusedUsers } from './admission.ts'
 import { nextRevision } from './logins.ts'
 import { type MemberPod, membersWithOldLogins } from './members.ts'
 import { findingFromError } from './not-ready.ts'
 import { wasReady, type ZkUser } from './objects.ts'
-import { generatedPassword, givenPassword, type PasswordPorts } from './passwords.ts'
+import { generatedCredentials, givenPassword, type PasswordPorts } from './passwords.ts'
+import { type UserCertificate, UserCertificates } from './user-certificates.ts'
 
 export interface JudgedUser {
   readonly user: ZkUser
@@ -23,7 +25,7 @@ export interface JudgedUser {
 }
 
 export async function judgeUsers(
-  ports: PasswordPorts,
+  ports: PasswordPorts & { readonly pki: Pki },
   cluster: ZkCluster,
   all: readonly ZkUser[],
   before: Logins,
@@ -32,6 +34,7 @@ export async function judgeUsers(
   const users = all.filter(({ meta }) => !meta.isDeleting)
   const known = new Map(before.users.map(login => [login.uid, login]))
   const refusals = refusedUsers(cluster, users, new Set(known.keys()))
+  const certificates = new UserCertificates(ports, cluster, nowMs)
   const judge = async (user: ZkUser): Promise<JudgedUser> => {
     const { meta, spec } = user
     const refusal = refusals.get(meta.uid)
@@ -40,13 +43,18 @@ export async function judgeUsers(
     let login = known.get(meta.uid)
     let problem: ConditionFinding | undefined
     try {
-      const password = await (spec.password === undefined
-        ? generatedPassword(ports, cluster, user, name)
-        : givenPassword(ports, meta.namespace, cluster.meta, spec.password))
+      const found: UserCertificate & { readonly password: string } =
+        spec.password === undefined
+          ? await generatedCredentials(ports, cluster, user, name, certificates)
+          : { password: await givenPassword(ports, meta.namespace, cluster.meta, spec.password) }
+      const { password, subject } = found
+      const since = nextRevision(before, nowMs)
       if (password !== login?.password) {
-        const since = nextRevision(before, nowMs)
-        login = { uid: meta.uid, name, password, since, previous: login?.password }
+        const previous = { previous: login?.password, previousSubject: login?.subject }
+        login = { uid: meta.uid, name, password, since, ...previous }
       }
+      if (subject !== login.subject) login = { ...login, subject, subjectSince: since }
+      problem = found.problem
     } catch (error) {
       // The new password couldn't be obtained. Keep the previous one, so that the application isn't
       // locked out while its Secret is being replaced.
@@ -57,7 +65,7 @@ export async function judgeUsers(
     }
     const overlapMs = spec.overlapSeconds * 1000
     if (login !== undefined && (overlapMs === 0 || nowMs >= login.since + overlapMs)) {
-      login = { ...login, previous: undefined }
+      login = { ...login, previous: undefined, previousSubject: undefined }
     }
     const subtrees = allowedSubtrees(cluster, user)?.join()
     if (login !== undefined && login.subtrees !== subtrees) {
@@ -113,7 +121,10 @@ function delivery(
       `members do not report their users: ${names(withoutLogins)}; ${expected}`,
     )
   }
-  const late = membersWithOldLogins(members, Math.max(login?.since ?? 0, login?.subtreesSince ?? 0))
+  const late = membersWithOldLogins(
+    members,
+    Math.max(login?.since ?? 0, login?.subtreesSince ?? 0, login?.subjectSince ?? 0),
+  )
   if (late.length > 0)
     return conditionFalse(
       'Delivering',

@@ -3,8 +3,10 @@
  * existing ensemble, so they can't be defaults of the schema. Each one is named after the field
  * that it fills in. The names are stored with the data, so they must never change.
  */
-import type { Part } from '../api/fields-in-use.ts'
+import { PARTS, type Part } from '../api/fields-in-use.ts'
+import type { ZkCluster } from '../api/objects.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
+import { names } from './names.ts'
 
 interface CreationDefault {
   readonly fillIn: (spec: ZkClusterSpec) => ZkClusterSpec
@@ -22,6 +24,7 @@ const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
     fillIn: spec => ({ ...spec, tls: { members: {}, ...spec.tls } }),
     protects: ({ tls }) => (tls?.members === undefined ? ['members', 'archiver'] : undefined),
   },
+  'tls.clients.clientAuth': { fillIn: spec => withClientAuth(spec, 'need') },
   'networkPolicy.clientNamespaces': {
     fillIn: spec => ({ ...spec, networkPolicy: { clientNamespaces: [], ...spec.networkPolicy } }),
     protects: ({ networkPolicy: { enabled, clients, clientNamespaces } }) =>
@@ -40,6 +43,11 @@ const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
   },
 }
 
+function withClientAuth(spec: ZkClusterSpec, clientAuth: 'need' | 'none'): ZkClusterSpec {
+  if (spec.tls?.clients?.clientAuth !== 'auto') return spec
+  return { ...spec, tls: { ...spec.tls, clients: { ...spec.tls.clients, clientAuth } } }
+}
+
 function setting(key: string, value: string): CreationDefault['fillIn'] {
   return spec => ({ ...spec, config: { [key]: value, ...spec.config } })
 }
@@ -52,21 +60,29 @@ export function defaultsOfNewEnsemble(spec: ZkClusterSpec): readonly string[] {
 
 /**
  * Returns the spec that the operator applies. In it, `tls.members` is present only if the members
- * should use TLS. Names that a newer operator has recorded are skipped.
+ * should use TLS, and `tls.clients` always names a Secret. Defaults that only a newer operator
+ * knows are skipped.
  */
-export function withCreationDefaults(
-  given: ZkClusterSpec,
-  names: readonly string[],
-): ZkClusterSpec {
-  const spec = names.reduce((filled, name) => DEFAULTS[name]?.fillIn(filled) ?? filled, given)
-  const { members, ...others } = spec.tls ?? {}
-  return members?.enabled === false ? { ...spec, tls: others } : spec
+export function appliedSpec(given: ZkCluster, defaults: readonly string[]): ZkClusterSpec {
+  const filled = defaults.reduce((spec, name) => DEFAULTS[name]?.fillIn(spec) ?? spec, given.spec)
+  const spec = withClientAuth(filled, 'none')
+  if (spec.tls === undefined) return spec
+  const { members, clients } = spec.tls
+  const tls = {
+    ...(members && members.enabled !== false && { members }),
+    ...(clients && { clients: { secretName: names.clientTls(given.meta.name), ...clients } }),
+  }
+  return { ...spec, tls }
 }
 
-/** For each default of an ensemble, the objects that a rollback must hold, if there are any. */
+/** For each field that this operator fills in, the objects that a rollback must hold, if any. */
 export function protectedParts(
   given: ZkClusterSpec,
-  names: readonly string[],
+  defaults: readonly string[],
 ): ReadonlyMap<string, readonly Part[] | undefined> {
-  return new Map(names.map(name => [name, DEFAULTS[name]?.protects?.(given)]))
+  const clients = given.tls?.clients
+  return new Map([
+    ...defaults.map(name => [name, DEFAULTS[name]?.protects?.(given)] as const),
+    ['tls.clients.secretName', clients && clients.secretName === undefined ? PARTS : undefined],
+  ])
 }

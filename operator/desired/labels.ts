@@ -81,6 +81,10 @@ export const Annotation = {
    * restricted root znode, and otherwise `checked` (applications/earlier-data.ts).
    */
   earlierRoot: 'zkcluster.dev/earlier-root',
+  /** On the Secret with the members' certificate for clients: a hash of its host names. */
+  hosts: 'zkcluster.dev/hosts',
+  /** On the Secret of a ZkUser: the part of its certificate's subject that a rotation changes. */
+  certificateId: 'zkcluster.dev/certificate-id',
   /** On the ensemble's ConfigMap: the spec fields that are in use (api/fields-in-use.ts). */
   fieldsInUse: 'zkcluster.dev/fields-in-use',
   /**

@@ -32,6 +32,10 @@ export const names: {
   readonly managedCa: (cluster: string) => string
   /** The Secret with the members' certificate, which the operator's CA issues. */
   readonly managedTls: (cluster: string) => string
+  /** The Secret with the CA that the operator creates for TLS with clients. */
+  readonly clientCa: (cluster: string) => string
+  /** The Secret with the certificate that the members present to clients, from that CA. */
+  readonly clientTls: (cluster: string) => string
   readonly claim: (volume: VolumeName, pod: string) => string
   /** The ConfigMap that tells clients where the ensemble is. */
   readonly discovery: (cluster: string) => string
@@ -56,6 +60,8 @@ export const names: {
   logins: cluster => `${cluster}-logins`,
   managedCa: cluster => `${cluster}-managed-ca`,
   managedTls: cluster => `${cluster}-managed-tls`,
+  clientCa: cluster => `${cluster}-managed-client-ca`,
+  clientTls: cluster => `${cluster}-managed-client-tls`,
   claim: (volume, pod) => `${volume}-${pod}`,
   discovery: cluster => `${cluster}-discovery`,
   dashboard: cluster => `${cluster}-dashboard`,

@@ -2,8 +2,9 @@
 
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
 import type { MemberTls } from '../api/member-tls.ts'
+import type { ZkCluster } from '../api/objects.ts'
 import type { ClientTls, ZkClusterSpec } from '../api/types.ts'
-import type { PortName } from './names.ts'
+import { names, type PortName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
 
 /** The names of the pod volumes that mount the TLS Secrets. */
@@ -38,7 +39,7 @@ export function tlsSecrets({ clients, members }: TlsSecretNames): readonly TlsSe
   const own = ['tls.key', 'tls.crt']
   const all = [...own, 'ca.crt']
   const secrets: TlsSecret[] = []
-  if (clients !== undefined) {
+  if (clients?.secretName !== undefined) {
     const keys = clients.clientAuth === 'none' ? own : all
     secrets.push({ volume: TlsVolume.clients, name: clients.secretName, keys })
   }
@@ -46,6 +47,12 @@ export function tlsSecrets({ clients, members }: TlsSecretNames): readonly TlsSe
     secrets.push({ volume: TlsVolume.members, name: members.secretName, keys: all })
   }
   return secrets
+}
+
+/** Whether the operator issues the certificates for the client port. */
+export function managesClientTls({ meta, spec }: ZkCluster): boolean {
+  const own = names.clientTls(meta.name)
+  return spec.tls?.clients !== undefined && (spec.tls.clients.secretName ?? own) === own
 }
 
 export function tlsMountPath(volume: TlsVolumeName): string {
@@ -108,9 +115,9 @@ export function tlsStoreSettings(
   volume: TlsVolumeName,
   hasTrustStore: boolean,
 ): Readonly<Record<string, string>> {
-  const names = hasTrustStore ? ['keyStore', 'trustStore'] : ['keyStore']
+  const stores = hasTrustStore ? ['keyStore', 'trustStore'] : ['keyStore']
   return Object.fromEntries(
-    names.flatMap(name => [
+    stores.flatMap(name => [
       [`${prefix}${name}.location`, tlsMountPath(volume)],
       [`${prefix}${name}.type`, 'PEM'],
     ]),

@@ -35,12 +35,13 @@ export const systemPki: Pki = {
       { name: 'basicConstraints', critical: true, cA: true, pathLenConstraint: 0 },
       { name: 'keyUsage', critical: true, keyCertSign: true },
     ]),
-  issue: (request, host, authority) => {
+  issue: (request, hosts, authority) => {
+    const altNames = [hosts].flat().map(value => ({ type: DNS_NAME, value }))
     const extensions = [
       { name: 'basicConstraints', critical: true, cA: false },
       { name: 'keyUsage', critical: true, digitalSignature: true, keyEncipherment: true },
-      { name: 'extKeyUsage', serverAuth: true, clientAuth: true },
-      { name: 'subjectAltName', altNames: [{ type: DNS_NAME, value: host }] },
+      { name: 'extKeyUsage', serverAuth: altNames.length > 0, clientAuth: true },
+      ...(altNames.length > 0 ? [{ name: 'subjectAltName', altNames }] : []),
     ]
     return create(request, extensions, authority)
   },
@@ -62,7 +63,7 @@ function readOne(pem: string): Certificate | undefined {
 
 /** Creates a key and a certificate. Without `authority`, the certificate is self-signed. */
 async function create(
-  { name, fromMs, untilMs }: CertificateRequest,
+  { name, organization, fromMs, untilMs }: CertificateRequest,
   extensions: readonly object[],
   authority?: KeyPair,
 ): Promise<KeyPair> {
@@ -79,7 +80,10 @@ async function create(
   draft.serialNumber = `01${randomBytes(16).toString('hex')}`
   draft.validity.notBefore = new Date(fromMs)
   draft.validity.notAfter = new Date(untilMs)
-  draft.setSubject([{ name: 'commonName', value: name }])
+  draft.setSubject([
+    ...(organization === undefined ? [] : [{ name: 'organizationName', value: organization }]),
+    { name: 'commonName', value: name },
+  ])
   const issuer = authority === undefined ? draft : pki.certificateFromPem(authority.certificate)
   draft.setIssuer(issuer.subject.attributes)
   const keyIdentifier = issuer.generateSubjectKeyIdentifier().getBytes()

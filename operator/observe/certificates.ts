@@ -1,5 +1,5 @@
 /**
- * Reads the two Secrets that the operator manages for TLS between members: one for the CA, and one
+ * Reads the two Secrets that the operator manages for each kind of TLS: one for the CA, and one
  * for the members' certificate. Private keys never leave this module.
  */
 import { KINDS } from '../api/kinds.ts'
@@ -8,6 +8,7 @@ import { annotationOf } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
 import { Annotation } from '../desired/labels.ts'
 import { names } from '../desired/names.ts'
+import { managesClientTls } from '../desired/tls.ts'
 import { type KubeApi, type LiveObject, secretText } from '../ports/kube-api.ts'
 import type {
   CertificateSecret,
@@ -18,12 +19,17 @@ import type {
 import type { Pki } from '../ports/pki.ts'
 import { readObject } from './stateful-sets.ts'
 
+interface Ports {
+  readonly kube: KubeApi
+  readonly pki: Pki
+}
+
 /**
  * Reads the certificates, or returns undefined if the operator doesn't manage those of this
  * cluster.
  */
 export async function observeCertificates(
-  { kube, pki }: { readonly kube: KubeApi; readonly pki: Pki },
+  { kube, pki }: Ports,
   { meta: { namespace, name }, spec }: ZkCluster,
   setups: readonly PodSetup[],
 ): Promise<ObservedCertificates | undefined> {
@@ -33,10 +39,28 @@ export async function observeCertificates(
   // Secret with those certificates until the switch back to plaintext is complete.
   const isMounted = setups.some(each => each.memberTls?.secretName === own)
   if (!isWanted && (!isMounted || wanted?.secretName === own)) return undefined
+  return await readSecrets({ kube, pki }, namespace, [names.managedCa(name), own])
+}
+
+/** Like `observeCertificates`, but for the client port. */
+export async function observeCertificatesForClients(
+  ports: Ports,
+  cluster: ZkCluster,
+): Promise<ObservedCertificates | undefined> {
+  const { namespace, name } = cluster.meta
+  if (!managesClientTls(cluster)) return undefined
+  return await readSecrets(ports, namespace, [names.clientCa(name), names.clientTls(name)])
+}
+
+async function readSecrets(
+  { kube, pki }: Ports,
+  namespace: string,
+  secrets: readonly [string, string],
+): Promise<ObservedCertificates> {
   const [authority, members] = await Promise.all(
-    [names.managedCa(name), own].map(async each => {
-      const secret = await kube.get({ ...KINDS.secret, namespace, name: each })
-      return secret && readSecret(pki, secret)
+    secrets.map(async name => {
+      const secret = await kube.get({ ...KINDS.secret, namespace, name })
+      return secret && readCertificateSecret(pki, secret)
     }),
   )
   return { authority, members }
@@ -44,12 +68,12 @@ export async function observeCertificates(
 
 /** Reads until when clients can connect with the Secret that the members mount for them. */
 export async function observeClientCertificate(
-  { kube, pki }: { readonly kube: KubeApi; readonly pki: Pki },
+  { kube, pki }: Ports,
   namespace: string,
   pods: readonly PodSetup[],
 ): Promise<ObservedState['clientCertificate']> {
   const tls = pods.find(each => each.clientTls !== undefined)?.clientTls
-  if (tls === undefined) return undefined
+  if (tls?.secretName === undefined) return undefined
   const secret = await kube.get({ ...KINDS.secret, namespace, name: tls.secretName })
   const [own] = pki.read(secretText(secret, 'tls.crt'))
   if (own === undefined) return undefined
@@ -59,7 +83,7 @@ export async function observeClientCertificate(
   return { secret: tls.secretName, untilMs }
 }
 
-function readSecret(pki: Pki, secret: LiveObject): CertificateSecret {
+export function readCertificateSecret(pki: Pki, secret: LiveObject): CertificateSecret {
   const [first] = pki.read(secretText(secret, 'tls.crt'))
   const certificate = first && pki.hasKey(first, secretText(secret, 'tls.key')) ? first : undefined
   const trusted = pki.read(secretText(secret, 'ca.crt'))
@@ -70,6 +94,7 @@ function readSecret(pki: Pki, secret: LiveObject): CertificateSecret {
     trusted,
     issuer: certificate && trusted.find(each => pki.isIssuedBy(certificate, each)),
     domain: annotationOf(secret, Annotation.domain),
+    hosts: annotationOf(secret, Annotation.hosts),
     rotatedAt: annotationOf(secret, Annotation.rotatedAt),
     changedMs: parseTime(annotationOf(secret, Annotation.changedAt)) ?? 0,
   }

@@ -8,7 +8,7 @@ import { shortKey } from '../api/manifest.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { controllerUid, listAt, numberAt, textAt } from '../api/read.ts'
 import { parseTime } from '../api/time.ts'
-import { protectedParts, withCreationDefaults } from '../desired/creation-defaults.ts'
+import { appliedSpec, protectedParts } from '../desired/creation-defaults.ts'
 import { Annotation, Label, ZONE_LABEL } from '../desired/labels.ts'
 import { names, voterId } from '../desired/names.ts'
 import { withFirstId, withMigration } from '../migration/observe.ts'
@@ -25,7 +25,11 @@ import type {
 import type { Pki } from '../ports/pki.ts'
 import { observeBackups } from './backups.ts'
 import { allowsNoEviction, budgetConflict } from './budgets.ts'
-import { observeCertificates, observeClientCertificate } from './certificates.ts'
+import {
+  observeCertificates,
+  observeCertificatesForClients,
+  observeClientCertificate,
+} from './certificates.ts'
 import { observeClaims, observeStorageClasses } from './claims.ts'
 import { isNodeClosing, isNodeDown } from './closing-nodes.ts'
 import { observeDefaults } from './creation-defaults.ts'
@@ -99,7 +103,7 @@ export async function observeCluster(
   const ownSets = new Map(sets.map(object => [object.metadata.name, readStatefulSet(object)]))
   const ownClaims = await observeClaims(kube, given, claims, pods)
   const defaults = observeDefaults(given, ensembleMap, ownSets.get(names.voters(name)), ownClaims)
-  const cluster = { ...given, spec: withCreationDefaults(given.spec, defaults.names) }
+  const cluster = { ...given, spec: appliedSpec(given, defaults.names) }
   const [seen, refusals, pending, secrets, revisions, forBackups] = await Promise.all([
     observePods(ports, cluster, pods, ownSets),
     observeRefusals(
@@ -112,6 +116,7 @@ export async function observeCluster(
     observeBackups(ports, cluster, others),
   ])
   const certificates = await observeCertificates(ports, cluster, [...ownSets.values(), ...seen])
+  const forClients = await observeCertificatesForClients(ports, cluster)
   const observed: ObservedState = {
     nowMs: ports.clock.wallMs(),
     cluster: withExistingVolumeSizes(cluster, ownSets.get(names.voters(name)), ownClaims),
@@ -120,11 +125,13 @@ export async function observeCluster(
     backups: forBackups.backups,
     logins: await observeLogins(kube, cluster, ports.loginFailures?.get(`${namespace}/${name}`)),
     certificates,
+    certificatesForClients: forClients,
     objects: new Map(
       [...sets, ...others, ...forBackups.objects, ...(secret === undefined ? [] : [secret])]
         .map(readObject)
         .concat(ownPools.map(pool => readOwnPool(pool, cluster)))
         .concat(certificates?.authority ?? [], certificates?.members ?? [])
+        .concat(forClients?.authority ?? [], forClients?.members ?? [])
         .map(object => [shortKey(object), object]),
     ),
     sameNamed: new Map(),

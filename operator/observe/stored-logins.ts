@@ -13,6 +13,11 @@ export interface Login {
   /** The revision of the logins (`Logins.revision`) in which the user got this password. */
   readonly since: number
   readonly previous?: string | undefined
+  /** The subject of the user's certificate, and the one that goes with the previous password. */
+  readonly subject?: string | undefined
+  readonly previousSubject?: string | undefined
+  /** The revision of the logins (`Logins.revision`) in which the user got the current `subject`. */
+  readonly subjectSince?: number
   /** The user's subtrees, separated by commas. Absent if the user isn't confined. */
   readonly subtrees?: string | undefined
   /**

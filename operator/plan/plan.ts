@@ -54,6 +54,7 @@ import {
   manageCertificates,
   reportCertificates,
 } from './security/certificates.ts'
+import { manageClientCertificates } from './security/client-certificates.ts'
 import { reportObserversWithoutKerberos } from './security/kerberos.ts'
 import { reportOldObservers } from './security/member-tls.ts'
 import { passwordNeeded, passwordUnknown, whenPasswordKnown } from './security/password.ts'
@@ -151,6 +152,7 @@ const PREPARE: Rules = {
   drains: always(switchDrains, { skippable: hasMembers }),
   credentials: always(ensureCredentials),
   certificates: outsideMigration(manageCertificates, { skippable: hasMembers }),
+  clientCertificates: always(manageClientCertificates, { skippable: hasMembers }),
   awaitEarlierCluster: always(awaitEarlierCluster),
   labelObjects: always(labelObjects, { skippable: hasMembers }),
   deleteUnboundClaims: always(deleteUnboundClaims),

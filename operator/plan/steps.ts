@@ -57,7 +57,12 @@ export interface CertificateChange {
   readonly create?: {
     readonly fromMs: number
     readonly untilMs: number
-    readonly member?: { readonly host: string; readonly issuer: Certificate }
+    readonly member?: {
+      readonly host: string | readonly string[]
+      readonly issuer: Certificate
+      /** The Secret with the issuer's key, unless that is the CA for TLS between members. */
+      readonly issuerSecret?: string
+    }
   }
   readonly trusted?: readonly Certificate[]
 }

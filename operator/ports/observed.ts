@@ -361,7 +361,7 @@ export interface ObservedLogins {
   readonly failure?: string | undefined
 }
 
-/** One of the two Secrets that the operator manages for TLS between members. */
+/** A Secret that the operator manages for TLS, with a CA or with the members' certificate. */
 export interface CertificateSecret extends ObservedObject {
   readonly resourceVersion: string
   /** Undefined if `tls.crt` is unreadable, or doesn't belong to `tls.key`. */
@@ -371,6 +371,7 @@ export interface CertificateSecret extends ObservedObject {
   /** The CA in `trusted` that signed `certificate`. */
   readonly issuer: Certificate | undefined
   readonly domain: string | undefined
+  readonly hosts?: string | undefined
   readonly rotatedAt: string | undefined
   readonly changedMs: number
 }
@@ -464,6 +465,8 @@ export interface ObservedState {
   readonly logins?: ObservedLogins | undefined
   /** Absent unless the operator manages the members' certificates. */
   readonly certificates?: ObservedCertificates | undefined
+  /** Absent unless the operator manages the certificates of the client port. */
+  readonly certificatesForClients?: ObservedCertificates | undefined
   /** The objects that the operator applies, including StatefulSets, by `Kind/name`. */
   readonly objects: ReadonlyMap<string, ObservedObject>
   /**

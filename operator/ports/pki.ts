@@ -15,6 +15,7 @@ export interface KeyPair {
 
 export interface CertificateRequest {
   readonly name: string
+  readonly organization?: string
   readonly fromMs: number
   readonly untilMs: number
 }
@@ -27,8 +28,12 @@ export interface Pki {
   isIssuedBy(certificate: Certificate, authority: Certificate): boolean
   createAuthority(request: CertificateRequest): Promise<KeyPair>
   /**
-   * Issues a new key and a certificate that is valid for both servers and clients. `host` may be a
-   * wildcard.
+   * Issues a new key and a certificate that is valid for both servers and clients. A host may be a
+   * wildcard. Without any host, the certificate is only valid for a client.
    */
-  issue(request: CertificateRequest, host: string, authority: KeyPair): Promise<KeyPair>
+  issue(
+    request: CertificateRequest,
+    hosts: string | readonly string[],
+    authority: KeyPair,
+  ): Promise<KeyPair>
 }

@@ -33,7 +33,7 @@ const ENUMS: Readonly<Record<string, readonly string[]>> = {
   'observers.membership': ['Pinned', 'Dynamic'],
   rebalanceExempt: ['None', 'EphemeralOwners'],
   podAntiAffinityPreset: ['soft', 'hard', 'none'],
-  'tls.client.auth': ['need', 'want', 'none'],
+  'tls.client.auth': ['', 'need', 'want', 'none'],
   'global.compatibility.openshift.adaptSecurityContext': ['auto', 'force', 'disabled'],
   'updateStrategy.type': ['RollingUpdate', 'OnDelete'],
 }

@@ -268,3 +268,14 @@ externalTrafficPolicy: {{ . }}
 - sourceLabels: [__meta_kubernetes_pod_name]
   targetLabel: pod_name
 {{- end -}}
+
+{{/* If the members use the same Secret, a client with a certificate from its CA could join the ensemble. */}}
+{{- define "zk-cluster.clientAuth" -}}
+{{- with .Values.tls -}}
+{{- if .client.auth }}{{ .client.auth }}
+{{- else if not .client.existingSecret }}need
+{{- else if and .quorum.enabled (eq .client.existingSecret .quorum.existingSecret) }}none
+{{- else }}auto
+{{- end -}}
+{{- end -}}
+{{- end -}}

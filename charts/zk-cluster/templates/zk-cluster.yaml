@@ -217,8 +217,14 @@ spec:
     {{- with .Values.tls.client }}
     {{- if .enabled }}
     clients:
-      secretName: {{ required "tls.client.existingSecret: expected the name of a Secret" .existingSecret | quote }}
-      clientAuth: {{ .auth }}
+      {{- with .existingSecret }}
+      secretName: {{ quote . }}
+      {{- else }}
+      {{- with .dnsNames }}
+      dnsNames: {{ toJson . }}
+      {{- end }}
+      {{- end }}
+      clientAuth: {{ include "zk-cluster.clientAuth" $ }}
       plaintext: {{ not $.Values.service.disableBaseClientPort }}
     {{- end }}
     {{- end }}

@@ -13,6 +13,7 @@ export interface CurrentLogins {
   /** Looks up a client's password. The field is undefined if clients don't use passwords. */
   readonly passwordOf: PasswordOf | undefined
   readonly subtreesOf: AllowedSubtreesLookup
+  readonly currentCertificates: () => ClientLogins['certificates']
   readonly ofMembers: () => QuorumSaslConfig | undefined
   readonly revision: () => number | undefined
   /** Registers a listener that receives the SASL users for clients after each change. */
@@ -70,6 +71,7 @@ export function watchSaslUsers(
   return {
     passwordOf: users && passwordOf,
     subtreesOf: user => clients.subtrees.get(user),
+    currentCertificates: () => clients.certificates,
     ofMembers: () => members,
     revision: () => clients.revision,
     onChange: listener => {

@@ -176,6 +176,8 @@ export type ConnectionPhase = (typeof ConnectionPhase)[keyof typeof ConnectionPh
  */
 export class Connection implements Watcher, FrameHandler, MemoryHolder {
   readonly remote: RemoteEndpoint
+  /** The SASL user as which the client's certificate has logged it in. */
+  certificateUser: string | undefined = undefined
   readonly listener: Listener
   readonly transport: Transport
   readonly stats: ConnectionStats = new ConnectionStats()

@@ -224,6 +224,12 @@ function answerToken(
     return refuseSasl(pipeline, connection, xid, sasl.allowFailedClients, answer.reason)
   }
   if (answer.outcome === 'done') {
+    // A connection has the subtrees of one user only.
+    if ((connection.certificateUser ?? answer.user) !== answer.user) {
+      const reason = 'the certificate belongs to another user'
+      pipeline.refusals.note('login', connection.remote.address, `SASL has failed: ${reason}`)
+      return refuseSasl(pipeline, connection, xid, sasl.allowFailedClients, reason)
+    }
     connection.subtrees = sasl.subtreesOf(answer.user)
     addIds(pipeline, connection, sasl.idsOf(answer.user))
   }

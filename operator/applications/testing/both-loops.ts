@@ -8,7 +8,7 @@ export const rootAcls: WeakMap<TestWorld, readonly Grant[]> = new WeakMap()
 
 /** Reconciles the cluster and its applications in turn. Returns whether the cluster has settled. */
 export async function runBothLoops(world: TestWorld, rounds: number): Promise<boolean> {
-  const { kube, ensemble, random, loginFailures } = world
+  const { kube, ensemble, random, pki, loginFailures } = world
   const clock = { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs }
   const tree = {
     open: () => ({
@@ -21,7 +21,7 @@ export async function runBothLoops(world: TestWorld, rounds: number): Promise<bo
       close: () => {},
     }),
   }
-  const ports = { kube, ensemble, random, clock, tree, namespaces: [''], loginFailures }
+  const ports = { kube, ensemble, random, pki, clock, tree, namespaces: [''], loginFailures }
   for (let round = 0; round < rounds; round += 5) {
     await reconcileApplications(ports, 'apps', 'zk').catch((error: unknown) => {
       // The operator's queue tries again after such an error.

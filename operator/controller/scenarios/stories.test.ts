@@ -10,10 +10,14 @@ import { TestWorld } from '../testing/simulated-cluster.ts'
 test('three voters are created, and clients get access last', async () => {
   const world = await settled()
   assertHealthy(world)
-  deepEqual(steps(world).slice(0, 6), [
+  deepEqual(steps(world).slice(0, 12), [
     'credentials: createCredentials',
+    'certificates: writeCertificates',
+    'certificates: writeCertificates',
     'foundation: apply',
+    'recordDefaults: label',
     'voterSet: apply',
+    ...Array<string>(3).fill('recordDefaults: annotateClaim'),
     'firstQuorum: markInitialized',
     'foundation: apply',
     'admitClients: apply',

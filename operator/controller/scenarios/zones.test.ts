@@ -106,7 +106,9 @@ test("when a voter's zone is full, the operator stops nothing, and its advice wo
   const traffic = await threeZones()
   const { world } = traffic
   // Another team's pod takes the voter's place.
-  world.kube.delete(world.kube.find('Pod', 'zk-1')!)
+  const voter = world.kube.find('Pod', 'zk-1')!
+  world.ensemble.stop(voter.metadata.uid)
+  world.kube.delete(voter)
   const spec = { nodeName: 'node-2', containers: [cpus(1)] }
   const metadata = { name: 'other', namespace: 'team', labels: { [Label.backupOf]: 'nothing' } }
   world.kube.create({ ...KINDS.pod, metadata, spec })

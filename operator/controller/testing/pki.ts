@@ -28,7 +28,7 @@ export class TestPki implements Pki {
     return this.issue(request, '', { key: String(this.#count + 1), certificate: '' })
   }
 
-  issue({ fromMs, untilMs }: CertificateRequest, _host: string, by: KeyPair): Promise<KeyPair> {
+  issue({ fromMs, untilMs }: CertificateRequest, _hosts: unknown, by: KeyPair): Promise<KeyPair> {
     const key = String(++this.#count)
     return Promise.resolve({ key, certificate: `cert ${key} ${by.key} ${fromMs} ${untilMs}\n` })
   }

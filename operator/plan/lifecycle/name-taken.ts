@@ -98,8 +98,15 @@ export function neededKeys(observed: ObservedState, desired: DesiredState): read
   return [...new Map(keys.map(key => [shortKey(key), key])).values()]
 }
 
-function certificateKeys({ certificates, cluster: { meta } }: ObservedState): readonly ObjectKey[] {
-  const secrets = certificates ? [names.managedCa(meta.name), names.managedTls(meta.name)] : []
+function certificateKeys({
+  certificates,
+  certificatesForClients,
+  cluster: { meta },
+}: ObservedState): readonly ObjectKey[] {
+  const secrets = [
+    ...(certificates ? [names.managedCa(meta.name), names.managedTls(meta.name)] : []),
+    ...(certificatesForClients ? [names.clientCa(meta.name), names.clientTls(meta.name)] : []),
+  ]
   return secrets.map(name => ({ ...KINDS.secret, namespace: meta.namespace, name }))
 }
 

@@ -12,10 +12,14 @@
 
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { formatTime } from '../../api/time.ts'
-import { CERTIFICATE_LIFETIME_SECONDS } from '../../api/tls-fields.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { memberDomain, names } from '../../desired/names.ts'
-import type { CertificateSecret, ObservedPod, ObservedState } from '../../ports/observed.ts'
+import type {
+  CertificateSecret,
+  ObservedCertificates,
+  ObservedPod,
+  ObservedState,
+} from '../../ports/observed.ts'
 import type { Certificate } from '../../ports/pki.ts'
 import {
   joinWithAnd,
@@ -27,17 +31,8 @@ import {
 } from '../context.ts'
 import type { CertificateChange, Step } from '../steps.ts'
 import { holdsLastCopy } from '../storage/last-copy.ts'
+import { Validity } from './validity.ts'
 
-/**
- * A certificate's validity begins this long before it is issued, so that a member whose clock is
- * behind the operator's accepts it too.
- */
-const BACKDATED_MS = 86_400_000
-/**
- * A CA is valid this many times as long as a member's certificate. The CA is replaced halfway
- * through its validity.
- */
-const AUTHORITY_LIFETIMES = 10
 /**
  * How long members get to load a new Secret. Kubelets normally update a mounted one within two
  * minutes.
@@ -46,7 +41,8 @@ export const SECRET_DELIVERY_MS = 300_000
 
 export const manageCertificates: PlanRule = world => {
   const { observed } = world
-  if (observed.certificates === undefined || hasForeignSecret(observed)) return undefined
+  if (observed.certificates === undefined || hasForeignSecret(observed, observed.certificates))
+    return undefined
   const { authority, members } = observed.certificates
   if (authority?.certificate === undefined) {
     return newAuthority(world, 'there is no usable one')
@@ -60,17 +56,16 @@ export const manageCertificates: PlanRule = world => {
  * Whether one of the Secrets belongs to something else. The operator neither overwrites such a
  * Secret nor lets members trust it.
  */
-export function hasForeignSecret(observed: ObservedState): boolean {
-  const { authority, members } = observed.certificates ?? {}
+export function hasForeignSecret(
+  observed: ObservedState,
+  secrets: ObservedCertificates | undefined,
+): boolean {
+  const { authority, members } = secrets ?? {}
   return [authority, members].some(each => each && ownerOfName(observed, each) !== 'own')
 }
 
-function lifetimeMs({ cluster }: ObservedState): number {
-  return (cluster.spec.tls?.members?.lifetimeSeconds ?? CERTIFICATE_LIFETIME_SECONDS) * 1000
-}
-
-function isValid({ nowMs }: ObservedState, { fromMs, untilMs }: Certificate): boolean {
-  return fromMs <= nowMs && nowMs < untilMs
+function validityOf({ nowMs, cluster }: ObservedState): Validity {
+  return new Validity(nowMs, cluster.spec.tls?.members?.lifetimeSeconds)
 }
 
 function reasonToReplace(
@@ -83,13 +78,13 @@ function reasonToReplace(
   if (secret.domain !== memberDomain(desired.input)) return 'the old one is from another ensemble'
   const { rotatedAt = secret.rotatedAt } = observed.cluster.spec.tls?.members ?? {}
   if (rotatedAt !== secret.rotatedAt) return 'tls.members.rotatedAt has changed'
-  const neededMs = (lifetimeMs(observed) * AUTHORITY_LIFETIMES) / 2
-  const isFresh = isValid(observed, certificate) && certificate.untilMs - observed.nowMs > neededMs
-  return isFresh ? undefined : 'the old one is due for renewal'
+  return validityOf(observed).isAuthorityDue(certificate)
+    ? 'the old one is due for renewal'
+    : undefined
 }
 
 function newAuthority({ observed, desired }: PlanContext, why: string): Step {
-  const { cluster, nowMs } = observed
+  const { cluster } = observed
   const { authority } = observed.certificates ?? {}
   return {
     step: 'writeCertificates',
@@ -98,16 +93,13 @@ function newAuthority({ observed, desired }: PlanContext, why: string): Step {
       [Annotation.domain]: memberDomain(desired.input),
       [Annotation.rotatedAt]: cluster.spec.tls?.members?.rotatedAt,
     }),
-    create: {
-      fromMs: nowMs - BACKDATED_MS,
-      untilMs: nowMs + lifetimeMs(observed) * AUTHORITY_LIFETIMES,
-    },
+    create: validityOf(observed).ofAuthority,
     message: `creating a CA for the members, because ${why}`,
   }
 }
 
 /** Adopts a Secret that has no owner. Backup tools restore Secrets without their owner. */
-function adopt(secret: CertificateSecret | undefined): Step | undefined {
+export function adopt(secret: CertificateSecret | undefined): Step | undefined {
   if (secret === undefined || secret.controllerUid !== undefined) return undefined
   return { step: 'writeCertificates', secret, message: `adopting Secret ${secret.name}` }
 }
@@ -123,38 +115,26 @@ function followAuthority({ observed, desired }: PlanContext, ca: Certificate): S
     ...change,
     message,
   })
-  const create = {
-    fromMs: nowMs - BACKDATED_MS,
-    untilMs: nowMs + lifetimeMs(observed),
-    member: { host: `*.${domain}`, issuer: ca },
-  }
+  const validity = validityOf(observed)
+  const create = { ...validity.ofCertificate, member: { host: `*.${domain}`, issuer: ca } }
   const { certificate, issuer, trusted = [] } = members ?? {}
   // If the members' current certificate is unusable, the members can't connect to each other
   // anyway. So there is no need to switch to the new CA step by step. Issue a certificate from it
   // right away.
-  if (!certificate || !issuer || members?.domain !== domain || !isValid(observed, certificate)) {
+  if (!certificate || !issuer || members?.domain !== domain || !validity.isValid(certificate)) {
     return write({ create, trusted: [ca] }, 'issuing a certificate for the members')
   }
   if (!trusted.some(each => each.fingerprint === ca.fingerprint)) {
     return write({ trusted: [...trusted, ca] }, 'adding the new CA to those that members trust')
   }
   const isFromCa = issuer.fingerprint === ca.fingerprint
-  if (isFromCa && isDue(observed, certificate)) {
+  if (isFromCa && validity.isDue(certificate)) {
     return write({ create }, "renewing the members' certificate")
   }
   if (trusted.length === 1 || awaitedMembers(observed).length > 0) return undefined
   return isFromCa
     ? write({ trusted: [ca] }, 'removing the old CA from those that members trust')
     : write({ create }, 'issuing a certificate for the members from the new CA')
-}
-
-/**
- * Whether a certificate is due for renewal. Renewal is due after a third of the lifetime, so that
- * the certificate stays valid during a long outage of the operator.
- */
-function isDue(observed: ObservedState, { fromMs, untilMs }: Certificate): boolean {
-  const issuedMs = fromMs + BACKDATED_MS
-  return observed.nowMs - issuedMs >= Math.min(untilMs - issuedMs, lifetimeMs(observed)) / 3
 }
 
 /**

@@ -121,7 +121,8 @@ function goalOf(observed: ObservedState, usesPlaintext: boolean, secretName: str
   const members = wantedTls(observed)
   if (members === undefined) return PLAINTEXT
   const isMissing = missingSecret(observed, tlsSecrets({ members })) !== undefined
-  if (isMissing || hasForeignSecret(observed)) return usesPlaintext ? PLAINTEXT : REQUIRED
+  if (isMissing || hasForeignSecret(observed, observed.certificates))
+    return usesPlaintext ? PLAINTEXT : REQUIRED
   return members.secretName === secretName ? REQUIRED : PLAINTEXT
 }
 

@@ -18,6 +18,7 @@ import {
   voterSetOf,
   waitStep,
 } from '../context.ts'
+import { hasForeignSecret } from './certificates.ts'
 
 /**
  * Returns the client TLS settings for new pods. They normally come from the spec. While a Secret
@@ -32,7 +33,9 @@ export function clientTlsOf(observed: ObservedState): ClientTls | undefined {
   // template, for example with `kubectl rollout undo`, take them from a pod instead.
   const present = set?.isEdited === true ? (pod ?? set) : (set ?? pod)
   const isHeld =
-    present !== undefined && missingSecret(observed, tlsSecrets({ clients })) !== undefined
+    present !== undefined &&
+    (missingSecret(observed, tlsSecrets({ clients })) !== undefined ||
+      hasForeignSecret(observed, observed.certificatesForClients))
   return isHeld ? present.clientTls : clients
 }
 

@@ -19,6 +19,7 @@ import {
   isStopped,
   joinWithAnd,
   knownVoters,
+  ownerOfName,
   refusedPod,
   unprocessedTemplateText,
   voterPods,
@@ -326,7 +327,9 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
     const split = splitDecision(observed)
     if (split !== undefined) return conditionTrue('TwoEnsembles', split)
     // Report a missing Secret at once, even while the operator is busy with another change.
-    const secret = voterSetOf(observed) && secretProblem(observed, desired)
+    const set = voterSetOf(observed)
+    const hasOwnSet = set !== undefined && ownerOfName(observed, set) === 'own'
+    const secret = hasOwnSet ? secretProblem(observed, desired) : undefined
     if (secret !== undefined) return conditionTrue('SecretMissing', secret)
     // A user who rolls back because of a crash must learn why that has no effect.
     const downgrade = downgradeText(observed, desired.input)

@@ -102,6 +102,9 @@ export function expiredClientCertificate(observed: ObservedState): HealthFinding
   const isOutage = pods.every(pod => pod.clientTls?.plaintext === false)
   const who = isOutage ? 'no client can connect' : 'no client can connect with TLS'
   const brief = `${who}, because a certificate in Secret ${found.secret} expired at ${formatTime(found.untilMs)}`
-  const message = `${brief}. Renew it, and the members load it without a restart`
+  const remedy = observed.certificatesForClients
+    ? 'The operator renews it, unless it is paused or may not write the Secret'
+    : 'Renew it, and the members load it without a restart'
+  const message = `${brief}. ${remedy}`
   return { degraded: conditionTrue('CertificateExpired', message), brief, isOutage }
 }

@@ -339,8 +339,11 @@ void describe('the manual', () => {
 
     void test('serves a client with a certificate', async () => {
       secrets.push(...(await issueCertificates(certificates)))
-      const [open, connect] = commandBlocks(TLS, 'Clients')
-      await terminal.type(open)
+      const connect = commandBlocks(TLS, 'Clients')[1]?.replaceAll(
+        'secret orders ',
+        'secret orders-tls ',
+      )
+      await terminal.follow(TLS, 'Use your own CA for clients')
       assert.match(await terminal.type(`${logIn}\n${connect}`), /x509: CN=orders/)
     })
 

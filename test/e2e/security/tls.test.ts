@@ -156,7 +156,7 @@ void describe('TLS', () => {
 
   void test('only clients with a certificate are served', async () => {
     await issue(SERVER, clients, 'first')
-    await follow('kubernetes/tls.md', 'Clients')
+    await follow('kubernetes/tls.md', 'Use your own CA for clients')
     await poll('the port is open', () => shownAt(SERVICE, 2281), ROUNDS_MS, 1000)
     await ready(3)
     assert.match(await write('/by-alice', '{ key, cert }'), /x509:CN=alice/)

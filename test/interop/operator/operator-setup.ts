@@ -20,11 +20,14 @@ import { TestKube } from '../../../operator/controller/testing/kube.ts'
 import { authConfig } from '../../../operator/desired/auth.ts'
 import { testCluster } from '../../../operator/desired/testing/input.ts'
 import { combineMemberAnswers, MemberClient } from '../../../operator/io/member-client.ts'
+import { systemPki } from '../../../operator/io/pki.ts'
 import { systemRandom } from '../../../operator/io/system-ports.ts'
 import { TreeClient } from '../../../operator/io/tree-client.ts'
 import { secretText } from '../../../operator/observe/stored-logins.ts'
 import type { MemberAnswer } from '../../../operator/ports/ensemble-api.ts'
 import { type Server, type ServerOptions, startServer } from '../harness/server.ts'
+
+type Cfg = ServerOptions['cfg']
 
 export const SUPER = 'super:made-up'
 const HOME = 'apps'
@@ -53,13 +56,18 @@ export class Scene {
     this.secret(`${HOME}/zk-operator`, { digest: SUPER })
   }
 
-  static async open(spec: JsonObject, more: ServerOptions['cfg'] = {}): Promise<Scene> {
+  /** `more` has further lines of zoo.cfg. A function may first prepare the files that they name. */
+  static async open(
+    spec: JsonObject,
+    more: Cfg | ((scene: Scene) => Promise<Cfg>) = {},
+  ): Promise<Scene> {
     const scene = new Scene(spec)
+    const cfg = typeof more === 'function' ? await more(scene) : more
     await scene.pass()
     const facts = { auth: 'clients', kerberos: undefined, memberTls: undefined } as const
     const digest = createHash('sha1').update(SUPER).digest('base64')
     const server = await startServer('ours', {
-      cfg: { ...authConfig(testCluster(spec).spec, facts), ...more },
+      cfg: { ...authConfig(testCluster(spec).spec, facts), ...cfg },
       jvm: {
         'java.security.auth.login.config': join(scene.folder, 'jaas.conf'),
         'zookeeper.DigestAuthenticationProvider.superDigest': `super:${digest}`,
@@ -119,6 +127,7 @@ export class Scene {
       ensemble: this.members,
       tree: new TreeClient(this.#server?.port ?? 0),
       random: systemRandom,
+      pki: systemPki,
       clock: { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs },
       namespaces: [''],
       loginFailures: new Map<string, string>(),

@@ -1,6 +1,6 @@
 {{- /* Then the Service for clients has only the port for TLS. */ -}}
 {{- $isTlsOnly := and .Values.tls.client.enabled .Values.service.disableBaseClientPort -}}
-{{- $hasPair := and $isTlsOnly (eq .Values.tls.client.auth "need") -}}
+{{- $hasPair := and $isTlsOnly (has (include "zk-cluster.clientAuth" .) (list "need" "auto")) -}}
 apiVersion: v1
 kind: Pod
 metadata:
@@ -78,5 +78,5 @@ spec:
   volumes:
     - name: tls
       secret:
-        secretName: {{ .Values.tls.client.existingSecret | quote }}
+        secretName: {{ .Values.tls.client.existingSecret | default (printf "%s-managed-client-tls" (include "zk-cluster.name" .)) | quote }}
       {{- end }}

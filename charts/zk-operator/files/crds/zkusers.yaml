@@ -114,6 +114,13 @@ spec:
                         the whole value is the password.
                   description: Reads the password from a Secret that you provide. If this field is omitted, the
                     operator generates a password.
+                certificate:
+                  type: boolean
+                  description: Adds a client certificate to the user's Secret, as `tls.key`, `tls.crt`, `ca.crt` and
+                    `tls-combined.pem`, and renews it. A client with this certificate is logged in
+                    as the user, without a password. The cluster needs `tls.clients` without a
+                    `secretName`, and members of 0.9.0 or later. `rotatedAt` also replaces and
+                    revokes the certificate.
                 paths:
                   type: array
                   maxItems: 4
@@ -152,6 +159,8 @@ spec:
                 - rule: "has(self.username) ? has(oldSelf.username) && self.username == oldSelf.username :
                     !has(oldSelf.username)"
                   message: "username: cannot be changed"
+                - rule: "!has(self.password) || !has(self.certificate) || !self.certificate"
+                  message: "certificate: needs the Secret that the operator generates, so remove password"
             status:
               type: object
               properties:
