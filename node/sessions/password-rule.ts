@@ -1,7 +1,8 @@
 /**
- * Which passwords an ensemble's sessions have (docs/internals/session-passwords.md). Apache computes
- * a password from the session's id alone, so any client can take over another's session. An ensemble
- * can use a secret instead, and changes between the two kinds in stages that keep all sessions.
+ * Which passwords an ensemble's sessions have (docs/internals/session-passwords.md). Apache
+ * computes a password from the session's id alone, so any client can take over another's session.
+ * An ensemble can use a secret instead, and changes between the two kinds in stages that keep all
+ * sessions.
  */
 import type { Hash, Random } from '../../lib/base/ports.ts'
 import type { SessionId } from '../../lib/wire/ids.ts'
@@ -71,7 +72,9 @@ export function acceptsPassword(
   return rule.secret.length > 0 && isSamePassword(secretPassword(rule, hash, id), given)
 }
 
-/** A plain hash suffices, because its input has a fixed length and half of its output is dropped. */
+/**
+ * A plain hash suffices, because its input has a fixed length and half of its output is dropped.
+ */
 function secretPassword({ secret }: PasswordRule, hash: Hash, id: SessionId): Uint8Array {
   const input = new Writer(SECRET_BYTES + 8).raw(secret).long(id).written()
   return hash.digest('SHA256', input).subarray(0, PASSWORD_BYTES)

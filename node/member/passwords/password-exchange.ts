@@ -1,7 +1,7 @@
 /**
  * Keeps the members of an ensemble on one rule for session passwords. The leader chooses the rule
- * (`PasswordSwitch`), and its learners adopt it and report back. Like the leases, this happens beside
- * the consensus code, in notes on its packets.
+ * (`PasswordSwitch`), and its learners adopt it and report back. Like the leases, this happens
+ * beside the consensus code, in notes on its packets.
  */
 import type { Alarm, Clock, Log, Random, Timers } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
@@ -18,7 +18,6 @@ import type { LinkId } from '../../zab/inputs.ts'
 import { readLearnerIntroduction } from '../../zab/leading/learner-handle.ts'
 import type { Peer } from '../../zab/peer.ts'
 import { isIntroduction } from '../clients/leases.ts'
-import { memberName } from '../ensemble-parts.ts'
 import {
   type PasswordReport,
   printReport,
@@ -44,7 +43,9 @@ interface ExchangeOptions {
   readonly log: Log
 }
 
-/** A learner of this leader or observer master. Archivers serve no sessions, so they aren't kept. */
+/**
+ * A learner of this leader or observer master. Archivers serve no sessions, so they aren't kept.
+ */
 interface Learner {
   readonly id: PeerId
   /** The rule that the learner had when it connected. */
@@ -106,7 +107,8 @@ export class PasswordExchange {
       sessions: () => [...pipeline().sessions.global.all()],
       stageMs: RENEWAL_TICKS * config.tickTimeMs,
     })
-    // A new ensemble doesn't wait for its last member, or its first clients would have to reconnect.
+    // A new ensemble doesn't wait for its last member, or its first clients would have to
+    // reconnect.
     const isNew = database.sessions.size === 0 && peer.disks().get(me)?.znodes === 0
     const allWantSecret = quorum.every(({ id, report }) => report?.forSecret.includes(id))
     if (isNew && this.#wantsSecret && allWantSecret) this.#switch.jumpTo('secret')
@@ -191,7 +193,7 @@ export class PasswordExchange {
       const isGoingBack = goal === 'public' || this.#wantsPublic
       if (!isGoingBack || this.#role !== 'leading' || this.#switch !== undefined) {
         this.#warnings.warn('a member is refused', {
-          member: memberName(id),
+          member: id < 0 ? 'unknown' : id,
           reason: LACKS_SESSION_SECRET,
           remedy: isGoingBack ? 'wait until all clients have public passwords again' : STEP_BACK,
         })

@@ -12,8 +12,8 @@ const REPORT = 'zkcluster-password-report'
 /** A learner's report. That of an observer master also covers its observers. */
 export interface PasswordReport {
   /**
-   * The version of the rule that the learner has stored, and by which all its clients have got their
-   * passwords. It is -1 while the learner is still working on that.
+   * The version of the rule that the learner has stored, and by which all its clients have got
+   * their passwords. It is -1 while the learner is still working on that.
    */
   readonly settled: number
   /** Whether the ensemble should go back to Apache's passwords. */

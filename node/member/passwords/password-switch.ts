@@ -1,6 +1,6 @@
 /**
- * Moves an ensemble between public and secret session passwords, one stage at a time. It runs on the
- * leader or a standalone server, for as long as that role lasts.
+ * Moves an ensemble between public and secret session passwords, one stage at a time. It runs on
+ * the leader or a standalone server, for as long as that role lasts.
  */
 import type { Random } from '../../../lib/base/ports.ts'
 import {
@@ -19,8 +19,8 @@ interface SwitchOptions {
   readonly epoch: number
   readonly sessions: () => readonly Session[]
   /**
-   * The least time between two stages. A member that is cut off at an earlier stage must have stopped
-   * telling clients that their sessions have expired.
+   * The least time between two stages. A member that is cut off at an earlier stage must have
+   * stopped telling clients that their sessions have expired.
    */
   readonly stageMs: number
 }
@@ -36,8 +36,8 @@ export interface PasswordSurvey {
 export class PasswordSwitch {
   readonly #options: SwitchOptions
   /**
-   * Whether the present rule is this leader's own. A rule of an earlier leader may have a rival with
-   * a higher version on an absent member, so it is renewed before the next stage builds on it.
+   * Whether the present rule is this leader's own. A rule of an earlier leader may have a rival
+   * with a higher version on an absent member, so it is renewed before the next stage builds on it.
    */
   #isOwnRule = false
   /** When all members had settled with the present rule, and the sessions of that moment. */
@@ -75,8 +75,8 @@ export class PasswordSwitch {
     const settled = (this.#settled ??= { atMs: nowMs, sessions: sessions() })
     if (nowMs < settled.atMs + stageMs) return
     const next = stageTowards(stage, goal)
-    // The last stage ends a kind of password. A client that was disconnected may still have one, but
-    // not if it has been heard a whole session timeout later.
+    // The last stage ends a kind of password. A client that was disconnected may still have one,
+    // but not if it has been heard a whole session timeout later.
     const mayBeOutdated = ({ heardAtMs, isGone, timeoutMs }: Session): boolean =>
       !isGone && heardAtMs < settled.atMs + timeoutMs
     if (next === goal && settled.sessions.some(mayBeOutdated)) return

@@ -44,8 +44,8 @@ export class SessionPasswords implements PasswordPort {
   /** True while connected clients have a kind of password that is no longer given out. */
   #mustReconnect = false
   /**
-   * Local sessions that have the earlier kind of password. They keep it, because their clients would
-   * lose them by reconnecting to another member.
+   * Local sessions that have the earlier kind of password. They keep it, because their clients
+   * would lose them by reconnecting to another member.
    */
   #earlierLocal: ReadonlySet<SessionId> = new Set()
   #work: Promise<void> | undefined = undefined

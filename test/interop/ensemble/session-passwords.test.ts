@@ -1,4 +1,6 @@
-/** Secret session passwords on real processes, with the way back to Apache and the previous release. */
+/**
+ * Secret session passwords on real processes, with the way back to Apache and the previous release.
+ */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
