@@ -59,6 +59,11 @@ npm run bench -- paired [options]
 npm run bench -- etcd [options]
   three members each of zkcluster, Apache and etcd, under their Go clients (needs Go)
   takes --quick, --only, --rounds, --seconds, --members, --work and --out
+npm run bench -- commands [options]
+  every command of zk, recipe and HTTP route; takes --alone, --against, --work and --out
+  --nodes N          the usual size of a tree (default 10000)
+  --quick            leaves out ten times that size
+  --only A,B         cases such as 'zk import' or 'zk .* on wide'
 npm run bench -- clients
   compares clients for Node.js instead of servers
 npm run bench -- kerberos

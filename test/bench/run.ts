@@ -60,6 +60,11 @@ async function main(args: readonly string[]): Promise<void> {
     const all = ['--seconds', '20', ...args.slice(1)]
     return await benchOverloads(parseOptions(all, import.meta.dirname), command)
   }
+  if (args[0] === 'commands') {
+    const { benchCommands } = await import('./commands/run.ts')
+    const all = ['--nodes', '10000', ...args.slice(1)]
+    return await benchCommands(parseOptions(all, import.meta.dirname), command)
+  }
   if (args[0] === 'etcd') {
     const all = ['--members', '3', ...args.slice(1)]
     return await benchEtcd(parseOptions(all, import.meta.dirname), command)
