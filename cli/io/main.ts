@@ -10,6 +10,7 @@ import { asksForHelp, hasOption, parseWords } from './arguments.ts'
 import { commandsText, PROGRAM_USAGE } from './command-catalog.ts'
 import { historyPath } from './history-file.ts'
 import { isTerminal, Keyboard, type StandardStreams } from './keyboard.ts'
+import { hasPlentyOfMemory } from './memory-guard.ts'
 import { runProgram } from './program.ts'
 import { CliSession } from './session.ts'
 import { type ConnectionSettings, readConnectionSettings, START_OPTIONS } from './settings.ts'
@@ -35,6 +36,9 @@ const WALKS = [
   'ls',
 ]
 
+/** These walks take a third less CPU time with a larger heap, and get one if there is room. */
+const COPIES = ['import', 'cp', 'mv']
+
 /** Runs the program. With `isClassic`, it prints exactly what zkCli.sh prints. */
 export async function main(args: readonly string[], isClassic: boolean): Promise<void> {
   await runProgram(terminal => run(args, isClassic, terminal), hasOption(args, '--json', '-json'))
@@ -56,7 +60,8 @@ async function run(
     )
     return 0
   }
-  if (command.length === 0 || WALKS.includes(command[0] ?? '')) growHeapSlowly()
+  const isRoomyCopy = COPIES.includes(command[0] ?? '') && hasPlentyOfMemory()
+  if ((command.length === 0 || WALKS.includes(command[0] ?? '')) && !isRoomyCopy) growHeapSlowly()
   if (command[0] !== 'archive') spareMember()
   const settings: ConnectionSettings = await readConnectionSettings(given, process.env)
   LOCAL_SECRETS.useUnlessOverridden(process.env)

@@ -13,6 +13,7 @@ import type { Terminal } from './terminal.ts'
 const MIB: number = 1 << 20
 /** Reading the limits takes as long as a hundred znodes, so it isn't repeated more often. */
 const CHECKED_EVERY_MS = 5
+const PLENTY_BYTES: number = 4096 * MIB
 const REMEDY = 'name a smaller subtree, or run the command where more memory is free'
 
 function currentLimits(): readonly MemoryLimit[] {
@@ -21,6 +22,11 @@ function currentLimits(): readonly MemoryLimit[] {
   const unused = (): number => totalmem() - process.memoryUsage.rss()
   const machine = { bytes: totalmem(), freeBytes: process.platform === 'linux' ? freemem : unused }
   return [...new ControlGroup().limits(), machine]
+}
+
+/** Whether so much is free that a heap with several times the live data harms nobody. */
+export function hasPlentyOfMemory(): boolean {
+  return currentLimits().every(({ freeBytes }) => freeBytes() >= PLENTY_BYTES)
 }
 
 /**

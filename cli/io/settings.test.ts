@@ -9,9 +9,10 @@ import { after, test } from 'node:test'
 import { parseWords } from './arguments.ts'
 import { openTextFile, readBytes } from './files.ts'
 import { HISTORY_MAX, historyPath, readHistory, saveLine } from './history-file.ts'
+import { dateText } from './local-dates.ts'
 import { CommandRun } from './run.ts'
 import { readConnectionSettings, START_OPTIONS } from './settings.ts'
-import { dateText, type OutputStream, Terminal } from './terminal.ts'
+import { type OutputStream, Terminal } from './terminal.ts'
 
 type Environment = Readonly<Record<string, string>>
 

@@ -7,8 +7,6 @@ import { escapeText } from '../../lib/base/escape-text.ts'
 import type { CommandResult } from '../command.ts'
 import { progressText } from '../progress.ts'
 
-export { dateText } from './local-dates.ts'
-
 /**
  * The lowest byte value that is expected in text. Data that contains a lower value is treated as
  * binary.
