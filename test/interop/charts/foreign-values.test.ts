@@ -91,12 +91,12 @@ test('certificates from a Secret keep their meaning', async () => {
   const quorum = { enabled: true, existingSecret: 'members' }
   const { tls } = await specOf({ tls: { client, quorum } })
   deepEqual(tls, {
-    clients: { secretName: 'server', clientAuth: 'none', plaintext: true },
+    clients: { secretName: 'server', clientAuth: 'auto', plaintext: true },
     members: { secretName: 'members' },
   })
   const service = { disableBaseClientPort: true }
   const { tls: alone } = await specOf({ tls: { client }, service })
-  deepEqual(alone, { clients: { secretName: 'server', clientAuth: 'none', plaintext: false } })
+  deepEqual(alone, { clients: { secretName: 'server', clientAuth: 'auto', plaintext: false } })
   deepEqual((await specOf({}))['tls'], undefined)
 })
 
