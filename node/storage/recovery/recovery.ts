@@ -7,6 +7,7 @@
 import { InvariantError } from '../../../lib/base/invariant.ts'
 import type { Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import { counterOf, epochOf, hex, NO_ZXID, type Zxid, zxid } from '../../../lib/wire/ids.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../../lib/wire/records/txn.ts'
 import type { Database } from '../../tree/database.ts'
@@ -319,6 +320,11 @@ class Replay {
   readonly #reader: Reader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
   readonly #ahead: ReplayLookAhead
   #txns = 0
+  /**
+   * True if the last change was logged without a digest. An earlier mismatch then says nothing,
+   * because `digest.enabled=false` is how an administrator gets past digests in an unknown charset.
+   */
+  #endsWithoutDigest = false
   #uncompactedBytes = 0
 
   constructor(options: RecoveryOptions, base: LoadedSnapshot, notAfter: Zxid | null) {
@@ -350,6 +356,7 @@ class Replay {
     this.gaps?.after(txn)
     this.#txns += 1
     this.digests.after(txn)
+    if (txn.body.type !== OpCode.error) this.#endsWithoutDigest = txn.digest === null
     this.#options.onReplayed?.(txn, record)
     this.#uncompactedBytes += record.end - record.start
     if (this.#uncompactedBytes >= COMPACTED_EVERY_BYTES) this.#compact()
@@ -374,7 +381,7 @@ class Replay {
       snapshot: file,
       txnsReplayed: this.#txns,
       digestMismatches: this.digests.mismatches,
-      digestVerdict: this.digests.verdict,
+      digestVerdict: this.#endsWithoutDigest ? 'unknown' : this.digests.verdict,
       isMarkedNew: false,
     }
   }

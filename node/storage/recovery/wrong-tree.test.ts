@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { NO_ZXID } from '../../../lib/wire/ids.ts'
 import type { MemoryDisk } from '../memory-disk.ts'
 import { startSnapshot } from '../snapshots/snapshot.ts'
 import { newDatabase, recoveryOptions } from '../testing/fixtures.ts'
@@ -89,4 +90,14 @@ test('with digests disabled, the tree is used as it is', async () => {
 
 test('a truncation does not go back to a wrong tree', async () => {
   assert.equal(await loadDatabaseAt(recoveryOptions(await diskWith(6)), at(8)), undefined)
+})
+
+test('digests can be enabled again after writes without them', async () => {
+  const zxids = Array.from({ length: 200 }, (_, i) => at(i + 1))
+  const digestAt = (id: bigint, digest: bigint) => {
+    if (id === at(200)) return null
+    return id < at(3) ? digest : digest + 1n
+  }
+  const disk = await memberWith({ zxids, rolls: [], snapshots: [NO_ZXID], digestAt })
+  assert.deepEqual(await start(disk), ['unknown', at(200), false])
 })

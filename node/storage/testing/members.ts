@@ -25,7 +25,7 @@ export interface Past {
    * Returns the digest that a transaction records, given the real digest of the tree. If this is
    * absent, digests are disabled.
    */
-  readonly digestAt?: (id: Zxid, digest: bigint) => bigint
+  readonly digestAt?: (id: Zxid, digest: bigint) => bigint | null
 }
 
 /** A zxid of epoch 1. */
