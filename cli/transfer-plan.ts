@@ -235,13 +235,14 @@ class Planner {
     if (first === undefined) return
     const raisesCounter = [...this.#counters.values()].some(each => each.wanted > each.reached)
     if (!this.#hasChanges && !raisesCounter) throw unreadableError(first.znode.path)
+    const { note, skip } = this.#job
     let ours = 0
     for (const { znode, parent } of this.#unreadable) {
       if (this.#states.get(parent ?? '') === 'unfinished') ours++
-      else this.#job.skip(znode.path, 'it exists, and you may not read and compare it')
+      else skip(znode.path, 'it exists, and you may not read and compare it')
     }
     if (ours === 0) return
-    this.#job.note(`${ours} znodes that the interrupted run has protected are not compared again`)
+    note(`${ours} znodes that the interrupted run has protected are not compared again`)
   }
 }
 

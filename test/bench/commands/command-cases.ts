@@ -155,9 +155,10 @@ const COMMANDS: readonly Command[] = [
   onMembers('rebalance', '--dry-run'),
   onMembers('recover'),
   onMembers('hand-over', '', { varies: 'never' }),
-  small('reconfig', async ({ zk }) => {
-    const [member] = (await zk.getConfig()).text.split('\n')
-    return `addauth digest ${SUPER}; reconfig -add ${member}`
+  small('reconfig', async ({ zk, ensemble }) => {
+    const lines = (await zk.getConfig()).text.match(/^server\.[^;\n]*/gm) ?? []
+    const members = lines.map((line, i) => `${line};127.0.0.1:${ensemble.ports[i]}`)
+    return `addauth digest ${SUPER}; reconfig -add ${members.join()}`
   }),
 ]
 
