@@ -100,7 +100,9 @@ async function* piecesOf(
   yield explained(json.end())
 }
 
-/** Names the znode of an unfinished piece: by its path if that came first, or else by its position. */
+/**
+ * Names the znode of an unfinished piece: by its path if that came first, or else by its position.
+ */
 function nameOf({ keys, head }: OpenPiece, top: string): string {
   const [key] = keys
   if (typeof key === 'string' && key.startsWith('/')) return key
@@ -164,8 +166,8 @@ function fromZk(top: string): Convert {
 }
 
 /**
- * A set of paths that hashes them only as far as a search needs. In an export, the parents come long
- * before the leaves, and nobody searches for a leaf.
+ * A set of paths that hashes them only as far as a search needs. In an export, the parents come
+ * long before the leaves, and nobody searches for a leaf.
  */
 class EarlierPaths {
   readonly #hashed = new Set<string>()

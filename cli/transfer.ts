@@ -106,8 +106,8 @@ export async function writeZnodes(
 }
 
 /**
- * Rejects with CommandError if a znode is too large, or if an ACL would lock the user out. Call this
- * before the first write, so that a copy doesn't stop halfway. A dry run only warns.
+ * Rejects with CommandError if a znode is too large, or if an ACL would lock the user out. Call
+ * this before the first write, so that a copy doesn't stop halfway. A dry run only warns.
  */
 export async function checkWritable(
   job: WritingJob,

@@ -134,8 +134,8 @@ export async function ignoreDeletedZnode<T>(request: Promise<T>): Promise<T | un
 
 /**
  * Tests writes without applying them. Returns the error code with which the server would refuse the
- * first of them that fails, or undefined if all would succeed. To keep them from being applied, they
- * are sent in a multi that also deletes one znode twice, and therefore always fails.
+ * first of them that fails, or undefined if all would succeed. To keep them from being applied,
+ * they are sent in a multi that also deletes one znode twice, and therefore always fails.
  */
 export async function probeWrite(
   zk: ZkClient,

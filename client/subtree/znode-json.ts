@@ -24,7 +24,8 @@ const SAMPLE_BYTES = 256
 
 /**
  * Recognises most binary data without decoding it, which is slow for malformed text. In UTF-8, a
- * byte from 0x80 to 0xbf never follows an ASCII character, and higher ones are never followed by one.
+ * byte from 0x80 to 0xbf never follows an ASCII character, and higher ones are never followed by
+ * one.
  */
 function beginsAsBinary(data: Uint8Array): boolean {
   const end = Math.min(data.length, SAMPLE_BYTES)

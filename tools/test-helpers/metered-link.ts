@@ -9,7 +9,9 @@ const FRAME_MAX_BYTES = 500_000_000
 export class Traffic {
   /** The number of requests with each opcode. */
   readonly requests: Map<number, number> = new Map()
-  /** The length of the longest chain of requests that each followed the answer to the one before. */
+  /**
+   * The length of the longest chain of requests that each followed the answer to the one before.
+   */
   roundTrips = 0
   /** The most requests that were unanswered at the same time. */
   peakRequests = 0

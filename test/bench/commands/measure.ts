@@ -29,8 +29,8 @@ export interface Setup {
 export interface Case {
   readonly name: string
   /**
-   * What a case depends on, which decides how often it runs: on every tree, on the wide tree in both
-   * sizes, or only once.
+   * What a case depends on, which decides how often it runs: on every tree, on the wide tree in
+   * both sizes, or only once.
    */
   readonly varies: 'tree' | 'size' | 'never'
   /** Whether its requests go over the links if they are asked to. */
