@@ -80,8 +80,8 @@ const PASSING: readonly string[] = [
 ]
 
 /**
- * Runs one pass, which begins as a check unless `expectsWork` is true. Rejects with KubeError if the
- * cluster or its Secret can't be read or written.
+ * Runs one pass, which begins as a check unless `expectsWork` is true. Rejects with KubeError if
+ * the cluster or its Secret can't be read or written.
  */
 export async function reconcileApplications(
   ports: ApplicationPorts,

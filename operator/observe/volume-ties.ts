@@ -14,7 +14,9 @@ import { isNodeDown } from './closing-nodes.ts'
 /** A volume that no ready node can mount. */
 export interface StrandedVolume {
   readonly claim: string
-  /** Where the volume is, as the rest of a sentence: `is in the zone a, which has no ready node`. */
+  /**
+   * Where the volume is, as the rest of a sentence: `is in the zone a, which has no ready node`.
+   */
   readonly place: string
   readonly kind: 'node' | 'zone'
 }

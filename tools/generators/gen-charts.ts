@@ -160,7 +160,7 @@ function objectSchema(values: readonly Value[]): ObjectSchema {
   }
 }
 
-/** Values without effect that an installed release may still have, so its upgrade must accept them. */
+/** Values without effect. An installed release may have them, so its upgrade must accept them. */
 const RETIRED: Readonly<Record<string, readonly string[]>> = { 'zk-operator': ['looksPerSecond'] }
 
 function renderSchema(values: readonly Value[], accepted: readonly string[]): string {

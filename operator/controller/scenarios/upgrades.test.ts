@@ -55,23 +55,28 @@ async function stuck(spec: JsonObject = {}) {
 test('a bad image reaches one ensemble, and a good one reaches all in turn', SLOW, async () => {
   const fleet = new TestFleet(SEED)
   const all = [await fleet.add('a', FULL), await fleet.add('b', FULL), await fleet.add('c', FULL)]
-  const others = all.slice(1)
-  const before = others.map(each => [uids(each), templates(each)])
+  const stateOf = (each: TestWorld) => [uids(each), templates(each)]
+  const before = new Map(all.map(each => [each, stateOf(each)]))
+  // All three ask at once, so any of them may get the turn.
+  fleet.startOperator(BAD, OTHER_TEMPLATES)
+  await fleet.until(() => all.some(each => images(each).includes(BAD)))
+  const [name, first] = [...fleet.worlds].find(([, each]) => images(each).includes(BAD))!
+  const others = all.filter(each => each !== first)
   for (const image of [BAD, BAD, `${BAD}2`]) {
     fleet.startOperator(image, OTHER_TEMPLATES)
     await fleet.run(A_WHILE_MS)
     deepEqual(
       all.map(each => images(each).includes(image)),
-      [true, false, false],
+      all.map(each => each === first),
     )
-    deepEqual(
-      others.map(each => [uids(each), templates(each)]),
-      before,
-    )
+    for (const each of others) deepEqual(stateOf(each), before.get(each))
   }
   for (const each of others) {
     assertHealthy(each)
-    match(textAt(each.cluster, 'status', 'summary') ?? '', /waits for apps\/a to be healthy/)
+    match(
+      textAt(each.cluster, 'status', 'summary') ?? '',
+      new RegExp(`waits for apps/${name} to be healthy`),
+    )
   }
   fleet.startOperator(GOOD, OTHER_TEMPLATES)
   await fleet.until(() => {

@@ -22,7 +22,9 @@ export class Platform {
   isOperatorAway: boolean = false
   /** Set this while nothing is wrong, so that Degraded or a held drain fails the test. */
   isHealthy: boolean = false
-  /** The node that is being drained. As `kubectl drain` does, each step tries the evictions again. */
+  /**
+   * The node that is being drained. As `kubectl drain` does, each step tries the evictions again.
+   */
   draining: string | undefined
   readonly #seed: number
   #lastWriteMs: number

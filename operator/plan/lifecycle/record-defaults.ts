@@ -4,8 +4,8 @@ import { names } from '../../desired/names.ts'
 import type { PlanRule } from '../context.ts'
 
 /**
- * Annotates the ensemble's ConfigMap, and then each PVC. The ConfigMap comes before the StatefulSet,
- * because an ensemble that has a StatefulSet but no record counts as an older one.
+ * Annotates the ensemble's ConfigMap, and then each PVC. The ConfigMap comes before the
+ * StatefulSet, because an ensemble that has a StatefulSet but no record counts as an older one.
  */
 export const recordDefaults: PlanRule = ({ observed: { cluster, defaults, objects, claims } }) => {
   const record = defaults?.names.join(',') ?? ''

@@ -1,7 +1,7 @@
 /**
  * Decides when `separateNodes: Required` takes effect for members that so far have only the user's
- * own affinity. The rule restarts the members. If two voters share a node, one of them may then find
- * no node to run on, so the operator waits until each member has a node of its own.
+ * own affinity. The rule restarts the members. If two voters share a node, one of them may then
+ * find no node to run on, so the operator waits until each member has a node of its own.
  */
 import type { Labels } from '../../api/manifest.ts'
 import type { Placement } from '../../api/types.ts'

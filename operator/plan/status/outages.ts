@@ -1,4 +1,6 @@
-/** Finds the outages that no single member reports: a missing quorum, and an expired certificate. */
+/**
+ * Finds the outages that no single member reports: a missing quorum, and an expired certificate.
+ */
 import { kubectlCommand } from '../../api/kubectl.ts'
 import { formatTime, parseTime } from '../../api/time.ts'
 import { allMembers, type ObservedMember, type ObservedState } from '../../ports/observed.ts'
