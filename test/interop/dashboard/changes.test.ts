@@ -6,7 +6,7 @@ import type { Page } from 'playwright-core'
 import { connect, digestAcl, OPEN, op, Perms } from '../../../client/io/index.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { startServer } from '../harness/server.ts'
-import { pause, until } from '../harness/wait.ts'
+import { until } from '../harness/wait.ts'
 import { openBrowser } from '../peers/chromium.ts'
 import { buildDashboard, TIMEOUT_MS } from './browser-setup.ts'
 import { save } from './editing.ts'
@@ -122,12 +122,11 @@ test('a cancelled login does not log in', async () => {
   await open('/login')
   const held = link.hold(OpCode.whoAmI)
   await submitLogin()
-  const { pass } = await held
+  const { pass, isClosed } = await held
   await button('Cancel').click()
   await dialog().waitFor({ state: 'detached' })
   pass()
-  // A login that continued would be complete after a few round trips.
-  await pause(1000)
+  await until('the session of the login is closed', isClosed)
   await open('/')
   await button('Log in').waitFor()
   equal(await page.getByText('Logged in as').count(), 0)

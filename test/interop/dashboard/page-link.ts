@@ -1,5 +1,6 @@
 /** Stands between a page and its member, to interrupt the page's ZooKeeper sessions. */
 import type { Page, WebSocketRoute } from 'playwright-core'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
 
 /** In a request, the opcode follows the length and the xid. */
 const OPCODE_AT = 8
@@ -7,13 +8,15 @@ const OPCODE_AT = 8
 export interface HeldRequest {
   /** Sends the request, and those that have waited behind it. */
   readonly pass: () => void
+  /** Whether the page has asked to close the session that sent the request. */
+  readonly isClosed: () => boolean
 }
 
 export class PageLink {
   /** While this is true, new connections are closed at once. */
   isDown = false
   readonly #sockets = new Set<WebSocketRoute>()
-  #trap: { matches: (request: Buffer) => boolean; caught: (send: () => void) => void } | undefined
+  #trap: { matches: (request: Buffer) => boolean; caught: (held: HeldRequest) => void } | undefined
   #dropsReplies = false
 
   async attach(page: Page): Promise<void> {
@@ -22,18 +25,21 @@ export class PageLink {
       this.#sockets.add(socket)
       const member = socket.connectToServer()
       let waiting: Buffer[] | undefined
+      let isClosed = false
       member.onMessage(reply => this.#dropsReplies || socket.send(reply))
       socket.onMessage(message => {
         const request = Buffer.from(message)
+        isClosed ||= request.readInt32BE(OPCODE_AT) === OpCode.closeSession
         if (waiting !== undefined) return waiting.push(request)
         const trap = this.#trap
         if (trap?.matches(request) !== true) return member.send(request)
         this.#trap = undefined
         waiting = [request]
-        return trap.caught(() => {
+        const pass = () => {
           for (const each of waiting ?? []) member.send(each)
           waiting = undefined
-        })
+        }
+        return trap.caught({ pass, isClosed: () => isClosed })
       })
     })
   }
@@ -43,7 +49,7 @@ export class PageLink {
     const matches = (request: Buffer) =>
       request.readInt32BE(OPCODE_AT) === opCode && request.includes(text)
     return new Promise(resolve => {
-      this.#trap = { matches, caught: pass => resolve({ pass }) }
+      this.#trap = { matches, caught: resolve }
     })
   }
 
