@@ -1,5 +1,6 @@
 /**
- * One znode in a snapshot: `ustring path, buffer data, long aclId, StatPersisted` (disk.md "Snapshot layout").
+ * One znode in a snapshot: `ustring path, buffer data, long aclId, StatPersisted` (disk.md
+ * "Snapshot layout").
  */
 import { parentLength } from '../../lib/wire/path-bytes.ts'
 import { JuteError, type Reader } from '../../lib/wire/reader.ts'

@@ -260,6 +260,22 @@ test("a snapshot begins again if another server's closeSession doesn't name its 
   }
 })
 
+test('a snapshot has a digest if the tree has become exact by its end', async () => {
+  for (const isExactAtEnd of [false, true]) {
+    const [disk, database] = [new MemoryDisk(), newDatabase()]
+    await disk.makeDir()
+    database.apply(createTxn(1, '/a'))
+    let isExact = false
+    const keeper = keeperOver(disk, database, { isExact: () => isExact })
+    while (!keeper.isWriting) keeper.appended(ENTRY_BYTES)
+    isExact = isExactAtEnd
+    while (keeper.last === null) await settle()
+    const source = snapshotSource(disk, noCompression, keeper.last)
+    const { digest } = await readSnapshot(source, newDatabase())
+    assert.equal(digest?.zxid, isExactAtEnd ? database.lastZxid : 0n)
+  }
+})
+
 test('a snapshot on request begins again rather than copy a large deletion', async () => {
   for (const [spareBytes, expected] of [
     [3_000_000, 5],

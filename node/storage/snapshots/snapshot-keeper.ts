@@ -395,11 +395,14 @@ export class SnapshotKeeper {
     this.#share = this.#drawShare()
     const covered = this.#txnsSinceLast
     const startedMs = clock.monotonicMs()
+    const wasExact = this.#options.isExact()
     const write = startSnapshot({
       ...this.#options,
       dir: this.#options.dirs.snapshots,
       database,
-      exact: this.#options.isExact(),
+      // The member may begin to serve meanwhile. A start must then know where the fuzzy part ends,
+      // or it would compare the tree with the log's digests too early.
+      exact: () => wasExact || this.#options.isExact(),
       isStill,
       canBeRepeated: true,
     })

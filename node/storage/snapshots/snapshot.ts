@@ -45,9 +45,10 @@ export interface SnapshotOptions {
    * Whether the tree contains exactly the transactions up to its last zxid. Defaults to true. A
    * tree that the leader has sent in a SNAP may also contain some later changes. It becomes exact
    * when the transactions for those changes have arrived. If this option is false, the snapshot
-   * contains no digest.
+   * contains no digest. A function is asked when the digest is due, which is at the end of a fuzzy
+   * snapshot.
    */
-  readonly exact?: boolean
+  readonly exact?: boolean | (() => boolean)
   /**
    * Whether the snapshot includes the zxid of its last transaction (see config/keys/storage.ts).
    * Defaults to true.
@@ -70,7 +71,9 @@ export interface SnapshotOptions {
    * out, the snapshot's memory use isn't limited.
    */
   readonly spareBytes?: (() => number) | undefined
-  /** Whether the caller tries again with `isStill` if a fuzzy snapshot can't be replayed exactly. */
+  /**
+   * Whether the caller tries again with `isStill` if a fuzzy snapshot can't be replayed exactly.
+   */
   readonly canBeRepeated?: boolean
   /**
    * How many bytes are serialised between two turns of the event loop. The default takes a few
@@ -240,8 +243,8 @@ async function writeStream(
 }
 
 function trailerOf(options: StreamOptions): SnapshotTrailer {
-  const { database } = options
-  const exact = (options.exact ?? true) && database.lastZxid > 0n
+  const { database, exact: isExact = true } = options
+  const exact = (typeof isExact === 'function' ? isExact() : isExact) && database.lastZxid > 0n
   const digest: DigestPoint = {
     zxid: (exact ? database.lastZxid : 0n) as Zxid,
     version: DIGEST_VERSION,

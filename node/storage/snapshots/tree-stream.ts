@@ -56,10 +56,10 @@ interface TreeWriterOptions {
 
 /**
  * Serialises a database while it keeps changing. The sessions are captured in the constructor, and
- * znodes that are created afterwards are left to the log. Unless `isStill` is set, the ACL lists are
- * captured when their section begins, and each znode is written in the state that it has when its
- * chunk is produced. Call `close` when you are done or give up. Until then, the tree doesn't reuse
- * the ids of deleted znodes.
+ * znodes that are created afterwards are left to the log. Unless `isStill` is set, the ACL lists
+ * are captured when their section begins, and each znode is written in the state that it has when
+ * its chunk is produced. Call `close` when you are done or give up. Until then, the tree doesn't
+ * reuse the ids of deleted znodes.
  */
 export class TreeWriter {
   /**
