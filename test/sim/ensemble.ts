@@ -58,6 +58,8 @@ export class Ensemble implements Witness {
   readonly workload: Workload
   readonly properties: Property[]
   readonly crashPoints: CrashPoints
+  /** See `SessionSteps.givenUp`. */
+  readonly givenUp: Set<bigint>
   /** Copies of disks that a fault made, and may bring back. */
   readonly backups: Volume[] = []
   /** The disk of a member of another ensemble. */
@@ -92,6 +94,7 @@ export class Ensemble implements Witness {
       () => this.clients,
     )
     this.properties = [...allProperties(() => this.clients), steps, leaseSteps, sessionSteps]
+    this.givenUp = sessionSteps.givenUp
     this.crashPoints = new CrashPoints(seed, steps, soon)
     this.machines = ids.map(id => new Machine(this.world, this.net, id, setup))
     this.machines[0]!.isApache = options.hasApache === true

@@ -184,7 +184,7 @@ async function playPlan(
       machine.device.chunkMs = SLOW_CHUNK_MS
       machine.tearsInAnyOrder = machine.id === plan.tornMember
     }
-    startChurn(world, ensemble.machines, () => workload.isOn && !workload.isCalm)
+    startChurn(ensemble)
   }
   for (let round = 0; round < ROUNDS; round++) {
     workload.isOn = true

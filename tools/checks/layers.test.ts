@@ -246,7 +246,7 @@ const MAY: Readonly<Record<string, readonly string[]>> = {
     'operator/ports',
     'operator/upgrades',
   ],
-  'test/sim/main.ts': ['*', 'lib/base', 'lib/base/io', 'test/sim'],
+  'test/sim/main.ts': ['*', 'lib/base', 'lib/base/io', 'test/sim', 'test/sim/io'],
   'test/sim/io': ['*', 'lib/base', 'lib/base/io', 'test/sim'],
   'test/sim/io/archive': [
     '*',

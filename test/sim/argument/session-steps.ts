@@ -36,6 +36,8 @@ interface Frame {
 export class SessionSteps implements Property {
   readonly name = 'each step of the lease argument, for a session'
   checks = 0
+  /** The sessions that other clients than the ensemble's own have asked to close. */
+  readonly givenUp: Set<bigint> = new Set()
   readonly #nowMs: () => number
   readonly #leases: LeaseSteps
   readonly #clients: () => readonly Client[]
@@ -97,7 +99,7 @@ export class SessionSteps implements Property {
     if (server === undefined || session === undefined) return
     // The end of the session may have been decided before, by an earlier leader or by its client.
     if (server.pipeline.database.sessions.get(id) === ENDING_TIMEOUT_MS) return
-    if (this.#clients().some(({ givenUp }) => givenUp.has(id))) return
+    if ([this, ...this.#clients()].some(({ givenUp }) => givenUp.has(id))) return
     // A deposed leader can't commit the expiry.
     if ((frame?.epoch ?? 0) > epoch || !this.#applies(machine)) return
     this.checks++

@@ -10,8 +10,8 @@ import type { RawAcl } from '../../../lib/wire/records/data.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import type { MultiOp } from '../../../lib/wire/records/proto.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
+import type { Ensemble } from '../ensemble.ts'
 import type { SeededRandom, World } from '../event-scheduler.ts'
-import type { Machine } from '../machine/machine.ts'
 import { Socket } from './socket.ts'
 
 const CLIENTS = 3
@@ -28,31 +28,37 @@ export const CHURN_SETTINGS: readonly string[] = [
   'znode.container.checkIntervalMs=300',
 ]
 
-/** The clients send requests only while `isOn` returns true. */
-export function startChurn(world: World, machines: readonly Machine[], isOn: () => boolean): void {
-  for (let i = 0; i < CLIENTS; i++) new Churner(world, machines, isOn).next()
+type Surroundings = Pick<Ensemble, 'givenUp' | 'machines' | 'workload' | 'world'>
+
+/** The clients pause with the workload, and while it is calm. */
+export function startChurn(ensemble: Surroundings): void {
+  for (let i = 0; i < CLIENTS; i++) new Churner(ensemble).next()
 }
 
 /** It has a new session for each connection, and leaves the old one to expire. */
 class Churner {
+  readonly #ensemble: Surroundings
   readonly #world: World
-  readonly #machines: readonly Machine[]
-  readonly #isOn: () => boolean
   readonly #requests = new RequestFrames()
   #socket: Socket | undefined = undefined
-  #hasSession = false
+  /** 0: it has no session, or has asked to close it. */
+  #session = 0n
   #xid = 0
 
-  constructor(world: World, machines: readonly Machine[], isOn: () => boolean) {
-    this.#world = world
-    this.#machines = machines
-    this.#isOn = isOn
+  constructor(ensemble: Surroundings) {
+    this.#ensemble = ensemble
+    this.#world = ensemble.world
+  }
+
+  #isOn(): boolean {
+    const { isCalm, isOn } = this.#ensemble.workload
+    return isOn && !isCalm
   }
 
   next(): void {
     this.#world.after(this.#world.random.int(PAUSE_MS_BELOW), () => {
       if (!this.#isOn()) this.#leave()
-      else if (this.#hasSession) this.#burst()
+      else if (this.#session !== 0n) this.#burst()
       else this.#connect()
       this.next()
     })
@@ -62,15 +68,15 @@ class Churner {
     this.#leave()
     const answers = new AnswerFrames({
       greeted: ({ sessionId }) => {
-        this.#hasSession = sessionId !== 0n
-        if (this.#hasSession && this.#isOn()) this.#burst()
+        this.#session = sessionId
+        if (sessionId !== 0n && this.#isOn()) this.#burst()
       },
       answered: () => undefined,
     })
-    this.#socket = new Socket(this.#world, this.#world.random.pick(this.#machines), {
+    this.#socket = new Socket(this.#world, this.#world.random.pick(this.#ensemble.machines), {
       onBytes: bytes => answers.received(bytes),
       onClosed: () => {
-        const isEnding = this.#socket !== undefined && !this.#hasSession && this.#xid > 0
+        const isEnding = this.#socket !== undefined && this.#session === 0n && this.#xid > 0
         this.#leave()
         // Like a restarted application, it takes its znodes again at once.
         if (isEnding && this.#isOn()) this.#connect()
@@ -84,7 +90,7 @@ class Churner {
   #leave(): void {
     this.#socket?.close()
     this.#socket = undefined
-    this.#hasSession = false
+    this.#session = 0n
     this.#xid = 0
   }
 
@@ -101,7 +107,8 @@ class Churner {
     for (let left = random.int(5); left > 0; left--) this.#send(drawRequest(random))
     if (random.chance(50)) return
     this.#send(requestOf('closeSession', {}))
-    this.#hasSession = false
+    this.#ensemble.givenUp.add(this.#session)
+    this.#session = 0n
   }
 
   #send({ type, write }: MultiOp): void {
