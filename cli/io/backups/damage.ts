@@ -19,7 +19,7 @@ export function damageReporter(
   }
 }
 
-/** Returns the state at the target. A damaged state is refused, or salvaged if the user wants that. */
+/** Returns the state at the target. A damaged state is salvaged, unless `onDamage` throws. */
 export async function stateOrSalvage(
   source: SalvageableSource,
   target: RestoreTarget,

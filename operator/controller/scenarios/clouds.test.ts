@@ -24,7 +24,9 @@ async function run(world: TestWorld, passes: number = 8): Promise<void> {
 }
 
 function degraded(world: TestWorld): string {
-  return ['status', 'reason', 'message'].map(key => world.condition('Degraded')[key]).join(' ')
+  return ['status', 'reason', 'message']
+    .map(key => textAt(world.condition('Degraded'), key))
+    .join(' ')
 }
 
 function templateOf({ kube }: TestWorld, kind: string, name: string): JsonObject {
@@ -201,7 +203,7 @@ test('a first start waits briefly for a store that fails, and not for a refused 
   const world = new TestWorld(1, { backup })
   world.archive = undefined
   await run(world, 30)
-  match(String(world.condition('Ready')['message']), /looks for earlier backups/)
+  match(textAt(world.condition('Ready'), 'message') ?? '', /looks for earlier backups/)
   ok(await world.settle(100), world.log.join('\n'))
   deepEqual(world.kube.all('Job'), [])
 

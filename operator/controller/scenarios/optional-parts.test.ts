@@ -1,5 +1,5 @@
 /** Whatever goes wrong with an optional part, the voters are still repaired and changed. */
-import { deepEqual, match, ok } from 'node:assert/strict'
+import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError, type KubeErrorReason } from '../../../lib/kubernetes/errors.ts'
 import { KINDS } from '../../api/kinds.ts'
@@ -89,7 +89,7 @@ for (const [label, fault] of Object.entries(FAULTS)) {
       const log = (): string => `${object}\n${world.log.slice(-8).join('\n')}`
       ok(isRepaired(), log())
       deepEqual(voters(world), [1, 2, 3])
-      match(String(world.condition('Ready')['status']), /False/, log())
+      equal(world.condition('Ready')['status'], 'False', log())
       cure()
       for (let i = 0; i < 5 && world.condition('Ready')['status'] !== 'True'; i++) {
         ok(await world.settle(), log())
