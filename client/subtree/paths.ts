@@ -19,6 +19,11 @@ export interface SubtreeBranch {
 /** A caller that prints the paths needs them again as lines, as one text and as bytes. */
 const LIST_COPIES = 3
 
+/** About the memory that a listed znode takes. */
+const BRANCH_BYTES = 150
+/** From this many children on, the memory for them is asked for in advance. */
+const LONG_LIST = 10_000
+
 interface Reading {
   /** A watch to set on every znode. */
   readonly watch?: Watcher | undefined
@@ -39,7 +44,8 @@ export async function readSubtree(
   if (depth > 0) queue.push(top)
   const list = async (branches: readonly Growing[]) => {
     const paths = branches.map(each => each.path)
-    return { branches, lists: await childLists(walk, paths, watch) }
+    const lists = watch ? watchChildLists(walk, paths, watch) : readChildLists(walk, paths)
+    return { branches, lists: await lists }
   }
   let [count, characters] = [0, 0]
   for await (const { branches, lists } of visitQueue(queue, each => each.path.length, list)) {
@@ -52,7 +58,8 @@ export async function readSubtree(
         if (names === 'noAuth') walk.skip?.(branch.path)
       } else if (names.length > 0) {
         const level = branch.level + 1
-        branch.children = names.toSorted().map(name => {
+        walk.checkMemory?.()
+        branch.children = names.map(name => {
           const child = { path: childPathOf(branch.path, name), name, level, children: NO_CHILDREN }
           if (level < depth) queue.push(child)
           characters += child.path.length
@@ -75,15 +82,36 @@ interface Growing extends SubtreeBranch {
 
 const NO_CHILDREN: readonly never[] = []
 
-async function childLists(
+/**
+ * Reads the sorted names of each znode's children. The lists of one batch can be very large, so the
+ * memory is checked as they arrive, and they are dropped if it runs out.
+ */
+export async function readChildLists(
+  { zk, checkMemory }: SubtreeWalkOptions,
+  paths: readonly string[],
+): Promise<readonly (readonly string[] | Unread)[]> {
+  let shortage: unknown
+  const lists = await readEach(zk, 'getChildren', paths, names => {
+    if (names === null || names.length === 0 || shortage !== undefined) return NO_CHILDREN
+    try {
+      checkMemory?.(names.length < LONG_LIST ? 0 : names.length * BRANCH_BYTES)
+    } catch (error) {
+      shortage = error
+    }
+    return names.toSorted()
+  })
+  if (shortage !== undefined) throw shortage
+  return lists
+}
+
+async function watchChildLists(
   { zk }: SubtreeWalkOptions,
   paths: readonly string[],
-  watch: Watcher | undefined,
+  watch: Watcher,
 ): Promise<readonly (readonly string[] | Unread)[]> {
-  if (watch === undefined) return await readEach(zk, 'getChildren', paths, names => names ?? [])
   return await mapAll(paths, async path => {
     try {
-      return (await zk.getChildren(path, { watch })).children
+      return (await zk.getChildren(path, { watch })).children.toSorted()
     } catch (error) {
       if (!hasErrorCode(error, 'noNode', 'noAuth')) throw error
       return error.code as Unread

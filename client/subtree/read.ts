@@ -22,7 +22,7 @@ import { hasErrorCode } from '../retry.ts'
 import type { AclEntry } from '../znodes.ts'
 import { type ExportedZnode, toFullPath, toRelativePath } from './export-file.ts'
 import { SubtreeError, type SubtreeJob } from './job.ts'
-import { readSubtree, subtreePaths } from './paths.ts'
+import { readChildLists, readSubtree, subtreePaths } from './paths.ts'
 import {
   type Batch,
   ignoreDeletedZnode,
@@ -51,7 +51,7 @@ export async function* readZnodes(
 ): AsyncGenerator<readonly ReadZnode[]> {
   const { zk, progress, skip, checkMemory } = job
   const quotas = await readableQuotas(job, top)
-  const listing = new Listing(zk, top)
+  const listing = new Listing(job, top)
   const leftOut = new Set<string>()
   const read = ({ items }: Batch<Listed>) => readData(zk, items, quotas)
   let done = 0
@@ -109,12 +109,12 @@ const NARROW_COUNT = 16
 class Listing {
   /** The number of znodes that have been found so far. */
   count = 1
-  readonly #zk: ZkClient
+  readonly #job: SubtreeJob
   readonly #top: string
   #lastAcl: readonly AclEntry[] = []
 
-  constructor(zk: ZkClient, top: string) {
-    this.#zk = zk
+  constructor(job: SubtreeJob, top: string) {
+    this.#job = job
     this.#top = top
   }
 
@@ -126,6 +126,7 @@ class Listing {
     for await (const batch of visitQueue(queue, path => path.length, visit)) {
       for (const { path: parent, children } of batch) {
         if (children === undefined) continue
+        this.#job.checkMemory?.()
         for (const name of children) {
           const path = childPathOf(parent, name)
           if (parent === '/' && !isIncludedInCopy(path, this.#top)) continue
@@ -138,18 +139,21 @@ class Listing {
   }
 
   async #visit(paths: readonly string[], isNarrow: boolean): Promise<readonly Listed[]> {
-    const zk = this.#zk
-    const listAll = (some: readonly string[]): Promise<(readonly string[] | Unread)[]> =>
-      readEach(zk, 'getChildren', some, names => names?.toSorted() ?? [])
+    const job = this.#job
     const [found, early] = await Promise.all([
-      readEach(zk, 'getAcl', paths, (answer, i) => this.#describe(paths[i]!, answer)),
-      isNarrow ? listAll(paths) : undefined,
+      readEach(job.zk, 'getAcl', paths, (answer, i) => this.#describe(paths[i]!, answer)),
+      isNarrow ? readChildLists(job, paths) : undefined,
     ])
     const batch = found.map((each, i) =>
       typeof each === 'string' ? unread(paths[i]!, each) : each,
     )
     const parents = isNarrow ? batch : batch.filter(each => each.hasChildren)
-    const lists = early ?? (await listAll(parents.map(({ path }) => path)))
+    const lists =
+      early ??
+      (await readChildLists(
+        job,
+        parents.map(({ path }) => path),
+      ))
     for (const [i, parent] of parents.entries()) {
       const names = lists[i]!
       if (typeof names === 'string') parent.acl = names
