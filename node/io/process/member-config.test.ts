@@ -44,7 +44,7 @@ test('errors name files that are no configuration, and programs that the image l
     return stderr
   }
   equal(said(folder), `${folder}: is a directory; expected a file\n`)
-  equal(said(program), `${program}: is not a text file; expected a zoo.cfg\n`)
+  match(said(program), /bash: is not a text file; expected a zoo.cfg in UTF-8/)
   // npm turns `npm start --voters 5` into this.
   match(said('--laptop', '5'), /^5 is no option; npm wants them behind --/)
   match(said('missing.sh', '-server', 'a'), /^missing.sh: no such program/)
