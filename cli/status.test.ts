@@ -81,16 +81,14 @@ test('a member that is short of memory is named', () => {
   assert.match(text, /Member 1 is short of memory: the tree is full\.$/m)
 })
 
-test('another id means a wrong myid only if the AdminServer is certainly the right one', () => {
+test('a server whose own AdminServer states another id has the wrong myid', () => {
   const reports = { source: { admin: 'zk3:8080', id: 1 }, troubles: { joinTrouble: 'in use' } }
   const said = (more: Partial<MemberReplies>): string => {
     const two = [member(1, srvr('leader', '0x1')), member(2, srvr('follower', '0x1'))]
     return statusText(judgeEnsembleStatus([...two, member(3, OUT, { ...reports, ...more })]))
   }
   assert.match(said({}), /\n\nProblem: Member 3 has the wrong myid: .* says that it is member 1\./)
-  assert.match(said({ server: 'zk1:2183', adminPort: 8083 }), /wrong myid/)
-  assert.match(said({ server: 'zk1:2183' }), /\n\nProblem: Member 3 does not serve\./)
-  assert.doesNotMatch(said({}) + said({ server: 'zk1:2183' }), /cannot join/)
+  assert.doesNotMatch(said({}), /cannot join/)
 })
 
 test('members that end our connections are not said to have lost their quorum', () => {

@@ -10,7 +10,13 @@ import { judgeStops, type StopVerdicts } from '../lib/verdicts/ok-to-stop/verdic
 import type { LinkFailure } from '../lib/wire/failure-kinds.ts'
 import type { MemberIdentity } from '../lib/wire/member-identity.ts'
 import { type DelayFinding, mergedFindings } from '../lib/wire/slow-members.ts'
-import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
+import {
+  type Probe,
+  saysNotAllowed,
+  saysNotServing,
+  srvrField,
+  srvrMode,
+} from '../lib/wire/srvr.ts'
 import type { Troubles } from '../lib/wire/troubles.ts'
 import { type VoterListFields, type VoterLists, voterListFields } from '../lib/wire/voter-list.ts'
 import { parseZxid } from './admin-answers.ts'
@@ -22,10 +28,7 @@ interface ReportSource {
    * one machine.
    */
   readonly admin: string
-  /**
-   * The member id that the AdminServer reports. It reveals whether the wrong member has answered,
-   * which can happen if --admin-port is wrong.
-   */
+  /** The member id that the AdminServer reports. */
   readonly id?: number | undefined
 }
 
@@ -37,15 +40,26 @@ export interface ReportedProblem extends ReportSource {
   readonly reason: string
 }
 
-/**
- * Describes a check of a zkcluster member that `zk` had to skip, because the member's AdminServer
- * didn't answer in time.
- */
-export interface SkippedCheck {
+/** Why `zk` has found no AdminServer that belongs to a member. */
+export interface MissedAdmin {
+  /** The `host:port` at which it was expected. */
   readonly admin: string
-  readonly what: string
+  /** With `off`, the member says that it has none. A `stranger` hasn't shown whose it is. */
+  readonly cause: 'off' | 'silent' | 'stranger'
   /** Set if the AdminServer accepts only HTTPS, and that has failed. */
   readonly httpsFailure?: string
+}
+
+/** Where a member's AdminServer is. Commands use no other address. */
+export interface AdminPlace {
+  /** The `host:port` of the AdminServer, which has shown that it belongs to this member. */
+  readonly admin?: string | undefined
+  readonly missedAdmin?: MissedAdmin | undefined
+}
+
+/** A check of a zkcluster member that `zk` had to skip for want of its AdminServer. */
+export interface SkippedCheck extends MissedAdmin {
+  readonly what: string
 }
 
 /** What a member reports about its disk. It does so even while it is serving. */
@@ -67,10 +81,11 @@ export interface MemberReports {
   readonly refusal?: string | undefined
   readonly troubles?: Troubles | undefined
   readonly unchecked?: SkippedCheck | undefined
+  readonly warning?: string | undefined
 }
 
 /** A member and its answers. */
-export interface MemberReplies extends MemberReports {
+export interface MemberReplies extends MemberReports, AdminPlace {
   /** The member's id, or undefined if only its address is known. */
   readonly id: number | undefined
   /** The client address, `host:port`. */
@@ -83,6 +98,8 @@ export interface MemberReplies extends MemberReports {
   readonly failureKind?: LinkFailure | undefined
   /** Who the server says it is, and which voters it counts. */
   readonly identity?: MemberIdentity | undefined
+  /** The probes that the member would refuse, and count as a client's mistake. */
+  readonly refuses?: readonly Probe[] | undefined
   /** The port of its AdminServer, if the member has told it. */
   readonly adminPort?: number | undefined
 }
@@ -96,10 +113,12 @@ interface PrintedReports {
   readonly troubles?: Troubles | undefined
   /** The id that the member has stated, if the list of members doesn't have it. */
   readonly reportedId?: number | undefined
+  /** The latest warning in the log of a member that doesn't serve, if the user may read it. */
+  readonly warning?: string | undefined
   readonly unchecked?: SkippedCheck | undefined
 }
 
-export interface MemberStatus extends PrintedReports {
+export interface MemberStatus extends PrintedReports, AdminPlace {
   readonly id: number | undefined
   readonly server: string
   /** Set for a member of a ZkCluster. */
@@ -115,7 +134,7 @@ export interface MemberStatus extends PrintedReports {
   /** Why its client port has given no answer. */
   readonly failure?: string
   readonly failureKind?: LinkFailure
-  /** Set if `zk` can't reach the member, although it answers other members on their old connections. */
+  /** Set if its client port can't be reached, although other members or its AdminServer answer. */
   readonly isHeard?: true
   /** The voters that it counts, if it has said so. */
   readonly list?: VoterListFields
@@ -317,8 +336,8 @@ export function judgeEnsembleStatus(
       behind: transactionsBehind(zxid, leaderZxid),
       connections: connections === undefined ? undefined : Number(connections),
       version: versionOf(srvr),
-      ...(adminPort === undefined ? {} : { adminPort }),
-      ...printedReports(ownReports(answer, answers), id),
+      ...omitUndefined({ adminPort, admin: answer.admin, missedAdmin: answer.missedAdmin }),
+      ...printedReports(ownReports(answer), id),
     }
   })
   const voters = members.filter(({ isVoter }) => isVoter)
@@ -371,22 +390,15 @@ export function withVerdicts(status: EnsembleStatus, stops: StopVerdicts): Ensem
   return { ...judged, members, voters: voters.length, servingVoters, hasQuorum, margin }
 }
 
-/**
- * Drops the reports of an AdminServer that belongs to another member, as the default port does on a
- * shared machine. If it is certainly the right AdminServer, the server there has the wrong myid.
- */
-function ownReports(answer: MemberReplies, all: readonly MemberReplies[]): MemberReports {
-  const { id, source, adminPort, server } = answer
-  const claimedId = source?.id
-  if (id === undefined || claimedId === undefined || claimedId === id) return answer
-  const hostOf = (address: string): string => address.replace(/:\d+$/, '')
-  const isShared = all.some(other => other !== answer && hostOf(other.server) === hostOf(server))
-  const isLocal = /^(localhost|127\.|\[::1\])/.test(server)
-  return adminPort !== undefined || !(isShared || isLocal) ? { troubles: { claimedId } } : {}
+/** The reports of a server with the wrong myid are about another member, so they are dropped. */
+function ownReports(answer: MemberReplies): MemberReports {
+  const claimedId = answer.source?.id
+  if (answer.id === undefined || claimedId === undefined || claimedId === answer.id) return answer
+  return { troubles: { claimedId } }
 }
 
 export function printedReports(
-  { source = { admin: '' }, refusal, troubles = {}, unchecked }: MemberReports,
+  { source = { admin: '' }, refusal, troubles = {}, unchecked, warning }: MemberReports,
   id: number | undefined,
 ): PrintedReports {
   const { setAside = [], diskTrouble: trouble, joinTrouble, memoryTrouble } = troubles
@@ -401,6 +413,7 @@ export function printedReports(
       troubles: Object.keys(troubles).length === 0 ? undefined : troubles,
       reportedId: id === undefined ? source.id : undefined,
       unchecked,
+      warning,
     }),
   }
 }

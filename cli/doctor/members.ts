@@ -22,7 +22,7 @@ import type { MemoryShortage } from '../../lib/wire/failure-kinds.ts'
 import { shouldHaveClients } from '../../lib/wire/slow-members.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import type { EnsembleStatus, MemberStatus } from '../status.ts'
-import { nameOf } from '../status-findings.ts'
+import { adminGapText, nameOf } from '../status-findings.ts'
 import { checkReportedAcls } from './lost-acls.ts'
 import type { ServerSettings } from './znodes.ts'
 
@@ -174,7 +174,9 @@ export function checkMembers(members: readonly ExaminedMember[], nowMs: number):
 function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
   const answered = members.filter(({ monitor }) => monitor !== undefined)
   // The status already names the members of ours whose AdminServer doesn't answer.
-  const silent = members.filter(each => !answered.includes(each) && !each.status.unchecked)
+  const missed = members.filter(each => !answered.includes(each) && !each.status.unchecked)
+  const strangers = missed.filter(({ status }) => status.missedAdmin?.cause === 'stranger')
+  const silent = missed.filter(each => !strangers.includes(each))
   const foreign = answered.filter(({ outlook }) => outlook === undefined)
   const withheld = answered.filter(({ isLoginWithheld }) => isLoginWithheld === true)
   const closed = answered.filter(each => each.needsLogin === true && !withheld.includes(each))
@@ -187,6 +189,10 @@ function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
     [
       silent,
       `memory, disk and settings of %: the AdminServer does not answer at ${admins}; see --admin-port.`,
+    ],
+    [
+      strangers,
+      `memory, disk and settings of %. ${adminGapText(strangers.map(each => each.status))}`,
     ],
     [foreign, 'memory and disk of %: Apache ZooKeeper and earlier releases do not report them.'],
     [

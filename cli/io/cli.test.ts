@@ -266,7 +266,7 @@ void describe('the command line', () => {
     await new Promise<void>(done => admin.listen(0, '127.0.0.1', done))
     const { port } = admin.address() as AddressInfo
     try {
-      const line = `hand-over --to 2 --admin-port ${port}`
+      const line = `hand-over --to 2 127.0.0.1:${port}`
       const passed = await typed(at(), [line])
       assert.deepEqual(passed, {
         out: 'member 2 is the leader now, instead of 1\n',
@@ -348,7 +348,8 @@ void describe('the command line', () => {
       socket.end('This ZooKeeper instance is not currently serving requests\n')
     })
     const admin = createServer((_, response) => {
-      response.end(JSON.stringify({ voting: false, refusal: 'the data is of ensemble B' }))
+      const own = { server_id: 2, client_port: portOf(client) }
+      response.end(JSON.stringify({ ...own, voting: false, refusal: 'the data is of ensemble B' }))
     })
     await Promise.all(
       [client, admin].map(each => new Promise<void>(done => each.listen(0, '127.0.0.1', done))),

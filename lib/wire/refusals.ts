@@ -46,6 +46,19 @@ export const ALL_REFUSAL_KINDS = Object.keys(REFUSAL_KINDS) as readonly RefusalK
  */
 export const SERIES_PAUSE_MS = 70_000
 
+/** `zk` reads this path, padded to the size in question, to find out `jute.maxbuffer`. */
+export const SIZE_PROBE_PATH = '/zk-is-testing-jute.maxbuffer'
+
+/** How many addresses a series has besides the latest one. */
+export const EARLIER_SOURCES_MAX = 3
+
+/** The last refusal of one address. */
+export interface RefusalSource {
+  readonly address: string
+  readonly agoMs: number
+  readonly detail?: string
+}
+
 /** The latest series of refusals of one kind. */
 export interface RefusalSeries {
   readonly kind: RefusalKind
@@ -58,6 +71,8 @@ export interface RefusalSeries {
   readonly address?: string
   /** What the member knows about the latest one, as a clause. It never has the name of a login. */
   readonly detail?: string
+  /** The other addresses in this series, with the latest first. They may need a login too. */
+  readonly earlier?: readonly RefusalSource[]
 }
 
 /** Tells the record of a refusal. */
@@ -70,15 +85,19 @@ export type RefusalSeriesFields = {
   readonly ago_ms: number
   readonly address?: string
   readonly detail?: string
+  readonly earlier?: readonly SourceFields[]
 }
+
+type SourceFields = { readonly address: string; readonly ago_ms: number; readonly detail?: string }
 
 export const REFUSAL_DETAIL_MAX = 500
 
 export function refusalSeriesFields(
-  { kind, count, forMs, agoMs, address, detail }: RefusalSeries,
+  { kind, count, forMs, agoMs, address, detail, earlier }: RefusalSeries,
   showsDetails: boolean,
 ): RefusalSeriesFields {
-  const details = showsDetails && omitUndefined({ address, detail })
+  const others = earlier?.map(({ agoMs: ms, ...source }) => ({ ...source, ago_ms: ms }))
+  const details = showsDetails && omitUndefined({ address, detail, earlier: others })
   return { kind, count, for_ms: forMs, ago_ms: agoMs, ...details }
 }
 
@@ -89,8 +108,22 @@ export function readRefusalSeries(value: unknown): RefusalSeries | undefined {
   const hasFigures =
     typeof count === 'number' && typeof forMs === 'number' && typeof agoMs === 'number'
   if (kind === undefined || !hasFigures) return undefined
+  const listed = Array.isArray(fields.earlier) ? fields.earlier.slice(0, EARLIER_SOURCES_MAX) : []
+  const earlier = listed.flatMap((each: unknown): RefusalSource[] => {
+    const source = Object(each) as { readonly [Name in keyof SourceFields]?: unknown }
+    const { address, ...rest } = textsOf(source)
+    const { ago_ms: ms } = source
+    return address === undefined || typeof ms !== 'number' ? [] : [{ address, agoMs: ms, ...rest }]
+  })
+  return { kind, count, forMs, agoMs, ...textsOf(fields), ...(earlier.length > 0 && { earlier }) }
+}
+
+function textsOf(fields: {
+  readonly address?: unknown
+  readonly detail?: unknown
+}): Pick<RefusalSeries, 'address' | 'detail'> {
   const [address, detail] = [fields.address, fields.detail].map(text =>
     typeof text === 'string' ? text.slice(0, REFUSAL_DETAIL_MAX) : undefined,
   )
-  return { kind, count, forMs, agoMs, ...omitUndefined({ address, detail }) }
+  return omitUndefined({ address, detail })
 }

@@ -29,6 +29,8 @@ export const START_FAILURES = [
   'portTwice',
   /** Its TLS clients couldn't connect again. */
   'tlsClients',
+  /** It would run without any port for clients. */
+  'noClientPort',
   'other',
 ] as const
 export type StartFailure = (typeof START_FAILURES)[number]

@@ -10,6 +10,13 @@ export const ADMIN_PORT_WORD = 'admp'
 export const ADMIN_PORT_FIELD = 'Admin port'
 /** A second line, which is there if the AdminServer accepts only HTTPS. */
 export const ADMIN_HTTPS_LINE = 'Admin scheme: https\n'
+/** A random name of the process. Its AdminServer states the same one, which proves whose it is. */
+export const INSTANCE_FIELD = 'Instance'
+/** Lists the `PROBES` that the member refuses, so that a tool needn't try them. */
+export const REFUSES_FIELD = 'Refuses'
+/** Requests without a login, requests without TLS, and the word `mntr`. */
+export const PROBES = ['anonymous', 'plaintext', 'mntr'] as const
+export type Probe = (typeof PROBES)[number]
 
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type SrvrMode = (typeof MODES)[number]

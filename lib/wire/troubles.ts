@@ -44,6 +44,8 @@ export interface Troubles {
   readonly slowFlushMs?: number
   /** The members to which some of its packets get lost. */
   readonly lossyLinks?: readonly PeerId[]
+  /** It runs without any port for clients. */
+  readonly lacksClientPort?: boolean
   /** The myid of the server at this member's address, if that is another one. */
   readonly claimedId?: PeerId
 }

@@ -9,7 +9,14 @@ import {
 import { sortInSlices, type TextPieces } from '../../lib/base/time-slicer.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
 import { identityLine } from '../../lib/wire/member-identity.ts'
-import { ADMIN_HTTPS_LINE, ADMIN_PORT_FIELD, ADMIN_PORT_WORD } from '../../lib/wire/srvr.ts'
+import {
+  ADMIN_HTTPS_LINE,
+  ADMIN_PORT_FIELD,
+  ADMIN_PORT_WORD,
+  INSTANCE_FIELD,
+  PROBES,
+  REFUSES_FIELD,
+} from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
 import { ANSWER_PIECE_LENGTH, AsciiLines } from './ascii-lines.ts'
@@ -101,13 +108,7 @@ export function handleFourLetterWord(
   whitelist: Whitelist,
   argument?: bigint,
 ): TextPieces | typeof ARGUMENT_MISSING {
-  if (word === ADMIN_PORT_WORD) {
-    const scheme = view.isAdminHttpsOnly === true ? ADMIN_HTTPS_LINE : ''
-    const id = view.configuration().serverId
-    const list = view.selfChecks.evidence().lists?.get(id)
-    const identity = list === undefined ? '' : identityLine({ id, list })
-    return [`${ADMIN_PORT_FIELD}: ${view.adminPort ?? 'none'}\n${scheme}${identity}`]
-  }
+  if (word === ADMIN_PORT_WORD) return [selfDescription(view, whitelist)]
   const known = WORDS.get(word)
   if (known === undefined || !whitelist.has(word)) {
     return [`${word} is not executed because it is not in the whitelist.\n`]
@@ -115,6 +116,26 @@ export function handleFourLetterWord(
   if (known.whenNotServing !== undefined && !view.isServing()) return [known.whenNotServing]
   if (known.hasArgument === true && argument === undefined) return ARGUMENT_MISSING
   return piecesOf(known, view, argument ?? 0n)
+}
+
+function selfDescription(view: AdminView, whitelist: Whitelist): string {
+  const { instance, clientsNeed } = view
+  const adminPort = view.adminPort ?? (view.isAdminStarting === true ? 'starting' : 'none')
+  const id = view.configuration().serverId
+  const list = view.selfChecks.evidence().lists?.get(id)
+  const isRefused = {
+    anonymous: clientsNeed?.login,
+    plaintext: clientsNeed?.tls,
+    mntr: !whitelist.has('mntr'),
+  }
+  const refused = PROBES.filter(probe => isRefused[probe] === true)
+  return [
+    `${ADMIN_PORT_FIELD}: ${adminPort}\n`,
+    view.isAdminHttpsOnly === true ? ADMIN_HTTPS_LINE : '',
+    list === undefined ? '' : identityLine({ id, list }),
+    instance === undefined ? '' : `${INSTANCE_FIELD}: ${instance}\n`,
+    refused.length === 0 ? '' : `${REFUSES_FIELD}: ${refused.join()}\n`,
+  ].join('')
 }
 
 /** Yields an answer lazily, so that the command runs only when the caller reads the first piece. */

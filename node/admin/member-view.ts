@@ -104,6 +104,7 @@ export class MemberView implements AdminView {
   readonly stats: ServerStats
   prometheus: PrometheusView | undefined = undefined
   adminPort: number | undefined = undefined
+  instance: string | undefined = undefined
   certificate: AdminView['certificate'] = () => undefined
   crashes: AdminView['crashes'] = () => []
   addressProblem: AdminView['addressProblem'] = () => undefined
@@ -178,6 +179,17 @@ export class MemberView implements AdminView {
 
   get lostFiles(): string | undefined {
     return this.#lostFiles.problem
+  }
+
+  get clientsNeed(): { readonly login: boolean; readonly tls: boolean } {
+    const { auth, client } = this.#config
+    const { enabled, schemes } = auth.enforce
+    // Every client has an id of the scheme ip.
+    return { login: enabled && !schemes.includes('ip'), tls: client.tlsRequired }
+  }
+
+  get isAdminStarting(): boolean {
+    return this.#config.admin.enabled && this.instance === undefined
   }
 
   get isAdminHttpsOnly(): boolean {

@@ -102,6 +102,6 @@ export function joinProblemOf(view: AdminView): Failure<JoinTroubleKind> | undef
     return { kind: address.kind, text: `${address.text}. ${ADDRESS_REMEDIES[address.kind]}` }
   }
   if (joinProblem !== undefined || failures[0] === undefined) return joinProblem
-  const text = `${failures.map(each => each.text).join(', and ')}. Check that no firewall blocks these ports in either direction`
+  const text = failures.map(each => each.text).join(', and ')
   return { kind: `${failures[0].port}Port`, text }
 }

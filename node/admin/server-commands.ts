@@ -13,6 +13,7 @@ import {
   withOnlyDetails,
 } from './command.ts'
 import { DETAILS_HIDDEN } from './details.ts'
+import { identityFields } from './diagnostics.ts'
 import { resetServerStats } from './gauges.ts'
 import { JsonDouble, JsonEntries, type JsonObject } from './json.ts'
 import { monitorEntries } from './mntr.ts'
@@ -95,14 +96,12 @@ function sortedProperties(view: AdminView): JsonEntries {
   return new JsonEntries([...view.systemProperties()].sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/**
- * The answer to `disk`. It includes the server id, so that callers can distinguish several members
- * on the same machine.
- */
+/** The answer to `disk`. It also says whose AdminServer this is, even without a quorum. */
 function diskFields(view: AdminView): JsonObject {
   const volume = view.volume()
   return {
-    server_id: view.configuration().serverId,
+    ...identityFields(view),
+    instance: view.instance ?? null,
     free_bytes: volume?.freeBytes ?? null,
     size_bytes: volume?.sizeBytes ?? null,
   }

@@ -1,4 +1,5 @@
 /** Opens the ports of a running member: clients, TLS clients, AdminServer, Prometheus. */
+import { randomUUID } from 'node:crypto'
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:net'
 import { HTTPS_FALLBACK } from '../../lib/base/io/https-fallback.ts'
@@ -64,6 +65,7 @@ export async function listenToHttp(
   const shared = ownPort === undefined ? gateway : undefined
   const admin = config.admin.enabled ? await startAdmin(member, pod, shared) : undefined
   member.server.view.adminPort = admin?.port
+  member.server.view.instance = randomUUID()
   const dashboard =
     ownPort === undefined ? undefined : await startDashboard(member, gateway, ownPort)
   const http = [...metrics, admin, dashboard].filter(running => running !== undefined)

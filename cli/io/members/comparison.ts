@@ -26,7 +26,7 @@ import {
   type StatusContext,
   stateFromReplies,
 } from '../../status.ts'
-import type { MemberAddress } from './locate.ts'
+import type { MemberAddress } from './member-address.ts'
 import { isSameEnsemble } from './same-ensemble.ts'
 
 /** A self-check may have to wait for an earlier one, and both for ports that don't answer. */
@@ -271,10 +271,10 @@ function hostOf({ server }: MemberReplies): string {
 }
 
 async function askStops(row: MemberReplies, age?: 'fresh'): Promise<AdminAnswer | undefined> {
-  if (row.source === undefined || (row.source.id ?? row.id) !== row.id) return undefined
+  if (row.admin === undefined || (row.source?.id ?? row.id) !== row.id) return undefined
   return age === 'fresh'
-    ? await askAdminServer(row.source.admin, 'ok_to_stop', EXAMINATION_MS)
-    : await askAdminServer(row.source.admin, 'ok_to_stop?cached=true')
+    ? await askAdminServer(row.admin, 'ok_to_stop', EXAMINATION_MS)
+    : await askAdminServer(row.admin, 'ok_to_stop?cached=true')
 }
 
 function inUse(answer: AdminAnswer | undefined): Membership | undefined {

@@ -47,24 +47,21 @@ import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
 import { askWithLogin } from './admin-login.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortsOf, ensembleStatus, portForMember, tlsOptionsOf } from './members.ts'
+import { ensembleStatus, PATIENT_MS, tlsOptionsOf } from './members.ts'
 import { examinedStatus } from './status-command.ts'
-
-/**
- * How long to wait for an answer. It is generous because a failing member may be slow, and Apache's
- * AdminServer is slow to answer its first request.
- */
-const ANSWER_MS = 5000
 
 export async function runDoctor(
   { words: [zooCfg], flags }: CommandArgs,
   world: ToolContext,
   adminPorts: readonly number[] | undefined,
 ): Promise<CommandResult> {
-  const listed = await ensembleStatus(world.settings, zooCfg, adminPorts)
-  const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await examinedStatus(listed, ports, 'patient')
-  const found = { listed, status, ports, zooCfg }
+  const listed = await ensembleStatus(
+    { ...world.settings, adminMs: PATIENT_MS },
+    zooCfg,
+    adminPorts,
+  )
+  const status = await examinedStatus(listed, adminPorts, 'patient')
+  const found = { listed, status, zooCfg }
   const deeper = await examineEnsemble(world, found, flags.has('quick') ? 'of --quick' : undefined)
   const report = mergeDiagnoses([diagnoseStatus(status), deeper])
   const exitCode = report.findings.some(isProblem) ? 1 : 0
@@ -76,8 +73,6 @@ interface FoundEnsemble {
   readonly listed: EnsembleStatus
   /** The same with the other observers. */
   readonly status: EnsembleStatus
-  /** The ports of the AdminServers. */
-  readonly ports: readonly number[]
   readonly zooCfg: string | undefined
 }
 
@@ -87,24 +82,18 @@ interface FoundEnsemble {
  */
 export async function examineEnsemble(
   world: ToolContext,
-  { listed, status, ports, zooCfg }: FoundEnsemble,
+  { listed, status, zooCfg }: FoundEnsemble,
   whyQuick: string | undefined,
 ): Promise<Diagnosis> {
   const { settings } = world
   const tls = tlsOptionsOf(settings.options)
   const configText = zooCfg === undefined ? undefined : readText(zooCfg)
   const members = await Promise.all(
-    status.members.flatMap((member, i) => {
+    status.members.flatMap(member => {
       if (member.unlisted === undefined)
-        return [
-          examineListed(member, portForMember(ports, i), tls, {
-            configText,
-            auth: adminAuth(settings),
-          }),
-        ]
-      const { admin } = member.unlisted
+        return [examineListed(member, tls, { configText, auth: adminAuth(settings) })]
       // Any machine can connect as an observer, so one without a server line gets no credentials.
-      return admin === null ? [] : [examine(member, admin, {})]
+      return member.admin === undefined ? [] : [examine(member, {})]
     }),
   )
   const servers = summarizeServerSettings(members, settings.options.requestMaxBytes)
@@ -202,14 +191,12 @@ interface Access {
 
 async function examineListed(
   status: MemberStatus,
-  adminPort: number,
   tls: TlsOptions | undefined,
   access: Access,
 ): Promise<ExaminedMember> {
   const place = parseAddresses(status.server).servers[0]!
-  const admin = printHostPort({ host: place.host, port: adminPort })
   const [examined, certificate] = await Promise.all([
-    examine(status, admin, access),
+    examine(status, access),
     status.state === 'unknown' ? undefined : tls && shownCertificate(place, tls),
   ])
   return { ...examined, certificate }
@@ -218,30 +205,25 @@ async function examineListed(
 /** Examines a member, using only its AdminServer. */
 async function examine(
   status: MemberStatus,
-  admin: string,
   { configText, auth }: Access,
 ): Promise<ExaminedMember> {
+  const { admin } = status
   let needsLogin = false
   let isLoginWithheld = false
   const ask = async (command: string): Promise<AdminAnswer | undefined> => {
-    const answer = await askWithLogin(admin, command, ANSWER_MS, auth).catch(() => undefined)
+    if (admin === undefined) return undefined
+    const answer = await askWithLogin(admin, command, PATIENT_MS, auth).catch(() => undefined)
     needsLogin ||= answer?.['needs_login'] === true
     isLoginWithheld ||= answer?.['login_withheld'] === true
     return answer?.['error'] === null ? answer : undefined
   }
-  const configuration = (await ask('configuration')) ?? (needsLogin ? await ask('disk') : undefined)
-  // Use the answers only if they come from this member. On a machine with several members, the
-  // AdminServer at this port may belong to another one.
-  const isOwn =
-    configuration !== undefined &&
-    (status.id ?? configuration['server_id']) === configuration['server_id']
   const commands = ['monitor', 'system_properties', 'outlook', 'initial_configuration']
-  const [monitor, properties, outlook, initial] = isOwn ? await Promise.all(commands.map(ask)) : []
+  const [monitor, properties, outlook, initial] = await Promise.all(commands.map(ask))
   const text = initial?.['initial_configuration'] ?? configText
   const isPurging = outlook === undefined ? isPurgingIn(text) : outlook['purging'] === true
   return {
     status,
-    admin,
+    admin: admin ?? status.missedAdmin?.admin ?? status.server,
     monitor,
     properties,
     outlook,
@@ -283,7 +265,7 @@ function shownCertificate(
         resolve(undefined)
       },
     })
-    const limit = setTimeout(() => socket.destroy(), ANSWER_MS)
+    const limit = setTimeout(() => socket.destroy(), PATIENT_MS)
   })
 }
 

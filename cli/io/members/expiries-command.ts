@@ -1,8 +1,6 @@
 /** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
-import { parseAddresses } from '../../../client/addresses.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
-import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
@@ -10,7 +8,7 @@ import { expiriesText } from '../../expiries.ts'
 import type { ToolContext } from '../tool.ts'
 import { askWithLogin } from './admin-login.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
+import { adminsOf, ensembleStatus } from './members.ts'
 
 const ROWS = '20'
 
@@ -21,17 +19,15 @@ export async function runExpiries(
 ): Promise<CommandResult> {
   const count = parseIntegerArgument('--rows', values.get('rows') ?? ROWS, 1)
   const { members, gap } = await ensembleStatus(settings, zooCfg, adminPorts)
-  const ports = adminPortsOf(members, adminPorts, zooCfg)
-  const admins = members.map(({ server }, i) => {
-    const { host } = parseAddresses(server).servers[0]!
-    return printHostPort({ host, port: portForMember(ports, i) })
-  })
+  const admins = adminsOf(members)
+  const missed = members
+    .filter(({ admin }) => admin === undefined)
+    .map(({ missedAdmin, server }) =>
+      missedAdmin?.cause === 'silent' ? missedAdmin.admin : server,
+    )
   const ask = (admin: string): Promise<AdminAnswer | undefined> =>
     askWithLogin(admin, 'expiries', ADMIN_TIMEOUT_MS, adminAuth(settings)).catch(() => undefined)
-  // Members on one machine may have led to the same AdminServer. Only one of them is checked then.
-  const answers = await Promise.all(
-    admins.map(async (admin, i) => (admins.indexOf(admin) === i ? await ask(admin) : undefined)),
-  )
+  const answers = await Promise.all(admins.map(ask))
   const known = answers
     .filter(answer => answer?.['error'] === null)
     .filter(each => each !== undefined)
@@ -43,7 +39,9 @@ export async function runExpiries(
     checked: known.length,
     ...(gap !== undefined && { gap }),
     expiries: expiryRows(known, match).slice(0, count),
-    unchecked: [...new Set(admins.filter((_, i) => answers[i]?.['error'] !== null))],
+    unchecked: [
+      ...new Set([...admins.filter((_, i) => answers[i]?.['error'] !== null), ...missed]),
+    ],
     ...(needLogin.length > 0 && { needLogin }),
   }
   return { text: expiriesText(report, match), json: report, exitCode: known.length > 0 ? 0 : 1 }

@@ -5,23 +5,11 @@
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
 import { probeServer } from '../../../client/io/sockets.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { isSameMember } from '../../../lib/wire/admin-identity.ts'
 import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { ConnectionSettings } from '../settings.ts'
-
-/** A member, and where its clients connect. */
-export interface MemberAddress {
-  readonly id: number | undefined
-  readonly place: HostPort
-  readonly isVoter: boolean
-  /** True if the port is a guess, because the member's `server.N` line has no client port. */
-  readonly isGuessed?: boolean
-  /**
-   * True if the member's client address wasn't found. `place` is then unreliable, and another
-   * member may answer at that address.
-   */
-  readonly isUnlocated?: boolean
-}
+import { identityAt, portForMember } from './admin-ports.ts'
+import type { MemberAddress } from './member-address.ts'
 
 const ADMIN_MS = 500
 const CONNECT_MS = 3000
@@ -42,7 +30,7 @@ interface Candidate {
 export async function findClientAddresses(
   members: readonly MemberAddress[],
   settings: ConnectionSettings,
-  adminPortOf: (index: number) => number,
+  adminPorts: readonly number[] | undefined,
 ): Promise<readonly MemberAddress[]> {
   const isShared = ({ place }: MemberAddress): boolean =>
     members.filter(other => isSameHostPort(other.place, place)).length > 1
@@ -61,7 +49,9 @@ export async function findClientAddresses(
   })
   if (misplaced.length === 0) return members
   const reported = await Promise.all(
-    misplaced.map(each => reportedPlace(each, adminPortOf(members.indexOf(each)))),
+    misplaced.map(each =>
+      reportedPlace(each, portForMember(adminPorts ?? [], members.indexOf(each))),
+    ),
   )
   const further = [...reported.flat(), ...parseAddresses(settings.server).servers].filter(
     place => !members.some(member => isSameHostPort(member.place, place)),
@@ -100,12 +90,13 @@ function isOf(candidate: Candidate, { id = 0 }: MemberAddress): boolean {
 }
 
 async function reportedPlace(
-  { id, place: { host } }: MemberAddress,
+  { id, place: { host }, electionPorts = [] }: MemberAddress,
   port: number,
 ): Promise<HostPort[]> {
-  const answer = await askAdminServer(printHostPort({ host, port }), 'configuration', ADMIN_MS)
-  const { server_id: serverId, client_port: clientPort } = answer ?? {}
-  return serverId === id && Number(clientPort) > 0 ? [{ host, port: Number(clientPort) }] : []
+  const stated = await identityAt(printHostPort({ host, port }), ADMIN_MS)
+  if (stated === undefined || !isSameMember({ id, clientPorts: [], electionPorts }, stated))
+    return []
+  return stated.clientPorts.slice(0, 1).map(at => ({ host, port: at }))
 }
 
 async function identifyAll(

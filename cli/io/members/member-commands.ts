@@ -3,21 +3,15 @@
  * `main.js --hand-over`.
  */
 
-import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { handOver } from '../../../node/io/process/hand-over-command.ts'
 import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
 import { environmentAsMap } from '../../../node/io/process/member-config.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
+import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './admin-auth.ts'
-import {
-  findAdminPorts,
-  findEnsemble,
-  type MemberList,
-  namedMembers,
-  portForMember,
-} from './members.ts'
+import { adminsOf, findEnsemble, namedMembers, withAdmins } from './members.ts'
 
 /**
  * Runs `zk health`. It checks the member of a given zoo.cfg, or else the servers that the user
@@ -45,9 +39,6 @@ function healthResult(reason: string | undefined, members: number): CommandResul
   return { text, json: { isHealthy, reason }, exitCode: isHealthy ? 0 : 1 }
 }
 
-const OTHER_PORTS_HINT =
-  'If they use other ports, list them with --admin-port port,port in the order of the members.'
-
 export async function handOverCommand(
   { words: [admins], values }: CommandArgs,
   { settings }: ToolContext,
@@ -56,33 +47,23 @@ export async function handOverCommand(
   const to = values.get('to')
   if (to !== undefined) parseIntegerArgument('--to', to, 0)
   const lines: string[] = []
-  const findAdmins = async (): Promise<readonly string[]> => {
-    const ensemble = await findEnsemble(settings, undefined)
-    return adminAddressesOf(ensemble, adminPorts ?? (await findAdminPorts(ensemble, settings)))
-  }
-  const isGuessed = admins === undefined && adminPorts === undefined
-  const exitCode = await handOver({
-    admins: admins?.split(',') ?? (await findAdmins()),
-    to,
-    auth: adminAuth(settings),
-    print: line => void lines.push(line),
-    hintIfUnreached: isGuessed ? OTHER_PORTS_HINT : undefined,
-  })
+  const print = (line: string): void => void lines.push(line)
+  const members =
+    admins === undefined
+      ? await withAdmins(await findEnsemble(settings, undefined), settings, adminPorts)
+      : []
+  const found = admins?.split(',') ?? adminsOf(members)
+  if (found.length === 0)
+    print('Nothing was changed, because no AdminServer of these members was found.')
+  const exitCode =
+    found.length === 0 ? 1 : await handOver({ admins: found, to, auth: adminAuth(settings), print })
+  const gap = adminGapText(members)
+  if (exitCode !== 0 && gap !== '') print(gap)
   return {
     text: lines.join('\n'),
     json: { isDone: exitCode === 0, message: lines.join('\n') },
     exitCode,
   }
-}
-
-export function adminAddressesOf(
-  { members, adminPort }: MemberList,
-  adminPorts: readonly number[] | undefined,
-): readonly string[] {
-  const places = members.map(({ place: { host } }, i) => {
-    return printHostPort({ host, port: portForMember(adminPorts ?? [adminPort], i) })
-  })
-  return [...new Set(places)]
 }
 
 export { adminAuth }

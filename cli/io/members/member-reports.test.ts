@@ -10,13 +10,13 @@ async function printed(
   command: string,
   words: Readonly<Record<string, string>>,
   state?: object,
-  disks?: object,
+  disk?: object,
 ): Promise<string> {
   await using client = createServer(socket =>
     socket.once('data', word => socket.end(words[String(word)] ?? '')),
   )
   await using admin = createHttp(({ url }, response) =>
-    response.end(JSON.stringify(url === '/commands/disks' ? disks : state)),
+    response.end(JSON.stringify(url === '/commands/disk' ? disk : state)),
   )
   const [port, adminPort] = await Promise.all(
     [client, admin].map(async server => {
@@ -38,7 +38,10 @@ void test('without an AdminServer, status asks mntr and says what it has not che
   const srvr = 'Zookeeper version: 3.9.6-zkcluster-1\nMode: standalone\n'
   const mntr = `${'zk_other\t0\n'.repeat(20_000)}zk_memory_used_bytes\t9\nzk_memory_refusal_bytes\t9\n`
   assert.match(await printed('status', { srvr, mntr }), /is short of memory: the tree needs 9 B/)
-  assert.match(await printed('status', { srvr }), /^Not checked: disk and memory\. /m)
+  assert.match(
+    await printed('status', { srvr }),
+    /^Not checked: disk, memory and refused clients\. /m,
+  )
   const ofObservers = /^Not checked: observers without a server line/m
   assert.doesNotMatch(await printed('status', { srvr }), ofObservers)
   const leader = srvr.replace(/Mode: \w+/, 'Mode: leader')
@@ -54,7 +57,10 @@ void test('a problem is shown with the id that the AdminServer states', async ()
     /^Problem: Member 2 has a disk problem/m,
   )
   const srvr = 'This ZooKeeper instance is not currently serving requests\n'
-  const refused = (disks?: object) => printed('status', { srvr }, { refusal: 'foreign' }, disks)
-  assert.match(await refused({ myid: 3, voters: [1, 2, 3] }), /^Problem: Member 3 stays out/m)
+  const refused = (disk?: object) => printed('status', { srvr }, { refusal: 'foreign' }, disk)
+  assert.match(
+    await refused({ server_id: 3, membership: 'server.3=a:1:2' }),
+    /^Problem: Member 3 stays out/m,
+  )
   assert.match(await refused(), /^Problem: The server \S+ stays out/m)
 })

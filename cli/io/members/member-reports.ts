@@ -4,27 +4,19 @@
  */
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
-import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
-import {
-  type AdminAnswer,
-  monitorMode,
-  readDisks,
-  readZabState,
-} from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, monitorMode, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
 import { troublesOf } from '../../../lib/wire/troubles.ts'
-import type { MemberReplies, MemberReports } from '../../status.ts'
+import type { MemberReplies, MemberReports, MissedAdmin } from '../../status.ts'
 import { askWithLogin } from './admin-login.ts'
+import type { FoundAdmin } from './admin-ports.ts'
+import { latestWarning } from './latest-warning.ts'
 
-/**
- * A short timeout for Apache's servers, which report no problems anyway. A firewall in front of the
- * AdminServer then doesn't slow `zk status` much.
- */
-const SERVING_MS = 500
+const UNCHECKED = 'disk, memory and refused clients'
 
 /**
  * Collects a member's reports about its problems. `srvr` is the member's answer to that four-letter
@@ -34,32 +26,46 @@ const SERVING_MS = 500
  */
 export async function collectProblemReports(
   place: HostPort,
-  adminPort: number,
-  srvr: string,
+  { admin, stated, missedAdmin }: FoundAdmin,
+  { srvr, refuses }: Pick<MemberReplies, 'srvr' | 'refuses'>,
   tls: TlsOptions | undefined,
   auth?: string,
-): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr' | 'adminPort'>>> {
-  const admin = printHostPort({ host: place.host, port: adminPort })
+): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
   const isOut = saysNotServing(srvr)
-  const isOurs = srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
-  const limitMs = isOurs || isOut || srvr === '' ? ADMIN_TIMEOUT_MS : SERVING_MS
-  const open = await askAdminServer(admin, 'zabstate', limitMs)
-  if (open === undefined) return isOurs ? await reportsOfMntr(place, admin, tls) : {}
+  const open = admin === undefined ? undefined : await askAdminServer(admin, 'zabstate')
+  if (admin === undefined || open === undefined) {
+    const missed = missedAdmin ?? { admin: admin ?? '', cause: 'silent' }
+    if (isOurs(srvr) && !refuses?.includes('mntr')) return await reportsOfMntr(place, missed, tls)
+    // Only zkcluster says that it has no AdminServer. A member that is out hides its version.
+    return isOurs(srvr) || missed.cause === 'off'
+      ? { unchecked: { ...missed, what: UNCHECKED } }
+      : {}
+  }
   const answer = await withAddresses(open, admin, auth)
   const state = readZabState(answer)
-  const source = { admin, id: state.id ?? (isOut ? await idOfMember(admin) : undefined) }
+  // A standalone server has no id of its own.
+  const source = { admin, id: state.id ?? (stated?.membership && stated.id) }
   const troubles = troublesOf(state)
   const leading = answer['only_leads'] === true && (await srvrOverHttp(admin, place.port, 'leader'))
   if (leading) return { source, troubles, srvr: leading }
-  if (srvr !== '') {
-    return { source, troubles, refusal: isOut ? (state.refusal ?? state.decision) : undefined }
-  }
-  const substitute = troubles.connectionTrouble && (await srvrOverHttp(admin, place.port))
-  if (substitute) return { source, troubles, srvr: substitute, adminPort }
+  if (srvr !== '' && !isOut) return { source, troubles }
+  const substitute = !isOut && troubles.connectionTrouble && (await srvrOverHttp(admin, place.port))
+  if (substitute) return { source, troubles, srvr: substitute }
+  const warning = await latestWarning(admin, auth)
+  if (isOut) return { source, troubles, refusal: state.refusal ?? state.decision, warning }
   const { memoryTrouble, memoryShortages } = troubles
   const own = refusalOfTool(troubles.refusals)
   const refusals = own && [own]
-  return { source, troubles: omitUndefined({ memoryTrouble, memoryShortages, refusals }) }
+  const lacksClientPort = stated?.lacksClientPort || undefined
+  return {
+    source,
+    troubles: omitUndefined({ memoryTrouble, memoryShortages, refusals, lacksClientPort }),
+    warning,
+  }
+}
+
+export function isOurs(srvr: string): boolean {
+  return srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
 }
 
 /** Asks again with a login if the member has left out the addresses of refused clients. */
@@ -96,22 +102,12 @@ async function srvrOverHttp(
 }
 
 /**
- * Finds the id of a member. While a member doesn't serve, its AdminServer reports the id in the
- * command `disks`, but not in `zabstate`.
- */
-async function idOfMember(admin: string): Promise<number | undefined> {
-  const { id, voters } = readDisks((await askAdminServer(admin, 'disks', SERVING_MS)) ?? {})
-  // A standalone server has no voters, and no id.
-  return voters.length === 0 ? undefined : id
-}
-
-/**
  * Asks `mntr` whether the znodes have filled the member's memory. This works only if `mntr` is on
  * the member's whitelist of four-letter words.
  */
 async function reportsOfMntr(
   place: HostPort,
-  admin: string,
+  missed: MissedAdmin,
   tls: TlsOptions | undefined,
 ): Promise<MemberReports> {
   const server = printHostPort(place)
@@ -122,16 +118,13 @@ async function reportsOfMntr(
   )
   const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
   const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
-  const unchecked = {
-    admin,
-    what: max > 0 ? 'disk and memory for clients' : 'disk and memory',
-    ...omitUndefined({ httpsFailure: HTTPS_FALLBACK.failureAt(admin) }),
-  }
+  const what = max > 0 ? 'disk, memory for clients, and refused clients' : UNCHECKED
+  const unchecked = { ...missed, what }
   if (!(max > 0 && used >= max)) return { unchecked }
   const reason = `the tree needs ${formatBytes(used)} of ${formatBytes(max)}: writes that add data are refused`
   return {
     unchecked,
-    source: { admin },
+    source: { admin: missed.admin },
     troubles: { memoryTrouble: reason, memoryShortages: ['tree'] },
   }
 }

@@ -13,6 +13,7 @@ import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
 import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
+import { electionPortsOf } from '../../../lib/wire/admin-identity.ts'
 import {
   addMembershipLine,
   completeMembership,
@@ -31,6 +32,7 @@ import { readText } from '../../../node/io/disk/text-file.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import { CommandError } from '../../errors.ts'
 import {
+  type AdminPlace,
   type EnsembleStatus,
   judgeEnsembleStatus,
   type MemberReplies,
@@ -41,15 +43,33 @@ import {
 } from '../../status.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import { adminAuth } from './admin-auth.ts'
-import { askAboutItself, findOnLoopback } from './admin-ports.ts'
+import {
+  ADMIN_PORT,
+  type AdminSearch,
+  askAboutItself,
+  findAdmin,
+  portForMember,
+  type SelfDescription,
+} from './admin-ports.ts'
 import { comparedStatus, type Listing, type SessionAnswer } from './comparison.ts'
-import { findClientAddresses, idOfSession, type MemberAddress } from './locate.ts'
-import { collectProblemReports } from './member-reports.ts'
-import { CONNECT_MS } from './same-ensemble.ts'
+import { findClientAddresses, idOfSession } from './locate.ts'
+import type { MemberAddress } from './member-address.ts'
+import { collectProblemReports, isOurs } from './member-reports.ts'
+import { announceSurvey, CONNECT_MS } from './same-ensemble.ts'
 
-const ADMIN_PORT = 8080
+/**
+ * A short timeout for Apache's servers, which report no problems anyway. A firewall in front of the
+ * AdminServer then doesn't slow `zk status` much.
+ */
+const APACHE_MS = 500
+/** For commands that need the AdminServer. Apache's is slow to answer its first request. */
+export const PATIENT_MS = 5000
 /** How long a silent member may delay the search for the AdminServers. */
 const TELL_MS = 1000
+const SEARCH_MS = 3000
+
+/** The user's settings, and how long to wait for an AdminServer if the default is too short. */
+export type SearchSettings = ConnectionSettings & { readonly adminMs?: number }
 
 export interface MemberList {
   readonly members: readonly MemberAddress[]
@@ -62,7 +82,7 @@ export interface MemberList {
  * configured servers are asked for the list.
  */
 export async function ensembleStatus(
-  settings: ConnectionSettings,
+  settings: SearchSettings,
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
@@ -80,11 +100,11 @@ export async function ensembleStatus(
   })
   const status = await comparedStatus(listing, {
     options,
-    ask: async (member, i) => (await askAll([member], options, portsAt(i), listing.answers))[0]!,
+    ask: async (member, i) => (await askAll([member], settings, portsAt(i), listing.answers))[0]!,
     askInSession: server => askInSession(server, options),
     locate: (membership, host) => {
       const listed = memberAddressesOf(withOwnHost(membership, host), usualPort, tls !== undefined)
-      return findClientAddresses(listed, settings, i => portForMember(adminPorts ?? [], i))
+      return findClientAddresses(listed, settings, adminPorts)
     },
   })
   const { sessionFailure } = listing
@@ -92,14 +112,14 @@ export async function ensembleStatus(
 }
 
 async function listByServers(
-  settings: ConnectionSettings,
+  settings: SearchSettings,
   adminPorts: readonly number[] | undefined,
   mayRepeat: boolean = true,
 ): Promise<Listing> {
   const { server, options } = settings
   const tls = tlsOptionsOf(options)
   const given = namedIn(server)
-  const named = await askAll(given, options, { given: adminPorts })
+  const named = await askAll(given, settings, { given: adminPorts })
   const known = named.some(isServing) ? undefined : await askKnown(named, settings, adminPorts)
   const first = known?.answers ?? named
   const unlisted = { named, answers: first }
@@ -117,7 +137,7 @@ async function listByServers(
   if (limited !== undefined) return { ...limited, named, hasNoSessions: true }
   let source: SessionAnswer
   try {
-    source = await askInSession(sources.map(({ server }) => server).join(','), options)
+    source = await askAnyOf(sources, options)
   } catch (error) {
     // A leader with leaderServes=no opens no sessions, and it serves a moment before its followers.
     if (mayRepeat && (await hasBegunToServe(first, options)))
@@ -132,10 +152,8 @@ async function listByServers(
   const { membership } = source
   if (membership.members.length === 0) return { ...unlisted, source }
   const listed = memberAddressesOf(membership, given[0]?.place.port, tls !== undefined)
-  const members = await findClientAddresses(listed, settings, i =>
-    portForMember(adminPorts ?? [], i),
-  )
-  const answers = await askAll(members, options, { given: adminPorts }, first)
+  const members = await findClientAddresses(listed, settings, adminPorts)
+  const answers = await askAll(members, settings, { given: adminPorts }, first)
   // If none of the members in the ensemble's configuration can be reached, they aren't necessarily
   // down. Their names may be valid only inside the ensemble's network. So report only the servers
   // that the user named.
@@ -160,7 +178,7 @@ async function serversBehind(
   )
   if (alike.size < 2) return [named]
   const places = [...alike].map(address => printHostPort({ host: address, port }))
-  return (await askAll(namedIn(places.join()), options, undefined)).filter(isServing)
+  return (await askAll(namedIn(places.join()), { options }, undefined)).filter(isServing)
 }
 
 function contextOf(membership: Membership): StatusContext {
@@ -192,24 +210,19 @@ async function hasBegunToServe(
  */
 async function askKnown(
   named: readonly MemberReplies[],
-  settings: ConnectionSettings,
+  settings: SearchSettings,
   adminPorts: readonly number[] | undefined,
 ): Promise<{ answers: readonly MemberReplies[]; context: StatusContext } | undefined> {
-  const source = named.find(({ adminPort }) => adminPort !== undefined)
-  const at = source === undefined ? named.findIndex(({ srvr }) => srvr !== '') : -1
-  const port =
-    source?.adminPort ?? (adminPorts && at >= 0 ? portForMember(adminPorts, at) : undefined)
-  if (port === undefined) return undefined
-  const place = parseAddresses((source ?? named[at]!).server).servers[0]!
-  const answer = await askAdminServer(printHostPort({ host: place.host, port }), 'diagnostics')
+  const source = named.find(({ admin, srvr }) => admin !== undefined && srvr !== '')
+  if (source?.admin === undefined) return undefined
+  const place = parseAddresses(source.server).servers[0]!
+  const answer = await askAdminServer(source.admin, 'diagnostics')
   const text = asText(answer?.['membership'])
   if (text === undefined) return undefined
   const membership = withOwnHost(parseMembership(text, true), place.host)
   const listed = memberAddressesOf(membership, place.port, usesTls(settings))
-  const members = await findClientAddresses(listed, settings, i =>
-    portForMember(adminPorts ?? [], i),
-  )
-  const answers = await askAll(members, settings.options, { given: adminPorts }, named)
+  const members = await findClientAddresses(listed, settings, adminPorts)
+  const answers = await askAll(members, settings, { given: adminPorts }, named)
   // The addresses in the configuration may be valid only inside the ensemble's network.
   const reached = (all: readonly MemberReplies[]): number => all.filter(({ srvr }) => srvr).length
   if (reached(answers) < Math.min(reached(named), members.length)) return undefined
@@ -222,7 +235,7 @@ async function askKnown(
  */
 async function listByFile(
   ensemble: MemberList,
-  settings: ConnectionSettings,
+  settings: SearchSettings,
   given: readonly number[] | undefined,
 ): Promise<Listing> {
   const { hasGroups, adminPort: usual } = ensemble
@@ -230,7 +243,7 @@ async function listByFile(
   const { options } = settings
   const members = await locateConfiguredMembers(ensemble.members, settings, adminPorts)
   const tls = tlsOptionsOf(options)
-  const answers = await askAll(members, options, { given, usual })
+  const answers = await askAll(members, settings, { given, usual })
   const filed = judgeEnsembleStatus(answers, { hasGroups })
   // Ask the leader if the file lists it. Otherwise ask a follower or an observer, which have the
   // same configuration.
@@ -239,7 +252,8 @@ async function listByFile(
   )
   const byFile = { answers, context: { hasGroups } }
   if (source === undefined || filed.split !== undefined) return byFile
-  const said = await askInSession(source.server, options).catch(() => undefined)
+  const asked = answers.filter(({ server }) => server === source.server)
+  const said = await askAnyOf(asked, options).catch(() => undefined)
   if (said === undefined) return { ...byFile, hasNoSessions: true }
   const stated = said.membership
   if (stated.members.length === 0) return byFile
@@ -253,7 +267,7 @@ async function listByFile(
     given: given && added.map((_, i) => portForMember(given, members.length + i)),
     usual,
   }
-  const more = await askAll(all.slice(members.length), options, ports)
+  const more = await askAll(all.slice(members.length), settings, ports)
   return { answers: [...answers, ...more], source: said, context: contextOf(stated) }
 }
 
@@ -269,9 +283,7 @@ export async function locateConfiguredMembers(
 ): Promise<readonly MemberAddress[]> {
   const filed = members.map(({ place }) => printHostPort(place)).join()
   const server = settings.isNamed === true ? settings.server : filed
-  return await findClientAddresses(members, { ...settings, server }, i =>
-    portForMember(adminPorts, i),
-  )
+  return await findClientAddresses(members, { ...settings, server }, adminPorts)
 }
 
 /**
@@ -294,7 +306,7 @@ export async function namedMembers({
   server,
   options,
 }: ConnectionSettings): Promise<readonly MemberStatus[]> {
-  const { members } = judgeEnsembleStatus(await askAll(namedIn(server), options, undefined))
+  const { members } = judgeEnsembleStatus(await askAll(namedIn(server), { options }, undefined))
   return await Promise.all(
     members.map(async member => {
       if (seenRole(member) !== 'serving') return member
@@ -348,10 +360,31 @@ function usesTls({ options }: Pick<ConnectionSettings, 'options'>): boolean {
   return tlsOptionsOf(options) !== undefined
 }
 
+/** Opens no session that a member would refuse, and then report as an application's mistake. */
+async function askAnyOf(
+  servers: readonly MemberReplies[],
+  options: ConnectOptions,
+): Promise<SessionAnswer> {
+  const { auth = [], sasl, kerberos = false } = options
+  const hasLogin =
+    usesTls({ options }) || auth.length > 0 || sasl !== undefined || kerberos !== false
+  const lack = ({ refuses = [] }: MemberReplies): string | undefined => {
+    if (refuses.includes('anonymous') && !hasLogin) return 'a login, and zk has none'
+    // The super user needs no TLS.
+    return refuses.includes('plaintext') && !hasLogin
+      ? 'TLS, and zk has no TLS settings'
+      : undefined
+  }
+  const open = servers.filter(server => lack(server) === undefined)
+  if (open.length === 0) throw new Error(`the members require ${lack(servers[0]!)}`)
+  return await askInSession(open.map(({ server }) => server).join(','), options)
+}
+
 /** Asks any one of the servers who it is, and for its own list of members. */
 async function askInSession(addresses: string, options: ConnectOptions): Promise<SessionAnswer> {
   const zk = await connect(addresses, { ...options, connectTimeoutMs: CONNECT_MS })
   try {
+    announceSurvey(zk)
     const { text } = await zk.getConfig()
     const place = parseAddresses(zk.server ?? addresses).servers[0]!
     const membership = withOwnHost(parseMembership(text, true), place.host)
@@ -385,7 +418,8 @@ export function memberAddressesOf(
   isSecure: boolean = false,
 ): readonly MemberAddress[] {
   const isInLines = port === undefined || members.some(each => each.clientAddress?.port === port)
-  return members.map(({ id, addresses, clientAddress: plain, secureClientAddress, role }) => {
+  return members.map(member => {
+    const { id, addresses, clientAddress: plain, secureClientAddress, role } = member
     const clientAddress = isSecure
       ? (secureClientAddress ?? (isInLines ? plain : undefined))
       : plain
@@ -396,6 +430,8 @@ export function memberAddressesOf(
       place: isAnyHost(place.host) ? { host, port: place.port } : place,
       isVoter: role === 'participant',
       isGuessed: clientAddress === undefined,
+      electionPorts: electionPortsOf(member),
+      plainPort: plain?.port,
     }
   })
 }
@@ -420,7 +456,7 @@ function fromFile(path: string, isSecure: boolean = false): MemberList {
   if (membership.members.length === 0 && port === undefined) {
     throw new CommandError(`${path} names neither members nor a clientPort`, 'is it a zoo.cfg?')
   }
-  const alone = { id: undefined, place: { host, port: port ?? 0 }, isVoter: true }
+  const alone = { id: undefined, place: { host, port: port ?? 0 }, isVoter: true, plainPort: plain }
   return {
     members:
       membership.members.length === 0 ? [alone] : memberAddressesOf(membership, port, isSecure),
@@ -438,46 +474,54 @@ export async function askSrvr(
   return await askFourLetterWord(server, 'srvr', tls)
 }
 
-/**
- * Returns the ports of the members' AdminServers, for `portForMember`. The ports that the user has
- * given come first, then what each member has told, and then the port in `zooCfg` or the default.
- */
-export function adminPortsOf(
-  members: readonly { readonly adminPort?: number | undefined }[],
-  given: readonly number[] | undefined,
-  zooCfg: string | undefined,
-): readonly number[] {
-  if (given !== undefined) return given
-  const usual = zooCfg === undefined ? ADMIN_PORT : fromFile(zooCfg).adminPort
-  // If all members that have answered use one port, a silent member probably does too.
-  const [told, ...others] = new Set(members.flatMap(({ adminPort }) => adminPort ?? []))
-  const isCommon = others.length === 0 && members.filter(each => each.adminPort).length > 1
-  const fallback = isCommon && zooCfg === undefined ? told : undefined
-  return members.length === 0 ? [usual] : members.map(each => each.adminPort ?? fallback ?? usual)
-}
+export type MemberWithAdmin = MemberAddress & AdminPlace & { readonly server: string }
 
-/** Like `adminPortsOf`, for members that haven't been queried yet. */
-export async function findAdminPorts(
-  { members, adminPort }: MemberList,
-  { options }: ConnectionSettings,
-): Promise<readonly number[]> {
+/** Finds the AdminServers of members whose state isn't needed. */
+export async function withAdmins(
+  { members, adminPort: usual }: MemberList,
+  { options }: Pick<ConnectionSettings, 'options'>,
+  given: readonly number[] | undefined,
+): Promise<readonly MemberWithAdmin[]> {
   const tls = tlsOptionsOf(options)
+  const told = members.map(async ({ id, place, isUnlocated }): Promise<SelfDescription> => {
+    if (isUnlocated === true) return {}
+    const asked = askSrvr(place, tls).then(({ text }) => askAboutItself(place, tls, text))
+    const said = await Promise.race([asked, pause(TELL_MS, undefined, { ref: false })])
+    // Another member may answer at a guessed client port.
+    return said !== undefined && (id ?? said.identity?.id) === (said.identity?.id ?? id) ? said : {}
+  })
   return await Promise.all(
-    members.map(async ({ place }) => {
-      const told = askSrvr(place, tls).then(({ text }) => askAboutItself(place, tls, text))
-      return (
-        (await Promise.race([told, pause(TELL_MS, undefined, { ref: false })]))?.adminPort ??
-        adminPort
-      )
+    members.map(async (member, i) => {
+      const search = { ...searchOf({ given, usual }, members, i, told), limitMs: SEARCH_MS }
+      const { admin, missedAdmin } = await findAdmin(member, await told[i]!, search)
+      return { ...member, server: printHostPort(member.place), admin, missedAdmin }
     }),
   )
 }
 
-/**
- * Returns a member's port from a list that has either one port for all members, or one for each.
- */
-export function portForMember(ports: readonly number[], index: number): number {
-  return ports[index] ?? ports.at(-1) ?? ADMIN_PORT
+/** The addresses of the AdminServers that were found. One server may have several names. */
+export function adminsOf(members: readonly AdminPlace[]): readonly string[] {
+  return [...new Set(members.flatMap(({ admin }) => admin ?? []))]
+}
+
+function searchOf(
+  { given, usual }: AdminPorts,
+  members: readonly MemberAddress[],
+  index: number,
+  told: readonly Promise<SelfDescription>[],
+): AdminSearch {
+  const common = async (): Promise<number | undefined> => {
+    const ports = (await Promise.all(told)).flatMap(({ adminPort }) => adminPort ?? [])
+    return ports.length > 1 && new Set(ports).size === 1 ? ports[0] : undefined
+  }
+  const { id, place } = members[index]!
+  const isOnlyOne = members.filter(each => each.place.host === place.host).length === 1
+  return {
+    given: given && [portForMember(given, index), ...given],
+    isVouchedFor: given !== undefined && id === undefined && (isOnlyOne || given.length > 1),
+    usual,
+    common,
+  }
 }
 
 interface AdminPorts {
@@ -494,57 +538,57 @@ interface AdminPorts {
  */
 async function askAll(
   members: readonly MemberAddress[],
-  options: ConnectOptions,
+  { options, adminMs }: Pick<SearchSettings, 'options' | 'adminMs'>,
   adminPorts: AdminPorts | undefined,
   earlier: readonly MemberReplies[] = [],
 ): Promise<readonly MemberReplies[]> {
-  return await Promise.all(
-    members.map(async ({ id, place, isVoter, isUnlocated }, i) => {
+  const tls = tlsOptionsOf(options)
+  const replies = members.map(
+    async ({ id, place, isVoter, isUnlocated }): Promise<MemberReplies> => {
+      const server = printHostPort(place)
+      const row = { id, isVoter, server, srvr: '' }
       if (isUnlocated === true)
-        return {
-          id,
-          server: printHostPort(place).replace(/:\d+$/, ''),
-          isVoter,
-          srvr: '',
-          failure: UNKNOWN_PORT_TEXT,
-        }
-      const name = printHostPort(place)
-      const silent = earlier.find(({ server, srvr }) => server === name && srvr === '')
-      if (silent !== undefined) return { ...silent, id, isVoter }
-      return { id, isVoter, ...(await askOne(place, id, options, adminPorts, i)) }
+        return { ...row, server: server.replace(/:\d+$/, ''), failure: UNKNOWN_PORT_TEXT }
+      const silent = earlier.find(each => each.server === server && each.srvr === '')
+      if (silent !== undefined) {
+        const { failure, failureKind, missedAdmin } = silent
+        return { ...row, failure, failureKind, missedAdmin }
+      }
+      const { text, reason, kind } = await askSrvr(place, tls)
+      if (text !== '') return { ...row, srvr: text }
+      return { ...row, failure: reason.replace(`${server}: `, ''), failureKind: kind }
+    },
+  )
+  if (adminPorts === undefined) return await Promise.all(replies)
+  const told = members.map(async ({ place }, i) =>
+    askAboutItself(place, tls, (await replies[i]!).srvr),
+  )
+  return await Promise.all(
+    members.map(async (member, i): Promise<MemberReplies> => {
+      const [reply, said] = [await replies[i]!, await told[i]!]
+      const { srvr, missedAdmin } = reply
+      if (missedAdmin?.cause === 'silent') return reply
+      const isApache = isServing(reply) && !isOurs(srvr)
+      const limitMs = adminMs ?? (isApache ? APACHE_MS : undefined)
+      const found = await findAdmin(member, said, {
+        ...searchOf(adminPorts, members, i, told),
+        limitMs,
+      })
+      const place = { admin: found.admin, missedAdmin: found.missedAdmin }
+      const lacksPort = found.stated?.lacksClientPort === true
+      if (member.isUnlocated === true && !lacksPort) return { ...reply, ...place }
+      const auth = adminAuth({ options })
+      const reports = await collectProblemReports(member.place, found, { ...said, srvr }, tls, auth)
+      return {
+        ...reply,
+        ...(lacksPort && { failure: 'it has no client port', failureKind: 'refused' as const }),
+        ...(reports.srvr !== undefined && { failure: undefined, failureKind: undefined }),
+        adminPort: adminPorts.given === undefined ? said.adminPort : undefined,
+        identity: said.identity,
+        refuses: said.refuses,
+        ...place,
+        ...reports,
+      }
     }),
   )
-}
-
-async function askOne(
-  place: HostPort,
-  id: number | undefined,
-  options: ConnectOptions,
-  adminPorts: AdminPorts | undefined,
-  index: number,
-): Promise<Omit<MemberReplies, 'id' | 'isVoter'>> {
-  const server = printHostPort(place)
-  const tls = tlsOptionsOf(options)
-  const { text, reason, kind } = await askSrvr(place, tls)
-  const withFailure = <T extends { readonly srvr: string }>(answer: T): T =>
-    answer.srvr === ''
-      ? { ...answer, failure: reason.replace(`${server}: `, ''), failureKind: kind }
-      : answer
-  if (adminPorts === undefined) return withFailure({ server, srvr: text })
-  const { given, usual = ADMIN_PORT } = adminPorts
-  const { adminPort: told, identity } = await askAboutItself(place, tls, text)
-  const adminPort = given === undefined ? told : undefined
-  const port = portForMember(given ?? [adminPort ?? usual], index)
-  const collect = (): ReturnType<typeof collectProblemReports> =>
-    collectProblemReports(place, port, text, tls, adminAuth({ options }))
-  const first = await collect()
-  const isMissing = port === told && (first.source === undefined || first.unchecked !== undefined)
-  const isFound = isMissing && (await findOnLoopback({ ...place, port }, identity?.id ?? id))
-  return withFailure({
-    server,
-    srvr: text,
-    adminPort,
-    identity,
-    ...(isFound ? await collect() : first),
-  })
 }

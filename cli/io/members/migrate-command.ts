@@ -11,7 +11,7 @@ import { PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import type { ToolContext } from '../tool.ts'
-import { tlsOptionsOf } from './members.ts'
+import { tlsOptionsOf, withAdmins } from './members.ts'
 
 const DEFAULTS = {
   voters: 3,
@@ -28,14 +28,21 @@ const ONLY_IN_SHADOW = 'whether old members and pods reach each other, which the
 export async function checkMigration(
   { flags }: CommandArgs,
   { settings: { server, options } }: ToolContext,
-  adminPort: number = PORTS.admin,
+  givenPort: number | undefined,
 ): Promise<CommandResult> {
   if (!flags.has('check')) {
     throw new CommandError('expected --check', 'spec.migrateFrom of a ZkCluster does the migration')
   }
   const named = parseAddresses(server).servers
   const hasTls = tlsOptionsOf(options) !== undefined
-  const old = await surveyOldEnsemble(oldMemberQueries(options), { named, hasTls, adminPort })
+  const adminPort = givenPort ?? PORTS.admin
+  const queries = oldMemberQueries(options, async place => {
+    const members = [{ id: undefined, place, isVoter: true }]
+    const given = givenPort === undefined ? undefined : [givenPort]
+    const [found] = await withAdmins({ members, hasGroups: false, adminPort }, { options }, given)
+    return found?.admin
+  })
+  const old = await surveyOldEnsemble(queries, { named, hasTls, adminPort })
   const firstId = freeFirstId(old.membership?.members ?? [])
   const obstacles = findObstacles(old, { ...DEFAULTS, firstId })
   const unchecked = [...(old.settings ? [] : [WITHOUT_LEADER]), ONLY_IN_SHADOW]

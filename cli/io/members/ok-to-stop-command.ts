@@ -1,11 +1,13 @@
 /** Runs `zk ok-to-stop`. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { okToStopResult } from '../../ok-to-stop.ts'
+import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
-import { adminPortsOf, ensembleStatus } from './members.ts'
+import { ensembleStatus } from './members.ts'
 import { examinedStatus, STATUS_POLL_MS } from './status-command.ts'
 
 const ON_LOOPBACK = "If the AdminServers listen only on loopback, run zk on a member's machine."
@@ -38,8 +40,7 @@ export async function runOkToStop(
       return okToStopResult(stops, id, `the members; ${gap ?? 'the ZkCluster lists none'}`)
     }
     const listed = await ensembleStatus(settings, zooCfg, adminPorts)
-    const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-    const { stops, gap, split, separate } = await examinedStatus(listed, ports, 'patient')
+    const { stops, gap, split, separate } = await examinedStatus(listed, adminPorts, 'patient')
     if (separate !== undefined) {
       const why =
         'the members, because the connect string names servers that are not one ensemble. `zk status` shows them'
@@ -52,8 +53,11 @@ export async function runOkToStop(
         ? 'the groups and weights, which Apache does not report'
         : `the list of members; ${gap}`
     const result = okToStopResult(stops, id, why)
-    const isUnasked = result.exitCode === 2 && listed.members.every(each => each.unchecked)
-    return isUnasked ? { ...result, text: `${String(result.text)}\n${ON_LOOPBACK}` } : result
+    const missed = listed.members.filter(({ unchecked }) => unchecked !== undefined)
+    if (result.exitCode !== 2 || missed.length < listed.members.length) return result
+    const isSilent = missed.every(({ unchecked }) => unchecked?.cause === 'silent')
+    const hint = isSilent ? ON_LOOPBACK : escapeName(adminGapText(missed))
+    return { ...result, text: `${String(result.text)}\n${hint}` }
   }
   const endMs = performance.now() + waitMs
   let result = await ask()

@@ -29,7 +29,7 @@ import { judgeEnsembleStatus } from '../../status.ts'
 import { Terminal } from '../terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 import { findClientAddresses } from './locate.ts'
-import { adminAddressesOf, adminAuth } from './member-commands.ts'
+import { adminAuth } from './member-commands.ts'
 import { collectProblemReports } from './member-reports.ts'
 import { findEnsemble, withOwnHost } from './members.ts'
 import { serverStatus } from './server-status.ts'
@@ -40,6 +40,9 @@ const SUPER = { options: { auth: [{ scheme: 'digest', auth: 'super:secret' }] } 
 let orders: { id: number; url: string; auth: string | undefined; body: string }[] = []
 /** Fields that a member adds to all its answers, by its id. */
 let changes: Record<number, object> = {}
+
+/** The client ports of the members whom the AdminServers claim to belong to. */
+let clientPorts: readonly (number | undefined)[] = []
 
 const disksOf = (member: number, history: string, ensembleId = 0xabn) => [
   { member, report: printDiskReport(diskOf(history, { ensembleId })) },
@@ -54,6 +57,8 @@ async function adminServer(id: number): Promise<number> {
       const answer = {
         error: url.includes('shed') ? 'Not authorized' : null,
         myid: id,
+        server_id: id,
+        client_port: clientPorts[id - 1],
         voters: [1, 2],
         token: `token${id}`,
         disks: disksOf(id, `1a:${id}`),
@@ -81,6 +86,7 @@ const status = `status --admin-port ${ports.join()}`
 beforeEach(() => {
   orders = []
   changes = {}
+  clientPorts = parseAddresses(ensemble.connectString).servers.map(({ port }) => port)
 })
 after(() => ensemble.stop())
 
@@ -186,7 +192,7 @@ test('members whose client ports were guessed are told apart by their sessions',
   const found = await findClientAddresses(
     guessed,
     { server: ensemble.connectString, options: {} },
-    i => ports[i]!,
+    ports,
   )
   deepEqual(
     found.map(({ place }) => place),
@@ -226,14 +232,7 @@ test('a zoo.cfg gives the addresses and roles of the members, also through its d
       [5, false, true],
     ],
   )
-  deepEqual(
-    [
-      found.hasGroups,
-      adminAddressesOf(found, undefined).join(),
-      adminAddressesOf(found, [7, 8]).join(),
-    ],
-    [true, 'a:6,c:6,d:6', 'a:7,c:8,d:8'],
-  )
+  deepEqual([found.hasGroups, found.adminPort], [true, 6])
 })
 
 test('status adds the members that an old zoo.cfg lacks, and corrects its roles', async () => {
@@ -263,7 +262,7 @@ test("doctor asks each member's own AdminServer, and fails only for a problem", 
   }
   match(
     await run(`${doctor} --quick`),
-    /Purging is off on member 2\..*may change \/.*settings of member 3:.*--quick/s,
+    /Purging is off on member 2\..*may change \/.*Member 3 runs no AdminServer.*--quick/s,
   )
   changes[2] = { server_id: 2, 'jute.maxbuffer': '50' }
   await refused(doctor, /^Problem: .*of jute\.maxbuffer/)
@@ -288,6 +287,7 @@ test('status, top and rebalance find an observer without a server line', async (
       server: ensemble.members[i]!.connectString,
       isVoter: true,
       srvr: `Mode: ${mode}\nZxid: 0x9\n`,
+      admin: `127.0.0.1:${ports[i]}`,
     })),
   )
   // These searches don't wait long, so a busy machine may need another attempt.
@@ -302,7 +302,7 @@ test('status, top and rebalance find an observer without a server line', async (
   await until('rebalance counts it', async () =>
     /^7 +100 /m.test(await run(`rebalance --dry-run --admin-port ${all.join()}`)),
   )
-  changes[3] = { myid: 1 }
+  changes[3] = { server_id: 1 }
   const source = await serverSource(settings, undefined, all)
   await until(
     'top has rates from the AdminServers with the right ids',
@@ -330,8 +330,8 @@ test('a member reports through the port that still answers', async () => {
     await until(`it reports ${expected}`, async () => {
       const { troubles, refusal, unchecked } = await collectProblemReports(
         place,
-        port,
-        srvr,
+        { admin: `127.0.0.1:${port}` },
+        { srvr },
         undefined,
       )
       const all = omitUndefined({ ...troubles, refusal, unchecked })
@@ -355,9 +355,8 @@ test('recover shows what each member says about itself, not what others have hea
 
 test('recover refuses unknown voters, and a decision against a quorum of Apache members', async () => {
   const answers = [NOT_SERVING, 'Mode: leader\n', 'Mode: follower\n']
-  const lines = (await Promise.all(answers.map(answering))).map(
-    (port, i) => `server.${i + 1}=127.0.0.1:1${i}:2${i};${port}`,
-  )
+  clientPorts = await Promise.all(answers.map(answering))
+  const lines = clientPorts.map((port, i) => `server.${i + 1}=127.0.0.1:1${i}:2${i};${port}`)
   const line = `recover ${fileOf('zoo.cfg', ...lines)} --admin-port ${ports[0]} --member 1 --dry-run`
   doesNotMatch(await run(line), /Too few voters/)
   await refused(`${line} --voters 1,9`, /names 9/)
@@ -390,15 +389,18 @@ test('a client port is found through the AdminServer, by elimination, or not at 
   const find = async (port: number) =>
     (
       await findClientAddresses(
-        [1, 2].map(id => ({ id, place: first!, isVoter: true })),
+        [1, 2].map(id => ({ id, place: first!, isVoter: true, electionPorts: [3880 + id] })),
         { ...settings, server: `127.0.0.1:${port}` },
-        i => ports[i]!,
+        ports,
       )
     )[1]!
   changes[2] = { server_id: 9, client_port: down }
   equal((await find(first!.port)).isUnlocated, true)
   partialDeepStrictEqual(await find(down), { place: { port: down }, isUnlocated: false })
-  changes[2] = { server_id: 2, client_port: second!.port }
+  const stating = (port: number) => ({ election_address: { all_ports: [port] } })
+  changes[2] = stating(4882)
+  equal((await find(first!.port)).isUnlocated, true, 'it belongs to another ensemble')
+  changes[2] = stating(3882)
   await until('it is found', async () => (await find(down)).place.port === second!.port)
 })
 

@@ -1,6 +1,5 @@
 /** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { parseAddresses } from '../../../client/addresses.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
 import { askAdminServer, askToShedClients } from '../../../lib/base/io/query-member.ts'
 import {
@@ -9,30 +8,25 @@ import {
   ROUND_PAUSE_MS,
   shedRequestBody,
 } from '../../../lib/base/rebalance.ts'
-import {
-  type AdminAnswer,
-  asNumber,
-  type ConnectedObserver,
-  readObservers,
-  readZabState,
-} from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, asNumber, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { saysNotAuthorized, saysUnknownCommand } from '../../../lib/wire/apache-sentences.ts'
-import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
 import { delayFindingSummary, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import { type RebalancePorts, rebalance } from '../../rebalance.ts'
+import type { MemberStatus } from '../../status.ts'
+import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './member-commands.ts'
-import { adminPortsOf, ensembleStatus, portForMember } from './members.ts'
+import { adminsOf, ensembleStatus, PATIENT_MS } from './members.ts'
+import { findUnlistedObservers } from './unlisted-observers.ts'
 
-/** `host:port` of the AdminServer, by the id of its member. */
-type Admins = ReadonlyMap<number, string>
+/** Where the members' AdminServers are, by id. */
+type Admins = ReadonlyMap<number, Placed>
+type Placed = Pick<MemberStatus, 'id' | 'server' | 'admin' | 'missedAdmin'>
 
-/** How long to wait for an answer. The member with the most clients may be slow. */
-const ANSWER_MS = 5000
 const OTHERS = 'name the other members with --members'
 const SUPER_USER =
   "set ZK_ADMIN_AUTH='digest super:password'. If the members have no super user, start them with " +
@@ -40,6 +34,7 @@ const SUPER_USER =
 const REACHABLE =
   'The AdminServer must be on and listen beyond 127.0.0.1: see admin.serverAddress, or in ' +
   'zkcluster-as-bitnami ZOO_ENABLE_ADMIN_SERVER and ZOO_ADMIN_SERVER_ADDRESS'
+const UNREACHED_ADVICE = `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`
 
 export async function rebalanceClients(
   { words: [zooCfg], flags, values }: CommandArgs,
@@ -56,13 +51,19 @@ export async function rebalanceClients(
     const advice = `the members are ${[...admins.keys()].join(', ')}`
     throw new CommandError(`--members: there is no member ${unknown}`, advice)
   }
+  const adminOf = (id: number): string => {
+    const member = admins.get(id)!
+    if (member.admin !== undefined) return member.admin
+    const message = `The AdminServer of member ${id} was not found. ${adminGapText([member])}`
+    throw new CommandError(escapeName(message.replace(/\.? ?$/, '')), UNREACHED_ADVICE)
+  }
   const exemptsOwners = flags.has('exempt-ephemeral-owners')
   const ports: RebalancePorts = {
-    count: () => Promise.all(ids.map(id => countClients(id, admins.get(id)!, exemptsOwners))),
+    count: () => Promise.all(ids.map(async id => countClients(id, adminOf(id), exemptsOwners))),
     shed: async ({ id, percentage }) => {
       signal.throwIfAborted()
       const body = shedRequestBody({ percentage, exemptsOwners })
-      const answer = await askToShedClients(admins.get(id)!, adminAuth(settings), body)
+      const answer = await askToShedClients(adminOf(id), adminAuth(settings), body)
       if (typeof answer === 'number') return answer
       const message = `shed_connections fails on member ${id}: ${escapeName(answer)}`
       throw new CommandError(message, adviceFor(answer))
@@ -88,60 +89,32 @@ async function findAdmins(
   zooCfg: string | undefined,
   given: readonly number[] | undefined,
 ): Promise<Admins> {
-  const { members, gap, split } = await ensembleStatus(settings, zooCfg, given)
-  const ports = adminPortsOf(members, given, zooCfg)
+  const { members, gap, split } = await ensembleStatus(
+    { ...settings, adminMs: PATIENT_MS },
+    zooCfg,
+    given,
+  )
   if (split !== undefined) throw new CommandError(escapeName(split))
   if (!members.some(({ isServing }) => isServing)) {
     throw new CommandError('No member serves', '`zk status` shows the reasons')
   }
-  const admins = new Map<number, string>()
-  for (const [i, { id, server }] of members.entries()) {
-    if (id === undefined) continue
-    const { host } = parseAddresses(server).servers[0]!
-    const expected = printHostPort({ host, port: portForMember(ports, i) })
-    admins.set(id, (await findAdmin(id, host, ports)) ?? expected)
-  }
+  const admins = new Map<number, Placed>(
+    members.flatMap(each => (each.id === undefined ? [] : [[each.id, each]])),
+  )
   if (admins.size === 0) {
     if (gap === undefined) throw new CommandError('A standalone server has no other members')
     const advice = 'run zk on the machine or in the pod of a member'
     throw new CommandError(`The members were not found: ${escapeName(gap)}`, advice)
   }
-  for (const { id, host } of await connectedObservers(admins)) {
-    if (admins.has(id)) continue
-    const admin = await findAdmin(id, host, ports)
-    if (admin !== undefined) admins.set(id, admin)
+  const observers = await findUnlistedObservers(adminsOf(members), members, given, PATIENT_MS)
+  for (const { id, host, admin } of observers) {
+    if (admin !== undefined) admins.set(id, { id, server: host, admin })
     else {
-      const reason = `it is an archiver, or its AdminServer on ${escapeName(host)} does not answer`
+      const reason = `its AdminServer on ${escapeName(host)} does not answer`
       terminal.printError(`Observer ${id} is left out: ${reason}.`)
     }
   }
   return admins
-}
-
-/**
- * Finds a member's AdminServer by trying each of the `ports`. We can't pick the port by the
- * member's position in the list of members. That position isn't reliable, because different members
- * may list different observers.
- */
-async function findAdmin(
-  id: number,
-  host: string,
-  ports: readonly number[],
-): Promise<string | undefined> {
-  const admins = [...new Set(ports)].map(port => printHostPort({ host, port }))
-  const answers = await Promise.all(admins.map(admin => askAdminServer(admin, 'zabstate')))
-  return admins.find((_, i) => readZabState(answers[i] ?? {}).id === id)
-}
-
-/**
- * Finds the observers that are connected. Observers don't need a `server.N` line in the
- * configuration, and by default the operator's observers have none.
- */
-async function connectedObservers(admins: Admins): Promise<readonly ConnectedObserver[]> {
-  const answers = await Promise.all(
-    [...admins.values()].map(admin => askAdminServer(admin, 'observers', ANSWER_MS)),
-  )
-  return answers.flatMap(answer => readObservers(answer ?? {}))
 }
 
 /**
@@ -162,17 +135,12 @@ async function countClients(
   exemptsOwners: boolean,
 ): Promise<MemberClients> {
   const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command, ANSWER_MS)),
+    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command, PATIENT_MS)),
   )
   const state = readZabState(zabState ?? {})
-  // Check the id too, because on a machine with several members, the AdminServer at this port may
-  // belong to another one.
   if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin)}`
-    throw new CommandError(
-      message,
-      `see \`zk status\` and --admin-port, or ${OTHERS}. ${REACHABLE}`,
-    )
+    throw new CommandError(message, UNREACHED_ADVICE)
   }
   const slow = state.slow.find(finding => !shouldHaveClients(id, [finding]))
   if (slow !== undefined) {

@@ -37,10 +37,18 @@ import {
   suggestVoters,
 } from '../../disk/split-check.ts'
 import { CommandError } from '../../errors.ts'
+import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
-import type { MemberAddress } from './locate.ts'
-import { adminAddressesOf, adminAuth } from './member-commands.ts'
-import { askSrvr, findEnsemble, tlsOptionsOf } from './members.ts'
+import type { MemberAddress } from './member-address.ts'
+import { adminAuth } from './member-commands.ts'
+import {
+  adminsOf,
+  askSrvr,
+  findEnsemble,
+  type MemberWithAdmin,
+  tlsOptionsOf,
+  withAdmins,
+} from './members.ts'
 
 const ANSWER_MS = 3000
 /** The timeout for a recovery, which waits for the member's disk writes. */
@@ -86,8 +94,10 @@ export async function runRecover(
   const { member, named } = choiceOf(given)
   const [where] = given.words
   const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
-  const admins = ensemble === undefined ? where!.split(',') : adminAddressesOf(ensemble, adminPorts)
-  const readView = (): Promise<View> => viewOf(admins, ensemble?.members, world)
+  const readView = async (): Promise<View> => {
+    const members = ensemble && (await withAdmins(ensemble, world.settings, adminPorts))
+    return await viewOf(members ? adminsOf(members) : where!.split(','), members, world)
+  }
   const view = await readView()
   const { answers, disks, servers } = view
   const split = describeSplit(view)
@@ -192,7 +202,7 @@ function isList(where: string | undefined): boolean {
  */
 async function viewOf(
   admins: readonly string[],
-  members: readonly MemberAddress[] | undefined,
+  members: readonly MemberWithAdmin[] | undefined,
   world: ToolContext,
 ): Promise<View> {
   const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
@@ -207,8 +217,10 @@ async function viewOf(
       ({ id, address }) => !answers.some(({ own, url }) => own.member === id || url === address),
     )
   if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
+  const places = admins.length === 0 ? '' : ` at ${admins.join(', ')} within ${ANSWER_MS / 1000} s`
+  const gap = adminGapText(members ?? []).replace(/\.$/, '')
   throw new CommandError(
-    `no member of an ensemble shows its disk at ${admins.join(', ')} within ${ANSWER_MS / 1000} s`,
+    `no member of an ensemble shows its disk${places}${gap && `. ${gap}`}`,
     'try again if the members are still starting, or name the AdminServers: zk recover host:port,host:port, or localhost:8080 beside a member. Without one, a file `recover` in dataDir decides',
   )
 }

@@ -17,6 +17,11 @@ const COUNTER_MASK = 0xffff_ffffn
 
 type ZxidReader = () => Promise<bigint>
 
+/** A member doesn't report the NoAuth of a session that has asked for an ACL, as tools do. */
+export function announceSurvey(zk: ZkClient): void {
+  zk.getAcl('/').catch(() => undefined)
+}
+
 /** Returns undefined if one of the servers won't say. */
 export async function isSameEnsemble(
   a: MemberReplies,
@@ -29,6 +34,7 @@ export async function isSameEnsemble(
   const open = async (server: string): Promise<ZkClient> => {
     const zk = await connect(server, { ...options, readOnly: false, connectTimeoutMs: CONNECT_MS })
     sessions.push(zk)
+    announceSurvey(zk)
     return zk
   }
   // A standalone server is never behind, so `srvr` is enough, and that needs no login.

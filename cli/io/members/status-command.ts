@@ -12,7 +12,7 @@ import {
 import { diagnoseStatus } from '../../status-findings.ts'
 import { statusText } from '../../status-text.ts'
 import type { ToolContext } from '../tool.ts'
-import { adminPortsOf, ensembleStatus } from './members.ts'
+import { ensembleStatus } from './members.ts'
 import { withStopVerdicts } from './self-checks.ts'
 import { withUnlistedObservers } from './unlisted-observers.ts'
 
@@ -23,12 +23,12 @@ const CHANGING_POLLS = 4
 /** Adds the unlisted observers, and has all members examine themselves. */
 export async function examinedStatus(
   listed: EnsembleStatus,
-  ports: readonly number[],
+  given: readonly number[] | undefined,
   pace: 'quick' | 'patient',
 ): Promise<EnsembleStatus> {
-  const all = await withUnlistedObservers(listed, ports)
+  const all = await withUnlistedObservers(listed, given)
   for (let polls = 1; ; polls++) {
-    const status = await withStopVerdicts(all, ports, pace)
+    const status = await withStopVerdicts(all)
     if (pace === 'quick' || polls === CHANGING_POLLS || status.stops?.isChanging !== true)
       return status
     await sleep(STATUS_POLL_MS)
@@ -47,8 +47,11 @@ export async function runStatus(
     const listed = await list()
     const isLast = (): boolean => performance.now() >= endMs || signal.aborted
     if (allVotersServe(listed) || isLast()) {
-      const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-      const status = await examinedStatus(listed, ports, waitMs === undefined ? 'quick' : 'patient')
+      const status = await examinedStatus(
+        listed,
+        adminPorts,
+        waitMs === undefined ? 'quick' : 'patient',
+      )
       const awaited = waitMs === undefined ? undefined : await stillAwaited(status, list)
       const text = statusText(status)
       const { findings, unchecked } = diagnoseStatus(status)

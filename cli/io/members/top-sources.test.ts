@@ -23,7 +23,11 @@ function member(id: number, changes: Partial<Member>): Member {
 
 test('top reads /live of a member, and queries each one without it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'zkcluster-top-'))
-  const http = createServer((_request, response) => response.writeHead(404).end())
+  const http = createServer(({ url, socket }, response) =>
+    url === '/commands/disk'
+      ? response.end(JSON.stringify({ client_port: socket.localPort }))
+      : response.writeHead(404).end(),
+  )
   const live = new WebSocketServer({ server: http, path: '/live' })
   await once(http.listen(0, '127.0.0.1'), 'listening')
   try {

@@ -1,7 +1,7 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
-import { type AdminAnswer, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
+import { type AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
 import { type LoadFigure, type LoadRanking, rankLoad } from '../../../lib/wire/top.ts'
@@ -16,16 +16,16 @@ import {
 import type { ConnectionSettings } from '../settings.ts'
 import { askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'
-import { findClientAddresses, type MemberAddress } from './locate.ts'
+import { findClientAddresses } from './locate.ts'
 import { adminAuth } from './member-commands.ts'
 import {
+  adminsOf,
   askSrvr,
-  findAdminPorts,
   findEnsemble,
   locateConfiguredMembers,
-  type MemberList,
-  portForMember,
+  type MemberWithAdmin,
   tlsOptionsOf,
+  withAdmins,
 } from './members.ts'
 import { askState, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
 
@@ -40,9 +40,6 @@ export interface TopSource {
   search(signal: AbortSignal): Promise<void>
 }
 
-/** The members, with the ports of their AdminServers. */
-type Located = MemberList & { readonly ports: readonly number[] }
-
 /**
  * Finds the members, and returns a source for their load figures. The figures of all members
  * normally come from one member's `/live` feed. If no member offers that feed, or if the feed's
@@ -53,15 +50,14 @@ export async function serverSource(
   zooCfg: string | undefined,
   adminPorts: readonly number[] | undefined,
 ): Promise<TopSource> {
-  const find = async (settings: ConnectionSettings): Promise<Located> => {
+  const find = async (settings: ConnectionSettings): Promise<readonly MemberWithAdmin[]> => {
     const found = await findEnsemble(settings, zooCfg)
     const ports = adminPorts ?? [found.adminPort]
-    const members =
+    const located =
       zooCfg === undefined
-        ? findClientAddresses(found.members, settings, i => portForMember(ports, i))
+        ? findClientAddresses(found.members, settings, ports)
         : locateConfiguredMembers(found.members, settings, ports)
-    const located = { ...found, members: await members }
-    return { ...located, ports: adminPorts ?? (await findAdminPorts(located, settings)) }
+    return await withAdmins({ ...found, members: await located }, settings, adminPorts)
   }
   let ensemble = await find(settings)
   let feed: LiveFeed | undefined
@@ -69,25 +65,21 @@ export async function serverSource(
     const members = feed?.members
     return members?.every(isMeasured) === true ? members : undefined
   }
-  const portOf = (i: number): number => portForMember(ensemble.ports, i)
-  const adminOf = ({ place: { host } }: MemberAddress, i: number): string =>
-    printHostPort({ host, port: portOf(i) })
   let finding: Promise<readonly UnlistedObserver[]> | undefined
   /**
    * Finds the observers that the configuration doesn't list. The search is repeated for each
    * refresh of the screen, so that a removed observer isn't shown as failed.
    */
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
-    const { members, ports } = ensemble
-    const voters = members.flatMap((each, i) => (each.isVoter ? [adminOf(each, i)] : []))
-    finding ??= findUnlistedObservers(voters, members, ports).finally(() => {
+    const voters = adminsOf(ensemble.filter(({ isVoter }) => isVoter))
+    finding ??= findUnlistedObservers(voters, ensemble, adminPorts).finally(() => {
       finding = undefined
     })
     return finding
   }
   const query = sampled(async () => {
     const tls = tlsOptionsOf(settings.options)
-    const listed = ensemble.members.map((member, i) => queryMember(member, portOf(i), tls))
+    const listed = ensemble.map(member => queryMember(member, tls))
     const observers = unlisted().then(all => Promise.all(all.map(queryUnlisted)))
     return (await Promise.all([...listed, observers])).flat()
   })
@@ -96,15 +88,12 @@ export async function serverSource(
       const members = live()
       if (members === undefined) return await query()
       // A standalone server doesn't report its own address.
-      const server = ensemble.members.map(({ place }) => printHostPort(place))[0] ?? ''
-      return loadsOfMembers(members, server)
+      return loadsOfMembers(members, ensemble[0]?.server ?? '')
     },
     ranking: async (by, count) => {
       const reported = live() === undefined ? undefined : await feed?.top(by, count)
       if (reported !== undefined) return reported
-      const answers = ensemble.members.map((each, i) =>
-        askTop(each.id ?? 0, adminOf(each, i), adminAuth(settings)),
-      )
+      const answers = ensemble.map(({ id = 0, admin }) => askTop(id, admin, adminAuth(settings)))
       for (const { id, admin } of await unlisted()) answers.push(askTop(id, admin))
       return rankLoad(await Promise.all(answers), by, count)
     },
@@ -113,7 +102,7 @@ export async function serverSource(
       const options = { ...settings.options, signal }
       ensemble = await find({ ...settings, options })
       if (feed?.members !== undefined) return
-      feed = await LiveFeed.open(ensemble.members.map(adminOf))
+      feed = await LiveFeed.open(adminsOf(ensemble))
     },
   }
 }
@@ -132,27 +121,21 @@ function sampled(sample: () => Promise<readonly MemberSample[]>): TopSource['loa
 }
 
 async function queryMember(
-  { id, place, isUnlocated }: MemberAddress,
-  adminPort: number,
+  { id, place, isUnlocated, admin }: MemberWithAdmin,
   tls: Parameters<typeof askSrvr>[1],
 ): Promise<MemberSample> {
-  const admin = printHostPort({ host: place.host, port: adminPort })
-  const [{ text, reason }, monitor, zabState = {}] = await Promise.all([
+  const [{ text, reason }, words] = await Promise.all([
     isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askSrvr(place, tls),
-    askAdminServer(admin, 'monitor'),
-    askAdminServer(admin, 'zabstate'),
+    askState(admin),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
-  // Use the AdminServer's answers only if they come from this member. On a machine with several
-  // members, the AdminServer at this port may belong to another one.
-  const isOwn = id === undefined || (readZabState(zabState).id ?? id) === id
   return {
     atMs: performance.now(),
     id,
     server,
     srvr: text,
     failure: text === '' ? reason.replace(`${server}: `, '') : undefined,
-    words: isOwn && monitor !== undefined ? { monitor, zabState } : undefined,
+    words,
   }
 }
 

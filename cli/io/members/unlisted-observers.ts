@@ -5,7 +5,6 @@
  * observer's client port, because a TLS certificate there is issued for a host name and wouldn't
  * match the IP address.
  */
-import { parseAddresses } from '../../../client/addresses.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import {
   type AdminAnswers,
@@ -14,6 +13,7 @@ import {
   readZabState,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
+import { haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { troublesOf } from '../../../lib/wire/troubles.ts'
 import { parseZxid, reportedRole } from '../../admin-answers.ts'
@@ -23,7 +23,8 @@ import {
   printedReports,
   transactionsBehind,
 } from '../../status.ts'
-import { portForMember } from './members.ts'
+import { identityAt } from './admin-ports.ts'
+import { adminsOf } from './members.ts'
 
 /**
  * A short timeout, so that a firewall in front of the AdminServers doesn't slow `zk status` much.
@@ -42,12 +43,12 @@ export interface UnlistedObserver {
 
 /**
  * Finds the unlisted observers by asking the voters' AdminServers. To find an observer's own
- * AdminServer, each of `ports` is tried.
+ * AdminServer, the voters' ports and those that the user has `given` are tried.
  */
 export async function findUnlistedObservers(
   voterAdmins: readonly string[],
   listed: readonly { readonly id: number | undefined }[],
-  ports: readonly number[],
+  given: readonly number[] | undefined,
   limitMs: number = ADMIN_TIMEOUT_MS,
 ): Promise<readonly UnlistedObserver[]> {
   // Give up if the id of any listed member is unknown. A listed observer could then be mistaken for
@@ -57,25 +58,20 @@ export async function findUnlistedObservers(
     voterAdmins.map(each => askAdminServer(each, 'observers', limitMs)),
   )
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
+  const observers = unlistedObservers(connected, listed)
+  const witness = voterAdmins.find((_, i) => answers[i] !== undefined)
+  if (observers.length === 0 || witness === undefined) return []
+  const ours = await identityAt(witness, limitMs)
+  const ports = new Set(given ?? voterAdmins.map(admin => Number(admin.split(':').at(-1))))
   return await Promise.all(
-    unlistedObservers(connected, listed).map(async ({ id, host }) => {
-      const admins = [...new Set(ports)].map(port => printHostPort({ host, port }))
-      const ids = await Promise.all(admins.map(admin => idAt(admin, limitMs)))
-      return { id, host, admin: admins[ids.indexOf(id)] }
+    observers.map(async ({ id, host }) => {
+      const admins = [...ports].map(port => printHostPort({ host, port }))
+      const stated = await Promise.all(admins.map(admin => identityAt(admin, limitMs)))
+      const at = stated.findIndex(
+        each => each?.id === id && !haveNoVoterInCommon(each.membership, ours?.membership),
+      )
+      return { id, host, admin: admins[at] }
     }),
-  )
-}
-
-/**
- * Returns the id of the member at an AdminServer. While an observer synchronises, only the command
- * `disk` reports its id.
- */
-async function idAt(admin: string, limitMs: number): Promise<number | undefined> {
-  const state = await askAdminServer(admin, 'zabstate', limitMs)
-  if (state === undefined) return undefined
-  return (
-    readZabState(state).id ??
-    asNumber((await askAdminServer(admin, 'disk', limitMs))?.['server_id'])
   )
 }
 
@@ -90,16 +86,12 @@ export async function askState(admin: string | undefined): Promise<AdminAnswers 
 /** Appends the unlisted observers to the members. They have no effect on the quorum. */
 export async function withUnlistedObservers(
   status: EnsembleStatus,
-  ports: readonly number[],
+  given: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
   const { members, split } = status
-  const admins = members.flatMap(({ server, isVoter, isServing }, i) => {
-    if (!isVoter || !isServing) return []
-    const { host } = parseAddresses(server).servers[0]!
-    return [printHostPort({ host, port: portForMember(ports, i) })]
-  })
+  const admins = adminsOf(members.filter(({ isVoter, isServing }) => isVoter && isServing))
   const leader = split === undefined ? members.find(({ role }) => role === 'leader') : undefined
-  const found = await findUnlistedObservers(admins, members, ports, STATUS_MS)
+  const found = await findUnlistedObservers(admins, members, given, STATUS_MS)
   const observers = await Promise.all(found.map(each => statusOf(each, parseZxid(leader?.zxid))))
   return { ...status, members: [...members, ...observers] }
 }
@@ -123,6 +115,7 @@ async function statusOf(
     behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
     ...printedReports(isAnswered ? { source: { admin, id }, troubles: troublesOf(state) } : {}, id),
+    ...(isAnswered && { admin }),
     unlisted: { admin: isAnswered ? admin : null },
   }
 }

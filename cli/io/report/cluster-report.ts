@@ -75,7 +75,7 @@ export async function collectCluster(
   const askOnce = (pod: string): Promise<void> => {
     const work = async (): Promise<void> => {
       const ask = (command: string): Promise<AdminAnswer> => cluster.command(pod, command)
-      diagnostics.set(pod, await collectMember(collection, subjectOf(pod), undefined, ask))
+      diagnostics.set(pod, await collectMember(collection, subjectOf(pod), ask))
     }
     if (!asked.has(pod))
       asked.set(pod, collection.step(`${pod}'s state, settings and metrics`, work))

@@ -29,23 +29,17 @@ export function adminCommandRunner(admin: string, auth: string | undefined): Adm
 
 /**
  * Collects a member's files, and returns its answer to `diagnostics` if it knows that command.
- * Rejects if the AdminServer doesn't answer, or belongs to a member other than `id`.
+ * Rejects if the AdminServer doesn't answer.
  */
 export async function collectMember(
   collection: EvidenceCollector,
   subject: ReportSubject,
-  id: number | undefined,
   ask: AdminCommandRunner,
 ): Promise<AdminAnswer | undefined> {
   const { folder, name } = subject
   const diagnostics = await ask('diagnostics')
   const isOurs = diagnostics['error'] === null
   const needsLogin = diagnostics['needs_login'] === true
-  const first = isOurs ? diagnostics : await ask('configuration')
-  const answeredId = first['server_id']
-  if (id !== undefined && answeredId !== undefined && answeredId !== id) {
-    throw new Error(`member ${Number(answeredId)} answered in its place; see --admin-port`)
-  }
   if (isOurs) {
     const { metrics, settings, ...state } = diagnostics
     subject.process = state['process'] as AdminAnswer
@@ -60,7 +54,7 @@ export async function collectMember(
       collection.gaps.push(`${name}'s log, settings, clients and paths: ${advice}`)
     }
   } else {
-    collection.addJson(`${folder}/settings.json`, first)
+    collection.addJson(`${folder}/settings.json`, await ask('configuration'))
     const reason = 'it is Apache ZooKeeper or an earlier release. Add its log with --log'
     collection.gaps.push(`${name}'s log and most of its settings: ${reason}`)
   }

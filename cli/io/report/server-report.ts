@@ -7,17 +7,16 @@ import { threadWait } from '../../../node/io/watchdog/thread-state.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
 import { formatStackFrames, logEntry } from '../../report/summary.ts'
 import type { MemberStatus } from '../../status.ts'
-import { diagnoseStatus } from '../../status-findings.ts'
+import { adminGapText, diagnoseStatus } from '../../status-findings.ts'
 import { quorumText, statusTable, statusText } from '../../status-text.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
 import { adminAuth } from '../members/member-commands.ts'
 import {
-  adminPortsOf,
   askSrvr,
   ensembleStatus,
   findEnsemble,
   memberAddressesOf,
-  portForMember,
+  PATIENT_MS,
   tlsOptionsOf,
 } from '../members/members.ts'
 import { examinedStatus } from '../members/status-command.ts'
@@ -55,35 +54,32 @@ export async function collectServers(
   const stuck = await stuckMembers()
   const server = await withPeersOfStuck(world.settings.server, stuck)
   const zooCfg = request.zooCfg ?? (await zooCfgOfSilent({ ...world.settings, server }))
-  const listed = await ensembleStatus({ ...world.settings, server }, zooCfg, adminPorts)
-  const ports = adminPortsOf(listed.members, adminPorts, zooCfg)
-  const status = await examinedStatus(listed, ports, 'quick')
+  const listed = await ensembleStatus(
+    { ...world.settings, server, adminMs: PATIENT_MS },
+    zooCfg,
+    adminPorts,
+  )
+  const status = await examinedStatus(listed, adminPorts, 'quick')
   const verdict = quorumText(status, diagnoseStatus(status).outage)
   collection.status = status
   collection.overview = [...statusTable(status), '', verdict].join('\n')
   collection.addText('status.txt', statusText(status))
   collection.addJson('status.json', status)
-  const members = status.members.map(async (member, i) => {
+  const members = status.members.map(async member => {
     const { id, unlisted } = member
     const place = parseAddresses(member.server).servers[0]!
     const subject =
       id === undefined
         ? collection.subject(`Server ${member.server}`, `members/${fileName(member.server)}`)
         : collection.subject(`Member ${id}`, `members/${id}`)
-    const admin =
-      unlisted?.admin ?? printHostPort({ host: place.host, port: portForMember(ports, i) })
     const { name } = subject
     const fromAdmin = collection.step(`${name}'s answers over HTTP`, async () => {
-      // On a shared machine, the default port would belong to another member or another ensemble.
-      const isShared = status.members.some(
-        each => each.adminPort !== undefined && each.server.startsWith(`${place.host}:`),
-      )
-      if (member.failure !== undefined && isShared) throw new Error('it does not answer')
+      const { admin } = member
+      if (admin === undefined) throw new Error(whyUnasked(member))
       // Any machine can connect as an observer, so one without a server line gets no credentials.
       const auth = unlisted === undefined ? adminAuth(world.settings) : undefined
       const ask = adminCommandRunner(admin, auth)
-      const stated = member.troubles?.claimedId ?? id
-      const isOurs = (await collectMember(collection, subject, stated, ask)) !== undefined
+      const isOurs = (await collectMember(collection, subject, ask)) !== undefined
       if (profileSeconds === 0) return
       await collection.step(`${name}'s profiles`, async () => {
         if (!isOurs) throw new Error('its version cannot record them')
@@ -99,7 +95,7 @@ export async function collectServers(
     await fromAdmin
   })
   const doctor = collection.step('The findings of zk doctor', async () => {
-    const found = { listed, status, ports, zooCfg }
+    const found = { listed, status, zooCfg }
     collection.checks.push(await examineEnsemble(world, found, 'reading all znodes adds load'))
   })
   const journal = collection.step('The journal', async () => {
@@ -110,6 +106,13 @@ export async function collectServers(
     collection.addLog(collection.subject('The unit zkcluster', 'logs'), 'journal.log', text)
   })
   await Promise.all([...members, doctor, journal])
+}
+
+function whyUnasked(member: MemberStatus): string {
+  const { missedAdmin: missed } = member
+  if (missed?.cause === 'silent' && missed.httpsFailure === undefined)
+    return `no AdminServer answers at ${missed.admin}; try zk report on that machine`
+  return adminGapText([member]).replace(/\.$/, '') || 'its AdminServer was not found'
 }
 
 export function fileName(text: string): string {

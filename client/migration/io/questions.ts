@@ -37,7 +37,13 @@ const NO_VERSION = 0x7fff_fffe
 /** The znode below which pravega's operator stores the size of the ensemble. */
 const PRAVEGA_PATH = '/zookeeper-operator'
 
-export function oldMemberQueries(options: ConnectOptions): OldMemberQueries {
+/** Returns the `host:port` of a member's AdminServer, or undefined if it has none. */
+type FindAdmin = (place: HostPort, port: number) => Promise<string | undefined>
+
+export function oldMemberQueries(
+  options: ConnectOptions,
+  findAdmin: FindAdmin = async ({ host }, port) => printHostPort({ host, port }),
+): OldMemberQueries {
   const tls = typeof options.tls === 'object' ? options.tls : undefined
   return {
     state: place => askState(place, tls).catch(failureOf),
@@ -52,7 +58,7 @@ export function oldMemberQueries(options: ConnectOptions): OldMemberQueries {
       const [own, skipsAcl, admin, conf] = await Promise.all([
         runInOldMemberSession(place, options, ANSWER_MS, askPermission).catch(() => ({})),
         runInOldMemberSession(place, { tls }, ANSWER_MS, isAclSkipped).catch(() => undefined),
-        askKeys({ host: place.host, port: adminPort }),
+        findAdmin(place, adminPort).then(askKeys),
         word(place, 'conf', tls),
       ])
       const { keys } = admin
@@ -146,10 +152,11 @@ async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolea
 /**
  * Reads a server's settings from its AdminServer. The result is empty if there is no AdminServer.
  */
-async function askKeys(admin: HostPort): Promise<OldSettings> {
+async function askKeys(admin: string | undefined): Promise<OldSettings> {
+  if (admin === undefined) return {}
   const [file, properties, configuration] = await Promise.all(
     ['initial_configuration', 'system_properties', 'configuration'].map(command =>
-      askAdminServer(printHostPort(admin), command, ANSWER_MS),
+      askAdminServer(admin, command, ANSWER_MS),
     ),
   )
   // Without a login, a zkcluster member that protects its data doesn't show its settings.

@@ -19,7 +19,13 @@ import {
   joinNames,
   mergeDiagnoses,
 } from './finding.ts'
-import { levelOfAbsence, loadFindings, memberFailures, memberWarnings } from './members.ts'
+import {
+  levelOfAbsence,
+  loadFindings,
+  memberFailures,
+  memberWarnings,
+  quotedWarnings,
+} from './members.ts'
 import { refusalFindings } from './refusals.ts'
 import { crashFindings, roleLossFindings } from './setbacks.ts'
 import type { EnsembleSigns } from './signs.ts'
@@ -123,7 +129,11 @@ function outageOf(ensemble: EnsembleSigns): Finding | undefined {
         'Bring back the members that are missing. If a majority of the disks is lost, run `zk recover` first.',
       ) ??
       remedyIf(misaddressedMembers(ensemble).length > 0, "Correct the members' addresses first.") ??
-      'The members are running, so check the connections between them, and read their logs.',
+      [
+        'The members are running, so check the connections between them, and read their logs.',
+        // The finding about a member that cannot join has its quote.
+        ...quotedWarnings(voters.filter(({ joinTrouble }) => joinTrouble === undefined)),
+      ].join(' '),
   )
 }
 

@@ -27,6 +27,8 @@ interface Rule {
   /** The details for a member, which may be empty, or undefined if the rule doesn't apply to it. */
   readonly detail: (member: MemberSigns, ensemble: EnsembleSigns) => string | undefined
   readonly remedy: string | ((members: readonly MemberSigns[], ensemble: EnsembleSigns) => string)
+  /** True if the cause is unknown, so that the member's own words are the best lead. */
+  readonly quotesLog?: boolean
   /** `absence` is a problem only if the ensemble can't do without another voter. */
   readonly level: Finding['level'] | 'absence'
 }
@@ -79,6 +81,14 @@ const FAILURES: readonly Rule[] = [
     level: 'problem',
   },
   {
+    check: 'connections',
+    says: ['is running without a client port', 'are running without a client port'],
+    detail: ({ lacksClientPort }) => (lacksClientPort === true ? '' : undefined),
+    remedy:
+      'Set clientPort in its zoo.cfg, or add a client port to its server.N line, and restart it.',
+    level: 'problem',
+  },
+  {
     check: 'quorum',
     says: [
       'is running, but accepts no new connections',
@@ -86,8 +96,11 @@ const FAILURES: readonly Rule[] = [
     ],
     detail: member =>
       isOnlyClosed(member) && !hasKnownCause(member) ? (member.failure ?? '') : undefined,
-    remedy:
-      "Other members still hear from it, so don't restart it yet. Check the firewall on its machine and on the way there, whether its connection tracking table is full, and the addresses on which it listens.",
+    remedy: members =>
+      members.every(({ state }) => state === 'down')
+        ? 'Its process still answers elsewhere, but its client port refuses connections from here. Check on which address and port it listens, and whether a firewall rejects these connections.'
+        : 'Its process still answers elsewhere, but nothing comes back from its client port. Check the firewall on its machine and on the way there, and whether its connection tracking table is full.',
+    quotesLog: true,
     level: 'absence',
   },
   {
@@ -103,6 +116,7 @@ const FAILURES: readonly Rule[] = [
     detail: absent('silent'),
     remedy:
       'Check the machine, its name and the firewalls. If the process is paused or stuck, `zk report` on that machine shows where.',
+    quotesLog: true,
     level: 'absence',
   },
   {
@@ -119,6 +133,7 @@ const FAILURES: readonly Rule[] = [
       (members.some(({ failureKind }) => failureKind === 'tls')
         ? "Check this client's TLS settings, and the certificates on both sides."
         : 'The clients on this machine have probably reached maxClientCnxns, so run `zk status` on another machine. The member may also be out of file descriptors, or its port may disagree with this client about TLS, or belong to a proxy whose server is down.'),
+    quotesLog: true,
     level: 'problem',
   },
   {
@@ -128,7 +143,11 @@ const FAILURES: readonly Rule[] = [
       isOutByItself(member, ensemble) && !isOutByAddress(member, ensemble)
         ? member.joinTrouble
         : undefined,
-    remedy: '',
+    remedy: members =>
+      members.some(({ joinTroubleKind: kind }) => kind === 'electionPort' || kind === 'quorumPort')
+        ? 'The cause is unknown. Read the logs on both sides, and test that port from its machine.'
+        : '',
+    quotesLog: true,
     level: 'absence',
   },
   {
@@ -139,6 +158,7 @@ const FAILURES: readonly Rule[] = [
         ? ''
         : undefined,
     remedy: 'It may still be starting or synchronising. If this lasts, its log says why.',
+    quotesLog: true,
     level: 'absence',
   },
   {
@@ -232,10 +252,18 @@ function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
   const takesWrites = ensemble.hasQuorum && ensemble.stops?.canCommit !== false
   const isLast = ensemble.margin === 0 && takesWrites && members.some(isMissingVoter)
   const all = [...said, isLast ? 'If one more voter fails, writes stop.' : ''].filter(Boolean)
-  const lines = others.length > 0 ? all : [all.join(' ')]
+  const quotes = rule.quotesLog === true ? quotedWarnings(members) : []
+  const lines = [...(others.length > 0 ? all : [all.join(' ')]), ...quotes]
   const level = rule.level === 'absence' ? levelOfAbsence(members, ensemble) : rule.level
   const remedy = typeof rule.remedy === 'string' ? rule.remedy : rule.remedy(members, ensemble)
   return [{ level, check: rule.check, ...inLines(lines), remedy }]
+}
+
+export function quotedWarnings(members: readonly MemberSigns[]): readonly string[] {
+  const quotes = members.flatMap(({ name, warning }) =>
+    warning === undefined ? [] : [`The latest warning of ${name} was ${warning}.`],
+  )
+  return [...new Set(quotes)]
 }
 
 function isMissingVoter({ isVoter, state }: MemberSigns): boolean {
@@ -252,6 +280,7 @@ export function levelOfAbsence(
 function hasKnownCause(member: MemberSigns): boolean {
   const { explanation, claimedId, diskTrouble, refusal, memoryTrouble, state } = member
   const ofClosing = state === 'closing' ? (memoryTrouble ?? member.connectionTrouble) : undefined
+  if (member.lacksClientPort === true) return true
   return (explanation ?? claimedId ?? diskTrouble ?? refusal ?? ofClosing) !== undefined
 }
 

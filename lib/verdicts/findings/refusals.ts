@@ -12,6 +12,9 @@ const LASTING_MS = 60_000
 const REFUSALS_MIN = 4
 /** Members retry within seconds, so a longer pause means that their problem has been solved. */
 const MEMBER_PAUSE_MS = 15_000
+/** An address that was last refused longer ago has probably been repaired. */
+const SOURCE_MS: number = 15 * 60_000
+const SOURCES_MAX = 6
 
 interface Rule {
   /** Completes "Member 1 keeps refusing …". */
@@ -163,7 +166,8 @@ export function refusalFindings(ensemble: EnsembleSigns): readonly Finding[] {
   return Object.entries(RULES).flatMap(([kind, rule]) => {
     if (rule === undefined) return []
     const series = members
-      .filter(member => rule.isSaid?.(member, ensemble) !== true)
+      // A member that ends the tool's connections has only shown the refusals of the tool itself.
+      .filter(member => member.state !== 'closing' && rule.isSaid?.(member, ensemble) !== true)
       .flatMap(({ name, refusals = [] }) => refusals.map(each => ({ ...each, name })))
       .filter(each => each.kind === kind && each.agoMs <= (rule.pauseMs ?? SERIES_PAUSE_MS))
     return findingOf(rule, series) ?? []
@@ -182,17 +186,22 @@ function findingOf(
   const names = [...new Set(series.map(({ name }) => name))]
   const head = `${capitalize(joinNames(names))} ${names.length > 1 ? 'keep' : 'keeps'} refusing ${whom}: ${formatCount(count)} times in the last ${sinceMs < 2 * LASTING_MS ? 'minute' : formatDuration(sinceMs)}.`
   // A member leaves the address out if it needs a login.
-  const located = latestFirst.filter(({ address }) => address !== undefined)
-  const sources = (located.length > 0 ? located : latestFirst).filter(
-    ({ address }, i, all) => all.findIndex(each => each.address === address) === i,
-  )
+  const located = series
+    .flatMap(({ earlier = [], ...latest }): Source[] => [latest, ...earlier])
+    .filter(({ address, agoMs }) => address !== undefined && agoMs <= SOURCE_MS)
+    .sort((a, b) => a.agoMs - b.agoMs)
+  const sources = (located.length > 0 ? located : latestFirst)
+    .filter(({ address }, i, all) => all.findIndex(each => each.address === address) === i)
+    .slice(0, SOURCES_MAX)
   const lines = sources.map(
     (each, i) => `${i === 0 ? 'The latest' : 'Another one'} ${sourceText(each)}.`,
   )
   return { level: 'warning', check: 'refusals', ...inLines([head, ...lines]), remedy }
 }
 
-function sourceText({ address, agoMs, detail }: RefusalSeries): string {
+type Source = Pick<RefusalSeries, 'address' | 'agoMs' | 'detail'>
+
+function sourceText({ address, agoMs, detail }: Source): string {
   const ago = agoMs < 1000 ? 'just now' : `${formatDuration(agoMs)} ago`
   if (address === undefined)
     return `was ${ago}. Its address and details are shown only after a login, so run zk with valid credentials in ZK_ADMIN_AUTH`

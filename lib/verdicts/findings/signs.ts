@@ -30,6 +30,8 @@ export interface MemberSigns extends Troubles {
   readonly explanation?: string | undefined
   /** Why the member won't join with the data on its disk. */
   readonly refusal?: string | undefined
+  /** The time and the text of the latest warning in its log, if the user may read that. */
+  readonly warning?: string | undefined
 }
 
 export interface EnsembleSigns {

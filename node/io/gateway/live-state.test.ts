@@ -37,6 +37,9 @@ class Page extends EventEmitter {
   }
 }
 
+/** The AdminServer at the address of this member belongs to another ensemble. */
+const NEIGHBOUR = 3
+
 /** The test fires the timers. Other members are queried only at `adminUrls`. */
 function scene(view: Partial<AdminView> = {}, adminUrls = new Map<number, string>()) {
   const alarms = new Set<() => void>()
@@ -59,6 +62,7 @@ function scene(view: Partial<AdminView> = {}, adminUrls = new Map<number, string
       self,
       others: () => {},
       adminUrls: () => adminUrls,
+      isIdentified: async (id: number) => id !== NEIGHBOUR,
       commandUrl: '/commands',
     } as unknown as MemberProbe,
     // Time stands still, so short answers come at once.
@@ -184,14 +188,14 @@ async function serve(t: TestContext, changes: Partial<AdminView>): Promise<strin
 test('a query needs the right to read every znode, and its login goes only to listed members', async t => {
   const gotLogin: number[] = []
   const urls = new Map<number, string>()
-  for (const id of [2, 9]) {
+  for (const id of [2, NEIGHBOUR, 9]) {
     const hasRight: AdminView['hasRight'] = (_right, { login }) => {
       if (login !== undefined) gotLogin.push(id)
       return login !== undefined
     }
     urls.set(id, await serve(t, { hasRight }))
   }
-  const members = [1, 2].map(id => ({ ...FAKE_QUORUM.members[0]!, id }))
+  const members = [1, 2, NEIGHBOUR].map(id => ({ ...FAKE_QUORUM.members[0]!, id }))
   const view: Partial<AdminView> = {
     quorum: () => ({ ...FAKE_QUORUM, peerId: 1, members }),
     hasRight: (_right, { login }) => login?.auth === 'super:x',
@@ -205,7 +209,7 @@ test('a query needs the right to read every znode, and its login goes only to li
   }
   partialDeepStrictEqual(await answerTo(1, 'digest eve:x'), { needsLogin: true })
   partialDeepStrictEqual(await answerTo(2, 'digest super:x'), {
-    missing: [{ member: 9, reason: NEEDS_LOGIN }],
+    missing: [{ member: NEIGHBOUR }, { member: 9, reason: NEEDS_LOGIN }],
   })
   deepEqual(gotLogin, [2])
 })

@@ -251,10 +251,13 @@ export class LiveState {
     }
     // A dashboard page asks for zero rows only to test whether this member still answers, so don't
     // ask the other members.
-    const routes = question.count === 0 ? new Map() : this.#routes(question.auth)
-    if (routes.size === 0) this.#answer(socket, viewer, question, [])
-    else
-      void this.#remote.ask(routes).then(others => this.#answer(socket, viewer, question, others))
+    if (question.count === 0 || this.#options.probe.adminUrls().size === 0) {
+      this.#answer(socket, viewer, question, [])
+      return
+    }
+    void this.#routes(question.auth)
+      .then(routes => this.#remote.ask(routes))
+      .then(others => this.#answer(socket, viewer, question, others))
   }
 
   async #answerTop(
@@ -299,7 +302,7 @@ export class LiveState {
     const parse = (text: string): AdminAnswer => Object(JSON.parse(text)) as AdminAnswer
     const own = parse([...runCommand(command, view, new Map(), EVERYTHING)].join(''))
     const others = await Promise.all(
-      [...this.#routes(auth)].map(async ([member, route]) => {
+      [...(await this.#routes(auth))].map(async ([member, route]) => {
         const asked = route && askMember(route, command, TOP_ANSWER_MS)
         return [member, await asked?.then(parse).catch(() => undefined)] as const
       }),
@@ -311,14 +314,15 @@ export class LiveState {
    * The user's login is passed on only if it is needed, and only to members with a `server.N` line,
    * because any machine may be able to connect as an observer.
    */
-  #routes(given: string | undefined): CommandRoutes {
+  async #routes(given: string | undefined): Promise<CommandRoutes> {
     const { view, probe, hasTls } = this.#options
     const { peerId, members = [] } = view.quorum() ?? {}
     const needed = view.hasRight('readAll', {}) ? undefined : given
     const routes = new Map<number, CommandRoute | undefined>()
     for (const [id, admin] of probe.adminUrls()) {
       const state = this.#members.get(id)
-      const isSilent = state?.role === 'down' || state?.lacksAdminServer === true
+      const isGone = state?.role === 'down' || state?.lacksAdminServer === true
+      const isSilent = isGone || (id !== peerId && !(await probe.isIdentified(id)))
       const auth = members.some(member => member.id === id) ? needed : undefined
       const base = auth !== undefined && hasTls ? admin.replace(/^http:/i, 'https:') : admin
       if (id !== peerId)

@@ -9,14 +9,18 @@ import { standaloneText } from '../../../lib/verdicts/findings/diagnose.ts'
 import {
   type AdminAnswer,
   type AdminAnswers,
-  asNumber,
   type ConnectedObserver,
   monitorMode,
   readObservers,
-  readZabState,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
-import { ANY_HOST, isAnyHost } from '../../../lib/wire/config-string.ts'
+import {
+  type AdminIdentity,
+  haveNoVoterInCommon,
+  isSameMember,
+  readAdminIdentity,
+} from '../../../lib/wire/admin-identity.ts'
+import { ANY_HOST, isAnyHost, tryParseMembership } from '../../../lib/wire/config-string.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
 import {
   type KnownMember,
@@ -62,6 +66,9 @@ export class MemberProbe {
    * outdated. The member is then queried again as soon as that answer arrives.
    */
   readonly #asking = new Map<number, boolean>()
+  readonly #latest = new Map<number, Promise<void>>()
+  /** The members whose own AdminServer has given the latest answer. */
+  readonly #identified = new Set<number>()
   /** The id of a server that runs at a member's address in its place, if there is one. */
   readonly #answeringIds = new Map<number, number | undefined>()
   /** Members whose last query timed out. */
@@ -107,6 +114,12 @@ export class MemberProbe {
     ])
   }
 
+  /** Whether the AdminServer at a member's URL is its own. It may have to wait for an answer. */
+  async isIdentified(id: number): Promise<boolean> {
+    if (!this.#identified.has(id)) await this.#latest.get(id)
+    return this.#identified.has(id)
+  }
+
   /**
    * Returns the URLs at which a browser can reach the AdminServers. Observers without a `server.N`
    * line are left out, because their addresses aren't in the configuration. The dashboard must
@@ -148,9 +161,10 @@ export class MemberProbe {
     this.#asking.set(id, false)
     const before = new Set(this.#unlisted().map(each => each.id))
     const asked = 'host' in member ? this.#askUnlisted(member) : this.#ask(member)
-    void asked.then(state => {
+    const done = asked.then(state => {
       const isOutdated = this.#asking.get(id)
       this.#asking.delete(id)
+      this.#latest.delete(id)
       if (state !== undefined && this.#find(id) !== undefined) onState(state)
       if (isOutdated === true) this.#query(id, onState)
       // Query newly found observers at once. Otherwise a newly opened page wouldn't show them until
@@ -158,6 +172,7 @@ export class MemberProbe {
       const found = this.#unlisted().filter(each => !before.has(each.id))
       for (const each of found) if (!this.#asking.has(each.id)) this.#query(each.id, onState)
     })
+    this.#latest.set(id, done)
   }
 
   /** Returns the URL of a member's AdminServer, which is assumed to use the same port as ours. */
@@ -187,19 +202,40 @@ export class MemberProbe {
     const [monitor, zabState, disk, observers] = await Promise.all(
       commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
     )
-    // Check that the answers come from the expected member. If several members share a machine, a
-    // different member may be listening at this address. Look at two answers, because a member
-    // without a leader reports its id only in the answer to the command `disk`.
-    const otherId = [readZabState(zabState ?? {}).id, asNumber(disk?.['server_id'])].find(
-      id => id !== undefined && id !== known.id,
-    )
+    // Another member, or a member of another ensemble, may be listening at this address.
+    const stated = readAdminIdentity({ ...zabState, ...disk })
+    const otherId = stated.id === known.id ? undefined : stated.id
+    const isNeighbour = this.#isOfOtherEnsemble(known.id, stated)
     const isAlone = monitorMode(monitor ?? {}) === 'standalone'
     // If the other member serves, it is our address for this member that is wrong.
     const isOut = monitorMode(monitor ?? {}) === undefined
-    this.#answeringIds.set(known.id, isAlone ? STANDALONE_ID : isOut ? otherId : undefined)
-    if (isAlone || otherId !== undefined) return undefined
+    const claimedId = isAlone ? STANDALONE_ID : isOut ? otherId : undefined
+    this.#answeringIds.set(known.id, isNeighbour ? undefined : claimedId)
+    if (isAlone || isNeighbour || otherId !== undefined) {
+      this.#identified.delete(known.id)
+      return undefined
+    }
+    if (stated.id !== undefined) this.#identified.add(known.id)
     if (observers !== undefined) this.#observers.set(known.id, readObservers(observers))
     return monitor && zabState && disk && { monitor, zabState, disk }
+  }
+
+  /** The ports tell, unless the user has named the URL, behind which a proxy may renumber them. */
+  #isOfOtherEnsemble(id: number, stated: AdminIdentity): boolean {
+    const member = this.#find(id)
+    if (member === undefined || this.#urls.has(id)) return false
+    if ('host' in member) {
+      const ours = tryParseMembership(this.#view.quorum()?.membership)
+      return haveNoVoterInCommon(stated.membership, ours)
+    }
+    const client = this.#clientAddressOf(member)
+    const electionPorts = member.electionAddresses.map(({ port }) => port)
+    const clientPorts = client === undefined ? [] : [client.port]
+    // Without a client port in its line, ours is only a guess, which a neighbour may fit too.
+    const isGuessed = member.clientAddress === undefined && stated.electionPorts.length > 0
+    return (
+      isSameMember({ clientPorts: isGuessed ? [] : clientPorts, electionPorts }, stated) === false
+    )
   }
 
   /**

@@ -18,8 +18,6 @@ export interface HandOverRequest {
   /** The scheme and credentials for AdminServer commands that change something. */
   readonly auth: string
   readonly print: (line: string) => void
-  /** A further line to print if none of the AdminServers answers. */
-  readonly hintIfUnreached?: string | undefined
 }
 
 const ANSWER_MS = 2000
@@ -34,7 +32,7 @@ const POLL_MS = 100
 
 /** Runs the hand-over and returns the exit code, which is 0 once another member leads. */
 export async function handOver(request: HandOverRequest): Promise<0 | 1> {
-  const { admins, to, auth, print, hintIfUnreached } = request
+  const { admins, to, auth, print } = request
   const before = await leaderOf(admins)
   if (before === undefined) {
     const answers = await Promise.all(admins.map(admin => ask(admin, 'leader')))
@@ -43,7 +41,6 @@ export async function handOver(request: HandOverRequest): Promise<0 | 1> {
     print(
       isReached ? `no member leads, according to ${places}` : `no AdminServer answers at ${places}`,
     )
-    if (!isReached && hintIfUnreached !== undefined) print(hintIfUnreached)
     return 1
   }
   if (to !== undefined && Number(to) === before) {

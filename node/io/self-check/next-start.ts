@@ -133,6 +133,12 @@ export class NextStart {
     if (ofClients !== undefined) {
       return { problem: { kind: 'tlsClients', text: ofClients }, next, needsVariables: true }
     }
+    if (hasClientPort(this.#running) && !hasClientPort(config)) {
+      const text =
+        'no client could connect, because its configuration has no client port any more. ' +
+        'Set clientPort in its zoo.cfg, or add a client port to its server.N line'
+      return { problem: { kind: 'noClientPort', text }, next, needsVariables: true }
+    }
     const gap = await this.#gap(config, keys)
     return gap === undefined ? { next } : { gap, next }
   }
@@ -236,6 +242,10 @@ export class NextStart {
       : 'its zoo.cfg has no TLS port any more'
     return client && `its TLS clients could not connect again, because ${reason}`
   }
+}
+
+function hasClientPort({ client }: Config): boolean {
+  return client.plain !== undefined || client.secure !== undefined
 }
 
 /** Completes the phrase "its certificate …", if the certificate isn't valid now. */

@@ -67,7 +67,7 @@ for (const [name, port, events, expected] of [
 void test('a member without a leader names the election ports that it cannot reach', () => {
   const { watch, state } = member([2])
   state.nowMs += 6000
-  assert.match(String(watch.problem?.text), /election port of member 3 at zk3:3888\. /)
+  assert.match(String(watch.problem?.text), /election port of member 3 at zk3:3888$/)
 })
 
 void test('a change of leader, a long transfer and a slow disk are not blamed on a connection', () => {

@@ -182,7 +182,7 @@ export class JoinMonitor {
     const port = call.port === 'quorum' ? 'quorum port of leader' : 'observerMasterPort of member'
     const target = `the ${port} ${call.to} at ${this.#address(call)}`
     if (link === undefined) {
-      const text = `it cannot connect to ${target} (${error ?? 'no answer'}). Check that no firewall blocks this port, and that both members have the same TLS and SASL settings`
+      const text = `it cannot connect to ${target} (${error ?? 'no answer'})`
       return { kind: 'quorumPort', text }
     }
     const sizeBytes = unreasonableLengthIn(error ?? '')
@@ -216,7 +216,7 @@ export class JoinMonitor {
         return `member ${id} at ${places.join('|')}`
       })
     if (role !== 'looking' || missing.length === 0) return undefined
-    const text = `it has no connection to the election port of ${missing.join(' and of ')}. Check that the voters are running, that no firewall blocks this port in either direction, and whether the log reports failures of TLS or SASL`
+    const text = `it has no connection to the election port of ${missing.join(' and of ')}`
     return { kind: 'electionPort', text }
   }
 

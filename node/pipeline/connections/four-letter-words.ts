@@ -4,6 +4,7 @@
  */
 import { InvariantError } from '../../../lib/base/invariant.ts'
 import type { TextPieces } from '../../../lib/base/time-slicer.ts'
+import { SIZE_PROBE_PATH } from '../../../lib/wire/refusals.ts'
 import { ADMIN_PORT_WORD } from '../../../lib/wire/srvr.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../../lib/wire/utf8.ts'
 import { hasTooMuchUnreadOutput } from '../limits/unread-replies.ts'
@@ -44,6 +45,13 @@ export function onBadFrameLength(
   if (connection.phase !== ConnectionPhase.fresh || length === TELNET_BREAK) {
     const request = length > 0 ? describeOversizedRequest(bytes) : undefined
     const reason = refusalReason(pipeline, length, bytes)
+    if (request?.startsWith(`exists ${SIZE_PROBE_PATH}`) === true) {
+      // No application has failed, so this must not count as a reason to raise the limit.
+      const facts = { client: connection.client, reason: `${reason}: ${request}` }
+      pipeline.ports.log.info('zk has tested jute.maxbuffer', facts)
+      connection.close(reason)
+      return false
+    }
     const ofClient = length > 0 ? 'tooLarge' : 'malformed'
     const kind = length === TELNET_BREAK ? 'notZookeeper' : ofClient
     connection.refuse(request === undefined ? reason : `${reason}: ${request}`, kind)

@@ -1,8 +1,14 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { refusalFindings } from '../../../lib/verdicts/findings/refusals.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
 import { authRequest, createRequest } from '../../../lib/wire/records/proto.ts'
-import { type RefusalKind, SERIES_PAUSE_MS } from '../../../lib/wire/refusals.ts'
+import {
+  type RefusalKind,
+  readRefusalSeries,
+  refusalSeriesFields,
+  SERIES_PAUSE_MS,
+} from '../../../lib/wire/refusals.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import type { TestClient } from '../testing/client.ts'
 import { JAAS_PATH, type Keys, TestMember } from '../testing/member.ts'
@@ -168,7 +174,11 @@ test('a pause begins a new series, and an old series is no longer reported', () 
     state.nowMs += SERIES_PAUSE_MS
   }
   const [forMs, agoMs] = [2 * SERIES_PAUSE_MS, SERIES_PAUSE_MS]
-  deepEqual(refusals.recent(), [{ kind: 'login', count: 3, forMs, agoMs, address: 'c' }])
+  const earlier = [
+    { address: 'b', agoMs: 2 * agoMs },
+    { address: 'a', agoMs: 3 * agoMs },
+  ]
+  deepEqual(refusals.recent(), [{ kind: 'login', count: 3, forMs, agoMs, address: 'c', earlier }])
   state.nowMs++
   refusals.note('login', 'd')
   deepEqual(refusals.recent(), [{ kind: 'login', count: 1, forMs: 0, agoMs: 0, address: 'd' }])
@@ -176,10 +186,26 @@ test('a pause begins a new series, and an old series is no longer reported', () 
   deepEqual([refusals.recent(), refusals.total('login')], [[], 4])
 })
 
+test('a probe that is refused all day does not hide the address of a victim', () => {
+  const { state, refusals } = record()
+  for (let i = 0; i < 100; i++, state.nowMs += 1000) {
+    if (i === 50) refusals.note('login', '10.0.0.9', 'the victim')
+    refusals.note('login', '10.0.0.1', 'the probe')
+  }
+  const shown = (showsDetails: boolean): string => {
+    const sent = refusals.recent().map(each => refusalSeriesFields(each, showsDetails))
+    const member = { id: 1, name: 'member 1', isVoter: true, state: 'serving' } as const
+    const members = [{ ...member, refusals: sent.flatMap(each => readRefusalSeries(each) ?? []) }]
+    return refusalFindings({ members, hasQuorum: true, margin: 0, isComplete: true })[0]!.text
+  }
+  match(shown(true), /latest came from 10.0.0.1, .* Another one came from 10.0.0.9, .*the victim/)
+  doesNotMatch(shown(false), /10\.0\.0|victim/)
+})
+
 test('many addresses and long details do not make the record grow', () => {
   const { refusals } = record()
   for (let i = 0; i < 1000; i++) refusals.note('tooLarge', `10.0.0.${i}`, 'x'.repeat(5000))
-  ok(JSON.stringify(refusals.recent()).length < 1000)
+  ok(JSON.stringify(refusals.recent()).length < 2500)
 })
 
 test('clients that are only a moment ahead of a busy follower make no series', () => {

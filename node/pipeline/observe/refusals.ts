@@ -1,6 +1,6 @@
 /**
- * Records whom this member refuses. It keeps one entry for each kind, so no client can make it
- * grow. Ordinary reads and writes that succeed never call it.
+ * Records whom this member refuses. It keeps a few addresses for each kind, so no client can make
+ * it grow. Ordinary reads and writes that succeed never call it.
  */
 
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
@@ -11,10 +11,12 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import type { Id } from '../../../lib/wire/records/data.ts'
 import {
+  EARLIER_SOURCES_MAX,
   type OnRefusal,
   REFUSAL_DETAIL_MAX,
   type RefusalKind,
   type RefusalSeries,
+  type RefusalSource,
   SERIES_PAUSE_MS,
 } from '../../../lib/wire/refusals.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
@@ -28,13 +30,18 @@ const OPERATION_NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(OpCode).map(([name, type]) => [type, name]),
 )
 
-interface Entry {
-  total: number
-  count: number
-  firstMs: number
+interface Source {
   lastMs: number
   address: string
   detail: string | undefined
+}
+
+interface Entry extends Source {
+  total: number
+  count: number
+  firstMs: number
+  /** A probe that is refused all day would otherwise hide the address of a real victim. */
+  earlier: Source[]
 }
 
 interface RefusedClient {
@@ -61,12 +68,17 @@ export class RefusalRecord {
     const nowMs = this.#clock.monotonicMs()
     let entry = this.#entries.get(kind)
     if (entry === undefined) {
-      entry = { total: 0, count: 0, firstMs: nowMs, lastMs: nowMs, address, detail }
+      entry = { total: 0, count: 0, firstMs: nowMs, lastMs: nowMs, address, detail, earlier: [] }
       this.#entries.set(kind, entry)
     }
     if (nowMs - entry.lastMs > SERIES_PAUSE_MS || this.#isCaughtUp(kind)) {
       entry.count = 0
       entry.firstMs = nowMs
+      entry.earlier = []
+    } else if (entry.address !== address) {
+      const former = { lastMs: entry.lastMs, address: entry.address, detail: entry.detail }
+      const others = entry.earlier.filter(each => each.address !== address)
+      entry.earlier = [former, ...others].slice(0, EARLIER_SOURCES_MAX)
     }
     entry.total++
     entry.count++
@@ -148,7 +160,7 @@ export class RefusalRecord {
     const nowMs = this.#clock.monotonicMs()
     return [...this.#entries]
       .filter(([kind, { lastMs }]) => nowMs - lastMs < REPORTED_MS && !this.#isCaughtUp(kind))
-      .map(([kind, { count, firstMs, lastMs, address, detail }]) => ({
+      .map(([kind, { count, firstMs, lastMs, address, detail, earlier }]) => ({
         kind,
         count,
         forMs: Math.round(lastMs - firstMs),
@@ -156,6 +168,7 @@ export class RefusalRecord {
         ...omitUndefined({
           address: address || undefined,
           detail: detail?.slice(0, REFUSAL_DETAIL_MAX),
+          earlier: earlier.length === 0 ? undefined : earlier.map(each => sourceOf(each, nowMs)),
         }),
       }))
   }
@@ -183,4 +196,9 @@ const LOGINS: ReadonlyMap<string, string> = new Map(
 function loginOf(ids: readonly Id[]): string {
   const login = ids.findLast(({ scheme }) => LOGINS.has(scheme))
   return LOGINS.get(login?.scheme ?? '') ?? 'a client without a login'
+}
+
+function sourceOf({ address, lastMs, detail }: Source, nowMs: number): RefusalSource {
+  const short = omitUndefined({ detail: detail?.slice(0, REFUSAL_DETAIL_MAX) })
+  return { address, agoMs: Math.round(nowMs - lastMs), ...short }
 }

@@ -1,0 +1,32 @@
+import { equal, match } from 'node:assert/strict'
+import { test } from 'node:test'
+import { LineLog } from '../../../lib/base/line-log.ts'
+import { judgeEnsembleStatus } from '../../status.ts'
+import { statusText } from '../../status-text.ts'
+import { quoteLatestWarning } from './latest-warning.ts'
+
+test('a member that is out for an unknown reason is quoted, and no suspects are listed', () => {
+  const lines: string[] = []
+  const write = (line: string): void => void lines.push(line)
+  const facts = { myid: 3 }
+  const log = new LineLog({ level: 'info', isTerminal: false, write, wallMs: () => 0, facts })
+  log.warn('an older one')
+  log.error('the epoch cannot be stored', { error: 'EIO' })
+  log.warn('SASL failed', { client: '10.0.0.1:5' })
+  log.warn('configuration', { warning: 'purging is off' })
+  log.info('looking')
+  equal(quoteLatestWarning(lines, 3_600_000), undefined)
+
+  const joinTrouble = 'it has no connection to the election port of member 1'
+  const out = {
+    srvr: 'This ZooKeeper instance is not currently serving requests\n',
+    troubles: { joinTrouble, joinTroubleKind: 'electionPort' } as const,
+    warning: quoteLatestWarning(lines, 5000),
+  }
+  const answers = [{ srvr: 'Mode: leader\n' }, { srvr: 'Mode: follower\n' }, out]
+  const rows = answers.map((each, i) => ({ id: i + 1, server: `zk${i}:1`, isVoter: true, ...each }))
+  match(
+    statusText(judgeEnsembleStatus(rows)),
+    /cannot join: .*latest warning of member 3 was 5 s.* ago: "the epoch cannot be stored \(error: EIO\)".*cause is unknown/s,
+  )
+})

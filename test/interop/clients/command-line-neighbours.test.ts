@@ -1,0 +1,131 @@
+/** `zk` talks only to the servers that were meant, and says only what it knows about them. */
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { after, test } from 'node:test'
+import { typed } from '../../../cli/io/testing/run.ts'
+import { connect } from '../../../client/io/index.ts'
+import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { readZabState } from '../../../lib/wire/admin-answers.ts'
+import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
+import { APACHE, Ensemble, OURS } from '../ensemble/ensemble.ts'
+import { Server } from '../harness/server.ts'
+import { until } from '../harness/wait.ts'
+
+const ADMIN = { 'admin.enableServer': true }
+const neighbour = await Ensemble.start([OURS, OURS, OURS], {
+  cfg: ADMIN,
+  hasClientPortKey: true,
+  keepConfig: true,
+})
+after(() => neighbour.stop())
+
+const adminPortsOf = ({ members }: Ensemble) => members.map(({ ports }) => ports.admin).join()
+const serversOf = ({ members }: Ensemble) => members.map(({ port }) => `127.0.0.1:${port}`).join()
+
+async function said(ensemble: Ensemble, line: string, ports = adminPortsOf(ensemble)) {
+  const { out, err, exitCode } = await typed(serversOf(ensemble), [`${line} --admin-port ${ports}`])
+  return { text: out + err, exitCode }
+}
+
+async function standalone(cfg: Record<string, string | boolean>) {
+  const [port = 0, adminPort = 0] = await freePorts(2)
+  const server = new Server('ours', { cfg: { ...ADMIN, ...cfg } }, port, adminPort)
+  after(() => server.stop())
+  await server.start()
+  await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
+  const refused = async () => {
+    const state = readZabState((await askAdminServer(`127.0.0.1:${adminPort}`, 'zabstate'))!)
+    return state.refusals.map(({ kind }) => kind)
+  }
+  return { server, refused }
+}
+
+for (const [name, kind, cfg, gap] of [
+  ['without AdminServers', OURS, { 'admin.enableServer': false }, /runs? no AdminServer/],
+  ['of Apache', APACHE, ADMIN, /did not identify itself as members? 1/],
+] as const) {
+  test(`an ensemble ${name} is not mistaken for its neighbour`, async t => {
+    const own = await Ensemble.start([kind, kind], { cfg })
+    t.after(() => own.stop())
+    const leader = (await neighbour.leader()).id
+    const wrong = adminPortsOf(neighbour)
+    for (const line of ['hand-over', 'recover', 'rebalance --dry-run']) {
+      const { text, exitCode } = await said(own, line, wrong)
+      match(text, gap, line)
+      equal(exitCode, 1, text)
+    }
+    equal((await neighbour.leader()).id, leader)
+    doesNotMatch((await said(own, 'ok-to-stop 1', wrong)).text, /member 3/i)
+    if (kind === APACHE) equal((await said(own, 'rebalance --dry-run')).exitCode, 0)
+    else
+      match(
+        (await said(own, 'status', wrong)).text,
+        /^Not checked: .*refused clients\. .* no AdminServer/m,
+      )
+  })
+}
+
+test('a program that is not the AdminServer of a member gets no login', async () => {
+  const logins: string[] = []
+  await using other = createServer(({ headers }, response) => {
+    if (headers.authorization !== undefined) logins.push(headers.authorization)
+    response.writeHead(401).end()
+  })
+  await once(other.listen(0, '127.0.0.1'), 'listening')
+  const { port } = other.address() as AddressInfo
+  for (const line of ['doctor --quick', 'expiries', 'hand-over'])
+    await said(neighbour, line, `${port}`)
+  other.closeAllConnections()
+  deepEqual(logins, [])
+})
+
+test('a restart that loses the client port gets no yes, and the loss is named', async () => {
+  const leader = await neighbour.leader()
+  const { id, server } = neighbour.members.find(member => member !== leader)!
+  equal((await said(neighbour, `ok-to-stop --wait 60 ${id}`)).exitCode, 0)
+  const settings = readFileSync(server.configFile, 'utf8')
+  writeFileSync(server.configFile, settings.replace(/^clientPort.*\n/gm, ''))
+  const refused = await said(neighbour, `ok-to-stop ${id}`)
+  match(refused.text, /has no client port any more/)
+  equal(refused.exitCode, 1)
+
+  await server.terminate()
+  await server.launch()
+  const { admin } = neighbour.member(id).ports
+  await until(
+    'it has started',
+    async () => !!(await askAdminServer(`127.0.0.1:${admin}`, 'disk')),
+    30_000,
+  )
+  const finding = new RegExp(`Member ${id} is running without a client port.*\n.*restart it`)
+  let text = ''
+  await until('the loss is named', async () => {
+    text = (await said(neighbour, 'status')).text
+    return finding.test(text)
+  }).catch(() => match(text, finding))
+  doesNotMatch(text, /firewall|is down/)
+})
+
+test('zk status without a login is not reported as a refused application', async () => {
+  const { server, refused } = await standalone({
+    'enforce.auth.enabled': true,
+    'enforce.auth.schemes': 'digest',
+  })
+  await typed(server.connectString, ['status', 'status'])
+  deepEqual(await refused(), [])
+  await typed(server.connectString, ['get /'])
+  deepEqual(await refused(), ['loginRequired'])
+})
+
+test('zk doctor without an AdminServer is not reported as a refused application', async () => {
+  const { server, refused } = await standalone({ '4lw.commands.whitelist': 'srvr' })
+  const zk = await connect(server.connectString)
+  await zk.create('/large', new Uint8Array(900_000))
+  await zk.close()
+  const [closed] = await freePorts(1)
+  match((await typed(server.connectString, [`doctor --admin-port ${closed}`])).out, /\/large/)
+  deepEqual(await refused(), [])
+})
