@@ -3,12 +3,13 @@ import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { encodeBase64 } from '../../../lib/wire/base64.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
+import { textAt } from '../../api/read.ts'
 import { Platform } from '../testing/platform.ts'
 import { SEED, settled } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const stateOf = (world: TestWorld, type: string) =>
-  `${String(world.condition(type)['status'])} ${String(world.condition(type)['reason'])}`
+  ['status', 'reason'].map(key => textAt(world.condition(type), key)).join(' ')
 
 async function run(world: TestWorld, seconds: number): Promise<void> {
   for (let i = 0; i < seconds / 5; i++) {
@@ -92,7 +93,7 @@ for (const [plaintext, ready] of [
       [stateOf(world, 'Ready'), stateOf(world, 'Degraded')],
       [ready, 'True CertificateExpired'],
     )
-    match(String(world.condition('Degraded')['message']), /Secret server expired/)
+    match(textAt(world.condition('Degraded'), 'message') ?? '', /Secret server expired/)
     issue()
     await run(world, 10)
     equal(stateOf(world, 'Degraded'), 'False AllWell')

@@ -141,7 +141,7 @@ void describe("a ZkUser's certificate", () => {
     await rejects(zk.getChildren('/'), { code: 'noAuth' })
     await rejects(
       open(filesOf('a/orders'), { sasl: scene.loginOf('apps/orders'), connectTimeoutMs: WAIT_MS }),
-      { code: 'authFailed' },
+      { code: 'sessionClosedRequireSaslAuth' },
     )
   })
 
