@@ -42,6 +42,9 @@ void test('without an AdminServer, status asks mntr and says what it has not che
     await printed('status', { srvr }),
     /^Not checked: disk, memory and refused clients\. /m,
   )
+  const out = 'This ZooKeeper instance is not currently serving requests\n'
+  const admp = 'Admin port: 1\n'
+  assert.match(await printed('status', { srvr: out, admp }), /^Not checked: disk, memory and/m)
   const ofObservers = /^Not checked: observers without a server line/m
   assert.doesNotMatch(await printed('status', { srvr }), ofObservers)
   const leader = srvr.replace(/Mode: \w+/, 'Mode: leader')

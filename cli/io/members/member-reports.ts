@@ -27,7 +27,7 @@ const UNCHECKED = 'disk, memory and refused clients'
 export async function collectProblemReports(
   place: HostPort,
   { admin, stated, missedAdmin }: FoundAdmin,
-  { srvr, refuses }: Pick<MemberReplies, 'srvr' | 'refuses'>,
+  { srvr, refuses, adminPort }: Pick<MemberReplies, 'srvr' | 'refuses' | 'adminPort'>,
   tls: TlsOptions | undefined,
   auth?: string,
 ): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
@@ -36,10 +36,9 @@ export async function collectProblemReports(
   if (admin === undefined || open === undefined) {
     const missed = missedAdmin ?? { admin: admin ?? '', cause: 'silent' }
     if (isOurs(srvr) && !refuses?.includes('mntr')) return await reportsOfMntr(place, missed, tls)
-    // Only zkcluster says that it has no AdminServer. A member that is out hides its version.
-    return isOurs(srvr) || missed.cause === 'off'
-      ? { unchecked: { ...missed, what: UNCHECKED } }
-      : {}
+    // A member that is out hides its version, but only zkcluster tells about its AdminServer.
+    const isKnown = isOurs(srvr) || adminPort !== undefined || missed.cause === 'off'
+    return isKnown ? { unchecked: { ...missed, what: UNCHECKED } } : {}
   }
   const answer = await withAddresses(open, admin, auth)
   const state = readZabState(answer)
