@@ -225,6 +225,11 @@ void test('a cache of a path that the client may not read is an error, and not e
   await one.create('/unreadable-later', null, { acl })
   await assert.rejects(early.sync(), { code: 'noAuth' })
 
+  await one.create('/closed-later')
+  const synced = await Cache.open(two, '/closed-later')
+  await one.setAcl('/closed-later', acl)
+  await assert.rejects(synced.sync(), { code: 'noAuth' })
+
   await one.create('/revoked', 'kept')
   const cache = await Cache.open(two, '/revoked')
   await one.setAcl('/revoked', acl)

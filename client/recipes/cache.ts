@@ -121,8 +121,8 @@ export class Cache {
    */
   async sync(): Promise<void> {
     await this.#persist(() => this.#zk.sync(this.#root))
-    // Servers send no event if the root is created with an ACL that keeps this client out.
-    if (!this.#values.has(this.#root)) this.#plan(this.#root, false)
+    // Servers send no event if the root gets an ACL that keeps this client out.
+    this.#plan(this.#root, false)
     await this.#round()
   }
 
@@ -307,8 +307,9 @@ export class Cache {
   #finish(path: string, read: number, children: readonly string[]): void {
     for (const round of this.#rounds) {
       const from = round.open.get(path)
-      if (from === undefined || read < from) continue
-      round.open.delete(path)
+      if (from === undefined) continue
+      if (read >= from) round.open.delete(path)
+      // The children count even if this read was too early, because the next one may not list them.
       for (const child of children) round.open.set(child, this.#reads + 1)
       if (round.open.size > 0) continue
       this.#rounds.delete(round)

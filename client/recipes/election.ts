@@ -50,10 +50,10 @@ export class Election {
   /**
    * Takes part in the election for as long as your loop runs, and yields a `Hold` each time this
    * candidate becomes the leader. If the leadership is lost or released and the loop continues, the
-   * candidate joins the election again. Leaving the loop gives up the leadership. So does
-   * aborting the option `signal`, after which the loop throws the signal's reason. The loop ends
-   * when the client is closed. It throws if the session expires and the client's option `renew` is
-   * off.
+   * candidate joins the election again. A loop's body that just ends keeps the leadership. Leaving
+   * the loop gives up the leadership. So does aborting the option `signal`, after which the loop
+   * throws the signal's reason. The loop ends when the client is closed. It throws if the session
+   * expires and the client's option `renew` is off.
    */
   async *stand(id: string, options: Waiting = {}): AsyncGenerator<Hold, void, undefined> {
     const signal = checkedSignalOf(options, 'stand', this.#path)
