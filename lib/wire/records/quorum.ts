@@ -172,7 +172,7 @@ export function isTooOldPeer(features: number): boolean {
 }
 
 export const PEER_IS_TOO_OLD =
-  'runs zkcluster 0.2 or older. Stop all members, upgrade them and start them again (docs/reference/versions.md)'
+  'runs zkcluster 0.2 or older. Stop all members, upgrade them and start them again (docs/reference/older-releases.md)'
 
 /** Decodes the data of FOLLOWERINFO and OBSERVERINFO. Throws JuteError. */
 export function readLearnerInfo(data: Uint8Array): LearnerInfo {

@@ -70,6 +70,7 @@ export class Learner {
   readonly #core: PeerCore
   /** The epoch that the votes named for the leader. The leader's present epoch isn't below it. */
   readonly #electedEpoch: bigint
+  readonly #hasLeaderQuorum: boolean
   readonly #admission: DiskAdmission
   readonly #silence: SilenceCounter
   readonly #monitor: LeaderMonitor
@@ -114,6 +115,7 @@ export class Learner {
     this.#core = core
     this.leader = leader
     this.#electedEpoch = decision.peerEpoch
+    this.#hasLeaderQuorum = decision.isEstablished
     this.#wasObserver = core.isObserver
     this.#admission = new DiskAdmission(core, decision)
     this.isObserving =
@@ -544,7 +546,7 @@ export class Learner {
   #onLeaderInfo(received: QuorumPacket): void {
     const features = received.data === null ? 0 : readLeaderInfo(received.data).features
     if (isTooOldPeer(features)) {
-      this.#leaveOldRelease()
+      this.#refuseOldRelease()
       return
     }
     const epoch = epochOf(received.zxid)
@@ -586,12 +588,13 @@ export class Learner {
     this.#token = this.#core.persist([{ step: 'acceptedEpoch', epoch }], [envelope])
   }
 
-  #leaveOldRelease(): void {
+  #refuseOldRelease(): void {
     const reason = `member ${this.#servedBy ?? this.leader} ${PEER_IS_TOO_OLD}`
     this.#core.ask('stays out', reason)
-    // If the upgraded voters are a quorum, they can elect one of themselves.
-    if (this.#servedBy === undefined) this.#core.leaveFailed(this.leader, reason)
-    else this.#core.leave(reason)
+    // If the upgraded voters are a quorum, they can elect one of themselves. But if this leader has
+    // a quorum, another election would only find it again, so wait until the link ends or times
+    // out.
+    if (!this.#hasLeaderQuorum) this.#core.leaveFailed(this.leader, reason)
   }
 
   /** Tries another observer master, because this one hasn't noticed that its leader is gone. */

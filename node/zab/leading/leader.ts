@@ -63,6 +63,8 @@ export class Leader {
   readonly #heartbeat: Heartbeat
   readonly #syncs: SyncRequests
   readonly #learnerSync: LearnerSync
+  /** The voters that this leader has reported as too old. They retry several times a second. */
+  readonly #tooOld = new Set<PeerId>()
   #broadcast: Broadcast
   #phase: LeaderPhase = 'discovery'
   #epoch = -1
@@ -320,7 +322,10 @@ export class Leader {
       return
     }
     if (isTooOldPeer(handle.features)) {
-      this.#core.warn('member is too old', { member: handle.id, why: `it ${PEER_IS_TOO_OLD}` })
+      if (!this.#tooOld.has(handle.id)) {
+        this.#core.warn('member is too old', { member: handle.id, why: `it ${PEER_IS_TOO_OLD}` })
+      }
+      if (this.#core.members.isVoter(handle.id)) this.#tooOld.add(handle.id)
       this.#close(handle, PEER_IS_TOO_OLD)
       return
     }

@@ -35,6 +35,7 @@ void test('members refuse version 0.2 in both roles, and its data survives the u
       await until('member 1 refuses its leader', () => one.logged(TOO_OLD) !== undefined, WAIT_MS)
       await write(three, '/during')
       assert.equal(await one.srvr(), undefined)
+      assert.ok(one.countLogged(/"role":"following"/) < 5, 'it does not retry in a loop')
     })
     await t.test('an upgraded quorum has every write, and refuses the old member', async () => {
       await upgrade(two)
@@ -43,6 +44,7 @@ void test('members refuse version 0.2 in both roles, and its data survives the u
       await until('the leader refuses member 3', isRefused, WAIT_MS)
       await write(leader, '/after')
       assert.equal(await three.srvr(), undefined)
+      assert.equal(leader.countLogged(/member is too old/), 1)
     })
     await t.test('the last member joins once it is upgraded', async () => {
       await upgrade(three)
