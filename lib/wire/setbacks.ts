@@ -24,11 +24,18 @@ export interface Crash {
   readonly wasLeader: boolean
 }
 
+/**
+ * Why the loss of a follower or observer can't be held against it. With `leader`, its leader had
+ * ended too. That is `unknown` until the member has joined again.
+ */
+type LossCause = 'leader' | 'unknown'
+
 /** The end of a role that was neither a hand-over nor a reconfiguration. */
 export interface RoleLoss {
   readonly agoMs: number
   readonly wasLeader: boolean
   readonly reason: string
+  readonly cause?: LossCause
 }
 
 export type CrashFields = {
@@ -40,14 +47,15 @@ export type RoleLossFields = {
   readonly ago_ms: number
   readonly was_leader: boolean
   readonly reason: string
+  readonly cause?: LossCause
 }
 
 export function crashFields({ kind, agoMs, wasLeader }: Crash): CrashFields {
   return { kind, ago_ms: agoMs, was_leader: wasLeader }
 }
 
-export function roleLossFields({ agoMs, wasLeader, reason }: RoleLoss): RoleLossFields {
-  return { ago_ms: agoMs, was_leader: wasLeader, reason }
+export function roleLossFields({ agoMs, wasLeader, reason, cause }: RoleLoss): RoleLossFields {
+  return { ago_ms: agoMs, was_leader: wasLeader, reason, ...(cause && { cause }) }
 }
 
 export function readCrash(value: unknown): Crash | undefined {
@@ -63,5 +71,8 @@ export function readRoleLoss(value: unknown): RoleLoss | undefined {
   const fields = Object(value) as { readonly [Name in keyof RoleLossFields]?: unknown }
   const { ago_ms: agoMs, reason } = fields
   if (typeof agoMs !== 'number' || typeof reason !== 'string') return undefined
-  return { agoMs, wasLeader: fields.was_leader === true, reason: reason.slice(0, REASON_MAX) }
+  const given = kindIn(['leader'] as const, fields.cause)
+  const cause = given === 'other' ? 'unknown' : given
+  const wasLeader = fields.was_leader === true
+  return { agoMs, wasLeader, reason: reason.slice(0, REASON_MAX), ...(cause && { cause }) }
 }

@@ -37,7 +37,7 @@ test('lasting refusals are a warning that names the latest addresses', () => {
   const [finding, ...rest] = findingsOf([refusing(), other, refusing({ agoMs: 5000 })])
   deepEqual([finding?.level, finding?.check, rest], ['warning', 'refusals', []])
   deepEqual(finding?.lines, [
-    'Members 1, 2 and 3 keep refusing logins: 90 times in the last minute.',
+    'Members 1, 2 and 3 keep refusing logins: 90 times in the last 99 s.',
     'The latest came from 10.0.0.7, 2 s ago (why).',
     'Another one came from 10.0.0.8, 9 s ago (why).',
   ])
@@ -94,6 +94,19 @@ test('repeated crashes are named, and explain the lost roles of the others', () 
   doesNotMatch(text, /Member 2/)
   match(said([1, 2, 3].map(each => crashed([each], true))), /^warning: Each new leader crashes/)
   match(said([{}, lostRole([1, 2, 3])]), /Member 2 keeps dropping out.*3 times.*1 min ago: why/s)
+})
+
+test('the loss of a failed leader does not count against its followers', () => {
+  const lost = (count: number, changes: object): Partial<MemberSigns> => ({
+    roleLosses: Array.from({ length: count }, () => ({
+      ...lostRole([1]).roleLosses![0]!,
+      ...changes,
+    })),
+  })
+  const text = said([lost(3, { cause: 'leader' }), lost(2, { wasLeader: true })])
+  match(text, /^warning: The ensemble keeps losing its leader: 3 times.*Member 2 stopped leading/s)
+  doesNotMatch(text, /Member 1/)
+  equal(said([lost(2, { cause: 'leader' }), lost(3, { cause: 'unknown' })]), '')
 })
 
 for (const [name, changes] of [

@@ -184,7 +184,7 @@ function findingOf(
   const sinceMs = Math.max(...series.map(({ agoMs, forMs }) => agoMs + forMs))
   if (count < REFUSALS_MIN || sinceMs - latestFirst[0]!.agoMs < LASTING_MS) return undefined
   const names = [...new Set(series.map(({ name }) => name))]
-  const head = `${capitalize(joinNames(names))} ${names.length > 1 ? 'keep' : 'keeps'} refusing ${whom}: ${formatCount(count)} times in the last ${sinceMs < 2 * LASTING_MS ? 'minute' : formatDuration(sinceMs)}.`
+  const head = `${capitalize(joinNames(names))} ${names.length > 1 ? 'keep' : 'keeps'} refusing ${whom}: ${formatCount(count)} times in the last ${periodText(sinceMs)}.`
   // A member leaves the address out if it needs a login.
   const located = series
     .flatMap(({ earlier = [], ...latest }): Source[] => [latest, ...earlier])
@@ -197,6 +197,13 @@ function findingOf(
     (each, i) => `${i === 0 ? 'The latest' : 'Another one'} ${sourceText(each)}.`,
   )
   return { level: 'warning', check: 'refusals', ...inLines([head, ...lines]), remedy }
+}
+
+/** Rounds up, so that the period covers everything that was counted. */
+function periodText(ms: number): string {
+  if (ms < 120_000) return `${Math.ceil(ms / 1000)} s`
+  const unitMs = ms < 86_400_000 ? 60_000 : 3_600_000
+  return formatDuration(Math.ceil(ms / unitMs) * unitMs)
 }
 
 type Source = Pick<RefusalSeries, 'address' | 'agoMs' | 'detail'>

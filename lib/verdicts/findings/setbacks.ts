@@ -1,6 +1,6 @@
 /** The findings about members that keep crashing or keep losing their roles. */
 import { formatDuration } from '../../base/amounts.ts'
-import type { Crash, CrashKind } from '../../wire/setbacks.ts'
+import type { Crash, CrashKind, RoleLoss } from '../../wire/setbacks.ts'
 import { capitalize, type Finding, inLines, joinNames } from './finding.ts'
 import { distinctMembers, type EnsembleSigns, type MemberSigns } from './signs.ts'
 
@@ -57,11 +57,45 @@ function crashLine({ name, crashes = [] }: MemberSigns): string {
 }
 
 export function roleLossFindings(ensemble: EnsembleSigns): readonly Finding[] {
-  const hits = distinctMembers(ensemble)
-    .map(({ name, roleLosses = [] }) => {
-      return { name, losses: roleLosses.filter(({ agoMs }) => agoMs < LOSSES_WITHIN_MS) }
-    })
-    .filter(({ losses }) => losses.length >= REPEATED)
+  const members = distinctMembers(ensemble)
+  return [...leaderLossFindings(members), ...dropOutFindings(members)]
+}
+
+interface Loser {
+  readonly name: string
+  readonly losses: readonly RoleLoss[]
+}
+
+function losersOf(members: readonly MemberSigns[], counts: (loss: RoleLoss) => boolean): Loser[] {
+  return members.map(({ name, roleLosses = [] }) => {
+    return {
+      name,
+      losses: roleLosses.filter(each => each.agoMs < LOSSES_WITHIN_MS && counts(each)),
+    }
+  })
+}
+
+/** The member that has seen the most leaders fail is only a witness, so it isn't named. */
+function leaderLossFindings(members: readonly MemberSigns[]): readonly Finding[] {
+  const witnesses = losersOf(members, ({ wasLeader, cause }) => wasLeader || cause === 'leader')
+  const count = Math.max(0, ...witnesses.map(({ losses }) => losses.length))
+  if (count < REPEATED) return []
+  const head = `The ensemble keeps losing its leader: ${count} times in the last ${formatDuration(LOSSES_WITHIN_MS)}.`
+  const lines = losersOf(members, ({ wasLeader }) => wasLeader).flatMap(
+    ({ name, losses: [last] }) =>
+      last === undefined
+        ? []
+        : `${capitalize(name)} stopped leading ${formatDuration(last.agoMs)} ago: ${last.reason}.`,
+  )
+  const remedy = 'Read the logs of the members that have led. `zk report` collects them.'
+  return [{ level: 'warning', check: 'crashes', ...inLines([head, ...lines]), remedy }]
+}
+
+function dropOutFindings(members: readonly MemberSigns[]): readonly Finding[] {
+  const hits = losersOf(
+    members,
+    ({ wasLeader, cause }) => !wasLeader && cause === undefined,
+  ).filter(({ losses }) => losses.length >= REPEATED)
   if (hits.length === 0) return []
   const names = capitalize(joinNames(hits.map(({ name }) => name)))
   const head = `${names} ${hits.length > 1 ? 'keep' : 'keeps'} dropping out of the ensemble.`

@@ -317,6 +317,7 @@ export class EffectRunner {
     this.#parts.passwords.established()
     this.#parts.disk.serveWith(this.#parts.peer.describe().committedConfig)
     this.#parts.join.served()
+    this.#parts.join.roles.joined(effect.epoch)
     this.#parts.metrics.served()
     if (effect.role === 'following' && this.#options.zab.hasObserverMasters) {
       this.#options.network.listen('observerMaster')

@@ -12,6 +12,7 @@ export class RoleLosses {
   readonly #hasObserverMasters: boolean
   #role: Role = 'looking'
   #isServing = false
+  #epoch: number | undefined = undefined
   #losses: readonly (Omit<RoleLoss, 'agoMs'> & { readonly atMs: number })[] = []
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, hasObserverMasters: boolean) {
@@ -23,13 +24,25 @@ export class RoleLosses {
     this.#isServing = true
   }
 
+  /** Notes the epoch in which the member now serves. The same epoch means the same leader. */
+  joined(epoch: number): void {
+    this.#losses = this.#losses.map(loss => {
+      const { cause, ...own } = loss
+      if (cause !== 'unknown') return loss
+      return epoch === this.#epoch ? own : { ...own, cause: 'leader' }
+    })
+    this.#epoch = epoch
+  }
+
   became(role: Role, reason: string, isHandOver: boolean): void {
     const wasLeader = this.#role === 'leading'
     // An observer master doesn't announce its restart, so its observers can't tell it from a crash.
     const mayBePlanned = isHandOver || (this.#role === 'observing' && this.#hasObserverMasters)
     if (this.#isServing && !mayBePlanned) {
       const loss = { wasLeader, reason, atMs: this.#clock.monotonicMs() }
-      this.#losses = [loss, ...this.#losses].slice(0, SETBACKS_MAX)
+      const isOpen = !wasLeader && this.#epoch !== undefined
+      const latest = isOpen ? ({ ...loss, cause: 'unknown' } as const) : loss
+      this.#losses = [latest, ...this.#losses].slice(0, SETBACKS_MAX)
       this.total++
     }
     this.#isServing = false
