@@ -2,10 +2,12 @@
 
 import type { ExpiryRow } from '../../lib/wire/expired-sessions.ts'
 import {
+  type EphemeralRow,
   type LiveAnswer,
   type LiveMessage,
   type LiveQuestion,
   PASSWORD_CHANGED,
+  QUERY_MAX_BYTES,
   type SessionRow,
   type TopAnswer,
   type TopQuestion,
@@ -31,16 +33,19 @@ const SAMPLE_MS = 1000
 interface Answers {
   readonly sessions: LiveAnswer<SessionRow>
   readonly watches: LiveAnswer<WatchRow>
+  readonly ephemerals: LiveAnswer<EphemeralRow>
   readonly expiries: LiveAnswer<ExpiryRow>
   readonly top: TopAnswer
 }
 
-type AnyAnswer = LiveAnswer<SessionRow | WatchRow | ExpiryRow> | TopAnswer
+type AnyAnswer = LiveAnswer<SessionRow | WatchRow | EphemeralRow | ExpiryRow> | TopAnswer
 
 interface Waiting {
   readonly resolve: (answer: AnyAnswer) => void
   readonly reject: (error: Error) => void
 }
+
+export class QueryTooLongError extends Error {}
 
 export class LiveLink {
   readonly live: Observable<LiveEnsembleState> = new Observable(INITIAL_LIVE_STATE)
@@ -55,6 +60,7 @@ export class LiveLink {
   #lastId = 0
   #silence: ReturnType<typeof setTimeout> | undefined = undefined
   #wasAsked = false
+  #isCheckingLogin = false
 
   /** `auth` returns the user's login for queries. */
   constructor(url: string, auth: () => string | undefined) {
@@ -72,14 +78,19 @@ export class LiveLink {
     const socket = this.#socket
     if (socket?.readyState !== WebSocket.OPEN) throw new Error('the member does not answer')
     const id = ++this.#lastId
+    const text = JSON.stringify({ ...question, id, auth: this.#auth() })
+    if (new TextEncoder().encode(text).length > QUERY_MAX_BYTES) {
+      throw new QueryTooLongError('the filter is too long')
+    }
     const answer = await new Promise<AnyAnswer>((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject })
-      socket.send(JSON.stringify({ ...question, id, auth: this.#auth() }))
+      socket.send(text)
     })
     return answer as Answers[Q['ask']]
   }
 
   #dial(): void {
+    if (this.isLoggedOut.value) return
     const socket = new WebSocket(this.#url)
     this.#socket = socket
     this.#heard()
@@ -91,8 +102,26 @@ export class LiveLink {
     socket.addEventListener('close', ({ code }) => {
       if (socket !== this.#socket) return
       if (code === PASSWORD_CHANGED) this.isLoggedOut.set(true)
+      else if (this.live.value.link === 'lost') void this.#checkLogin()
       this.#lost()
     })
+  }
+
+  /**
+   * The password may have changed while the member was away. A browser doesn't say why a WebSocket
+   * was refused, so this asks over HTTP.
+   */
+  async #checkLogin(): Promise<void> {
+    if (this.#isCheckingLogin) return
+    this.#isCheckingLogin = true
+    const response = await fetch('./', {
+      method: 'HEAD',
+      cache: 'no-store',
+      headers: { 'X-Requested-With': 'fetch' },
+      signal: AbortSignal.timeout(SILENCE_MS),
+    }).catch(() => undefined)
+    this.#isCheckingLogin = false
+    if (response?.status === 401) this.isLoggedOut.set(true)
   }
 
   #take(message: LiveMessage): void {
@@ -135,6 +164,6 @@ export class LiveLink {
     for (const { reject } of this.#waiting.values()) reject(new Error('the member is gone'))
     this.#waiting.clear()
     this.live.set(markLinkLost(this.live.value))
-    if (!this.isLoggedOut.value) setTimeout(() => this.#dial(), RETRY_MS)
+    setTimeout(() => this.#dial(), RETRY_MS)
   }
 }

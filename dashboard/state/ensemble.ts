@@ -57,11 +57,14 @@ const OTHER_ADDRESS =
 
 /** Returns the first finding, or else describes the state of the ensemble. */
 export function mostUrgentAdvice(live: LiveEnsembleState): EnsembleAdvice {
-  const { link, members } = live
+  const { link, members, awaited } = live
   if (members.length === 0) return advice('busy', 'Waiting for data from this member.')
   if (link === 'lost') {
-    const action = 'The data below is from its last report.'
+    const action = 'The data below is outdated, and the present state of the ensemble is unknown.'
     return advice('warn', 'This member is not responding.', action)
+  }
+  if (awaited.length > 0) {
+    return advice('busy', `Waiting for ${joinNames(awaited.map(memberNameOf))} to answer.`)
   }
   const { findings, isOutage } = liveFindings(live)
   if (findings[0] !== undefined) {
@@ -145,7 +148,7 @@ function withImbalance(good: EnsembleAdvice, members: readonly Member[]): Ensemb
   if (text === undefined || !members.every(({ id }) => shouldHaveClients(id, delays))) return good
   return {
     ...good,
-    action: `${good.action} ${text} To spread the clients evenly, run zk rebalance.`,
+    action: `${good.action} ${text} To spread the clients evenly, run \`zk rebalance\`.`,
   }
 }
 

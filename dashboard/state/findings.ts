@@ -5,7 +5,7 @@ import { type Finding, linesOf, mergeDiagnoses } from '../../lib/verdicts/findin
 import { SLOW_FLUSH_MS } from '../../lib/verdicts/findings/members.ts'
 import type { MemberSigns, MemberState } from '../../lib/verdicts/findings/signs.ts'
 import type { Member } from '../../lib/wire/live.ts'
-import type { ChartSample, LiveEnsembleState } from './live.ts'
+import { type ChartSample, isComplete, type LiveEnsembleState } from './live.ts'
 import { formatFigure } from './load.ts'
 import { stopVerdicts, wouldBeQuorum } from './quorum.ts'
 import { sizeWarning } from './sizes.ts'
@@ -23,10 +23,10 @@ export interface LiveFindings {
   readonly isOutage: boolean
 }
 
-/** There are no findings while the page has no current data, or during an ordinary election. */
+/** There are no findings while the page has no complete data, or during an ordinary election. */
 export function liveFindings(live: LiveEnsembleState): LiveFindings {
-  const { link, members } = live
-  const quorum = link === 'live' && members.length > 0 ? quorumOf(live) : 'electing'
+  const { members } = live
+  const quorum = isComplete(live) ? quorumOf(live) : 'electing'
   if (quorum === 'electing') return { findings: [], hasQuorum: true, isOutage: false }
   const verdicts = stopVerdicts(live)
   const witness = members.find(({ split }) => split !== undefined)
@@ -98,8 +98,9 @@ function signsOf(member: Member, samples: readonly ChartSample[]): MemberSigns {
   }
 }
 
-function stateOf({ role, isHung, isSilent }: Member): MemberState {
-  if (role === 'down') return isHung === true || isSilent === true ? 'silent' : 'down'
+function stateOf({ role, isHung, isSilent, isHeard }: Member): MemberState {
+  if (role === 'down' || isHeard === true)
+    return isHung === true || isSilent === true ? 'silent' : 'down'
   if (role === 'unknown') return role
   return role === 'looking' ? 'out' : 'serving'
 }

@@ -139,7 +139,14 @@ test('the advice names the problem and the remedy', () => {
       'Writes are paused during the election, which usually takes less than a second.',
   )
   equal(
-    said(one, two, member(3, 'following', { refusal: 'its AdminServer does not answer' })),
+    said(
+      one,
+      two,
+      member(3, 'following', {
+        refusal: 'its AdminServer does not answer',
+        lacksAdminServer: true,
+      }),
+    ),
     'warn: No metrics from member 3: its AdminServer does not answer. ' +
       'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.',
   )
@@ -193,6 +200,36 @@ test('no quorum: voters hang, are silent, wait for a decision, or elect without 
   equal(textsOf(live), '')
   for (let i = 0; i < 5; i++) live = addChartSample(live, i)
   equal(textsOf(live), lost)
+})
+
+test('nothing is judged before every member has answered or timed out', () => {
+  const [one, two, three] = THREE as [Member, Member, Member]
+  const first = { type: 'state', self: 2, isWritable: false, events: [] } as const
+  let live = applyLiveMessage(INITIAL_LIVE_STATE, { ...first, members: [two], awaited: [1, 3] })
+  for (let i = 0; i < 5; i++) live = addChartSample(live, i)
+  equal(mostUrgentAdvice(live).text, 'Waiting for members 1 and 3 to answer.')
+  deepEqual(liveFindings(live), { findings: [], hasQuorum: true, isOutage: false })
+  live = applyLiveMessage(live, { type: 'members', members: [one], awaited: [3] })
+  equal(mostUrgentAdvice(live).text, 'Waiting for member 3 to answer.')
+  live = applyLiveMessage(live, { type: 'members', members: [three] })
+  equal(mostUrgentAdvice(live).tone, 'good')
+  live = applyLiveMessage(live, { type: 'members', members: [member(3, 'down')], awaited: [4] })
+  equal(mostUrgentAdvice(live).text, 'Member 3 is down.')
+})
+
+test('a leader that accepts no new connections is still the leader', () => {
+  const closed = { isHeard: true, isSilent: true, heardAs: 'leading' } as const
+  let live = liveOf([member(1, 'down', closed), ...THREE.slice(1)])
+  for (let i = 0; i < 5; i++) live = addChartSample(live, i)
+  const { findings, hasQuorum } = liveFindings(live)
+  deepEqual(
+    [
+      hasQuorum,
+      countQuorum(live).active,
+      ...findings.map(({ level, text }) => `${level}: ${text}`),
+    ],
+    [true, 3, 'warning: Member 1 is running, but accepts no new connections.'],
+  )
 })
 
 test('repeated events are folded, and elections stay', () => {
@@ -253,7 +290,9 @@ test('a split comes before all other advice', () => {
 
 test('the advice names a large imbalance of clients', () => {
   const isNamed = (members: readonly Member[]): boolean =>
-    /unevenly: member 3 has 36 .* zk rebalance/.test(mostUrgentAdvice(liveOf(members)).action ?? '')
+    /unevenly: member 3 has 36 .* `zk rebalance`/.test(
+      mostUrgentAdvice(liveOf(members)).action ?? '',
+    )
   equal(isNamed(THREE), false)
   equal(isNamed([...THREE, member(4, 'observing', { connections: 0 })]), true)
   equal(isNamed([...THREE, member(4, 'observing', { connections: null })]), false)

@@ -18,6 +18,8 @@ export interface LiveEnsembleState {
   readonly isWritable: boolean
   /** The members, sorted by id. */
   readonly members: readonly Member[]
+  /** The members that have neither answered nor timed out since the page has connected. */
+  readonly awaited: readonly number[]
   /** The events, newest first. */
   readonly events: readonly LiveEvent[]
   readonly samples: readonly ChartSample[]
@@ -39,6 +41,7 @@ export const INITIAL_LIVE_STATE: LiveEnsembleState = {
   self: undefined,
   isWritable: false,
   members: [],
+  awaited: [],
   events: [],
   samples: [],
 }
@@ -47,14 +50,15 @@ export const INITIAL_LIVE_STATE: LiveEnsembleState = {
 export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage): LiveEnsembleState {
   switch (message.type) {
     case 'state': {
-      const { self, isWritable, members, events, selfChecks } = message
+      const { self, isWritable, members, events, selfChecks, awaited = [] } = message
       const sorted = events.toReversed().sort((a, b) => b.atMs - a.atMs)
       return {
         ...live,
         link: 'live',
         self,
         isWritable,
-        members: byId(members),
+        members: byId(members.map(withHeardRole)),
+        awaited,
         events: sorted,
         selfChecks,
       }
@@ -62,7 +66,9 @@ export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage):
     case 'members': {
       const changed = new Set(message.members.map(({ id }) => id))
       const others = live.members.filter(({ id }) => !changed.has(id))
-      return { ...live, members: byId([...others, ...message.members]) }
+      // A member that joins later must not hide what the page already knows.
+      const awaited = live.awaited.length > 0 ? (message.awaited ?? []) : live.awaited
+      return { ...live, members: byId([...others, ...message.members.map(withHeardRole)]), awaited }
     }
     case 'event':
       return { ...live, events: addLiveEvent(live.events, message.event) }
@@ -73,14 +79,24 @@ export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage):
   }
 }
 
+/** Whether the page has a current report about every member, so that it can judge the ensemble. */
+export function isComplete({ link, members, awaited }: LiveEnsembleState): boolean {
+  return link === 'live' && members.length > 0 && awaited.length === 0
+}
+
 export function markLinkLost(live: LiveEnsembleState): LiveEnsembleState {
   return live.link === 'live' ? { ...live, link: 'lost' } : live
 }
 
 /** Adds a sample, once a second. While the connection is lost, the chart has a gap. */
 export function addChartSample(live: LiveEnsembleState, atMs: number): LiveEnsembleState {
-  const members = live.link === 'live' ? live.members : []
+  const members = isComplete(live) ? live.members : []
   return { ...live, samples: [...live.samples.slice(1 - SAMPLES_MAX), { atMs, members }] }
+}
+
+/** A member that accepts no new connections keeps its role on those that it has. */
+function withHeardRole(member: Member): Member {
+  return member.heardAs === undefined ? member : { ...member, role: member.heardAs, isSynced: true }
 }
 
 function byId(members: readonly Member[]): readonly Member[] {

@@ -5,7 +5,7 @@ export type View = (typeof VIEWS)[number]
 
 export interface Route {
   readonly view: View
-  /** Path of the selected znode. */
+  /** The path of the selected znode, or a slash and the id of the selected session. */
   readonly path: string
   /**
    * If the dashboard switched to the current member because another member stopped responding, this

@@ -4,6 +4,7 @@ import { escapeText } from '../../lib/base/escape-text.ts'
 import { isProblem } from '../../lib/verdicts/findings/finding.ts'
 import { headlineOf, liveFindings } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
+import { Prose } from './prose.tsx'
 
 interface AlertsProps {
   readonly live: LiveEnsembleState
@@ -20,7 +21,10 @@ export function Alerts({ live, hasAdvice }: AlertsProps): JSX.Element {
         const [tone, role] = isProblem(finding) ? ['bad', 'alert'] : ['warn', 'status']
         return (
           <p key={headline} class={`alert ${tone}`} role={role as 'alert' | 'status'}>
-            <strong>{escapeText(headline)}</strong> {escapeText(details)}
+            <strong>
+              <Prose text={escapeText(headline)} />
+            </strong>{' '}
+            <Prose text={escapeText(details)} />
           </p>
         )
       })}

@@ -46,7 +46,7 @@ export function App({ link, session }: AppProps): JSX.Element {
             </a>
           ))}
         </nav>
-        <LinkState live={live} />
+        {!isLoggedOut && <LinkState live={live} />}
       </header>
       <Moved route={route} live={live} />
       {isLoggedOut && (
@@ -56,14 +56,15 @@ export function App({ link, session }: AppProps): JSX.Element {
         </p>
       )}
       {live.link === 'lost' && !isLoggedOut && <FallbackLinks live={live} />}
-      <main>
+      {/* After a logout, only the view of znodes stays, because it may hold unsaved input. */}
+      <main hidden={isLoggedOut && route.view !== 'znodes'}>
         {live.link === 'waiting' && <p class="gap late">{NO_LINK}</p>}
         {route.view !== 'ensemble' && <Alerts live={live} hasAdvice={false} />}
         {route.view === 'ensemble' && <EnsembleView live={live} />}
         {route.view === 'load' && <LoadView live={live} />}
         {route.view === 'top' && (
           <ProtectedView link={link} session={session}>
-            <TopView link={link} isLive={live.link === 'live'} />
+            <TopView link={link} isLive={live.link === 'live'} awaited={live.awaited} />
           </ProtectedView>
         )}
         {route.view === 'znodes' && (
@@ -71,7 +72,12 @@ export function App({ link, session }: AppProps): JSX.Element {
         )}
         {route.view === 'sessions' && (
           <ProtectedView link={link} session={session}>
-            <SessionsView link={link} isLive={live.link === 'live'} />
+            <SessionsView
+              key={route.path}
+              link={link}
+              isLive={live.link === 'live'}
+              session={route.path.slice(1).toLowerCase()}
+            />
           </ProtectedView>
         )}
       </main>

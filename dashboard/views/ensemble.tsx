@@ -19,6 +19,7 @@ import { clockTime, formatFigure, formatShare, requestsPerSecondOf } from '../st
 import { countQuorum } from '../state/quorum.ts'
 import { Alerts } from './alerts.tsx'
 import { LargestZnodes } from './largest-znodes.tsx'
+import { Prose } from './prose.tsx'
 
 const ROLES: Readonly<Record<Role, string>> = {
   leading: 'Leader',
@@ -31,17 +32,24 @@ const ROLES: Readonly<Record<Role, string>> = {
 
 export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
   const { tone, text, action } = mostUrgentAdvice(live)
+  const isOutdated = live.link === 'lost'
   return (
     <>
       <section class={`advice ${tone}`} aria-live="polite">
-        <h1>{text}</h1>
-        {action !== undefined && <p>{action}</p>}
+        <h1>
+          <Prose text={text} />
+        </h1>
+        {action !== undefined && (
+          <p>
+            <Prose text={action} />
+          </p>
+        )}
       </section>
       <Alerts live={live} hasAdvice />
-      {live.members.length > 0 && (
+      {live.members.length > 0 && live.awaited.length === 0 && (
         <div class="ensemble">
-          <section aria-label="Members">
-            <QuorumMeter live={live} />
+          <section aria-label="Members" class={isOutdated ? 'outdated' : undefined}>
+            {!isOutdated && <QuorumMeter live={live} />}
             <Picture live={live} />
             <LargestZnodes members={live.members} />
           </section>
@@ -69,24 +77,26 @@ function QuorumMeter({ live }: { readonly live: LiveEnsembleState }): JSX.Elemen
   )
 }
 
-function Picture({ live: { members, self } }: { readonly live: LiveEnsembleState }): JSX.Element {
+function Picture({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
+  const { members, self } = live
+  const isOutdated = live.link === 'lost'
   const leader = findLeader(members)
   const others = members.filter(member => member !== leader)
   return (
     <div class={`picture ${others.length > 4 ? 'tall' : ''}`}>
       {leader === undefined ? (
-        <p class="member none">No leader</p>
+        <p class="member none">No leader{isOutdated && ' (outdated)'}</p>
       ) : (
-        <MemberCard member={leader} isSelf={leader.id === self} />
+        <MemberCard member={leader} isSelf={leader.id === self} isOutdated={isOutdated} />
       )}
       {others.length > 0 && (
         <ul>
           {others.map(member => {
-            const [state, text] = linkOf(member, members)
+            const [state, text] = isOutdated ? ['unknown', 'unknown'] : linkOf(member, members)
             return (
               <li key={member.id} class={state}>
                 <span class="lag">{text}</span>
-                <MemberCard member={member} isSelf={member.id === self} />
+                <MemberCard member={member} isSelf={member.id === self} isOutdated={isOutdated} />
               </li>
             )
           })}
@@ -119,14 +129,15 @@ function linkOf(member: Member, members: readonly Member[]): readonly [string, s
 interface CardProps {
   readonly member: Member
   readonly isSelf: boolean
+  readonly isOutdated: boolean
 }
 
 function titleOf({ role, isHeard, isHung, isSilent }: Member): string {
-  if (isHeard === true) return 'No new connections'
+  if (isHeard === true) return role === 'down' ? 'No new connections' : ROLES[role]
   return isHung === true || isSilent === true ? 'Not responding' : ROLES[role]
 }
 
-function MemberCard({ member, isSelf }: CardProps): JSX.Element {
+function MemberCard({ member, isSelf, isOutdated }: CardProps): JSX.Element {
   const { id, role, address, admin, isVoter } = member
   const title = titleOf(member)
   return (
@@ -135,12 +146,14 @@ function MemberCard({ member, isSelf }: CardProps): JSX.Element {
         {id > 0 && <b>{id}</b>} {id > 0 ? title : 'Standalone server'}
         {isVoter || role === 'observing' ? '' : ' (observer)'}
       </h2>
+      {isOutdated && <p class="caveat">Outdated</p>}
+      {member.heardAs !== undefined && <p class="caveat">No new connections</p>}
       {address !== null && (
         <p class="address" title={escapeName(address)}>
           {escapeName(address)}
         </p>
       )}
-      {role !== 'down' && <Figures member={member} />}
+      {role !== 'down' && member.isHeard !== true && <Figures member={member} />}
       {member.memory && <MemoryMeters memory={member.memory} />}
       {isSelf && <p class="whose">Serves this dashboard</p>}
       {!isSelf && role !== 'down' && /^https?:/.test(admin ?? '') && (
@@ -197,6 +210,13 @@ function MemoryMeters({ memory }: { readonly memory: MemoryFigures }): JSX.Eleme
   )
 }
 
+/** Shows the date, unless it is today's. */
+function Day({ atMs }: { readonly atMs: number }): JSX.Element | null {
+  const date = new Date(atMs)
+  if (date.toDateString() === new Date().toDateString()) return null
+  return <small>{date.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}</small>
+}
+
 function Timeline({ events }: { readonly events: readonly LiveEvent[] }): JSX.Element {
   return (
     <section class="timeline" aria-labelledby="events">
@@ -205,7 +225,10 @@ function Timeline({ events }: { readonly events: readonly LiveEvent[] }): JSX.El
       <ol>
         {events.map(event => (
           <li key={`${event.atMs} ${event.member} ${event.text}`} class={`event ${event.kind}`}>
-            <time dateTime={new Date(event.atMs).toISOString()}>{clockTime(event.atMs)}</time>
+            <time dateTime={new Date(event.atMs).toISOString()}>
+              {clockTime(event.atMs)}
+              <Day atMs={event.atMs} />
+            </time>
             <span>
               {escapeName(event.text)}
               {event.repeats && (

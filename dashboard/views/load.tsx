@@ -5,7 +5,8 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
-import type { LiveEnsembleState } from '../state/live.ts'
+import { useRemembered } from '../browser/remembered.ts'
+import { isComplete, type LiveEnsembleState } from '../state/live.ts'
 import {
   chartColumns,
   clockTime,
@@ -21,22 +22,23 @@ const HEIGHT_PX = 320
 const SPAN_MIN_SECONDS = 60
 
 export function LoadView({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
-  const [name, setName] = useState<MetricName>('requests')
+  const [name, setName] = useRemembered<MetricName>('metric', 'requests')
   const { members, samples } = live
+  const isOutdated = live.link === 'lost'
   const ids = members.map(({ id }) => id)
   const metric: Metric = METRICS[name]
   return (
     <section class="load">
       <h1>{metric.name}</h1>
-      {members.every(member => metric.of(member) === null) && (
+      {isComplete(live) && members.every(member => metric.of(member) === null) && (
         <p class="gap">No data: no member is currently reporting this metric.</p>
       )}
       <Chart ids={ids} metric={metric} samples={samples} />
       <div class="scroll">
-        <table class="figures">
+        <table class={`figures ${isOutdated ? 'outdated' : ''}`}>
           <thead>
             <tr>
-              <th scope="col">Now</th>
+              <th scope="col">{isOutdated ? 'Outdated' : 'Now'}</th>
               {ids.map((id, i) => (
                 <th key={id} scope="col">
                   <i class={`swatch s${i % COLORS}`} /> {id > 0 && <span class="word">Member</span>}{' '}

@@ -1,6 +1,7 @@
 /** Shows the users, clients and paths that cause the most load in the whole ensemble. */
 import type { ComponentChildren, JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { capitalize } from '../../lib/verdicts/findings/finding.ts'
 import {
@@ -12,8 +13,10 @@ import {
   shownPath,
 } from '../../lib/wire/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
+import { useRemembered } from '../browser/remembered.ts'
 import { formatFigure } from '../state/load.ts'
 import { urlHashOf } from '../state/route.ts'
+import { SessionLink } from './session-link.tsx'
 
 const ROWS = 15
 const REFRESH_MS = 2000
@@ -29,17 +32,25 @@ const MEANINGS: Readonly<Record<LoadFigure, string>> = {
 interface TopProps {
   readonly link: LiveLink
   readonly isLive: boolean
+  readonly awaited: readonly number[]
 }
 
-export function TopView({ link, isLive }: TopProps): JSX.Element {
-  const [by, setBy] = useState<LoadFigure>('requests')
-  const top = useTop(link, isLive, by)
+export function TopView({ link, isLive, awaited }: TopProps): JSX.Element {
+  const [by, setBy] = useRemembered<LoadFigure>('by', 'requests')
+  // Observers without a `server.N` line are known only when the voters have answered.
+  const { top, failure } = useTop(link, isLive && awaited.length === 0, by)
+  const gap = isLive ? failure : 'this member is not responding'
   const shared = { by, onBy: setBy, isMeasured: top?.isMeasured === true }
   return (
     <>
-      {!isLive && (
+      {gap !== undefined && (
         <p class="gap">
-          {top === undefined ? 'No data' : 'Outdated'}: this member is not responding.
+          {top === undefined ? 'No data' : 'Outdated'}: {escapeName(gap)}.
+        </p>
+      )}
+      {top?.isMeasured === false && top.clients.length + top.paths.length > 0 && (
+        <p class="gap">
+          Incomplete: a member has only just begun to measure, so its load is missing.
         </p>
       )}
       {top?.missing.map(({ member, reason }) => (
@@ -63,7 +74,7 @@ export function TopView({ link, isLive }: TopProps): JSX.Element {
         rows={top?.clients ?? []}
         cells={({ address, session, member, user }) => [
           escapeName(address),
-          session === null ? 'several' : <code>{escapeName(session)}</code>,
+          session === null ? 'several' : <SessionLink session={session} />,
           member || '–',
           escapeName(user ?? '–'),
         ]}
@@ -142,22 +153,26 @@ function Ranking<Row extends LoadRates>(props: RankingProps<Row>): JSX.Element {
   )
 }
 
+interface PolledTop {
+  readonly top?: LoadRanking
+  /** Why the latest query has failed. */
+  readonly failure?: string
+}
+
 /**
  * Polls the ranking only while the browser tab is visible, because the members keep counting
  * requests by client and path for as long as they are polled.
  */
-function useTop(link: LiveLink, isLive: boolean, by: LoadFigure): LoadRanking | undefined {
-  const [top, setTop] = useState<LoadRanking | undefined>(undefined)
+function useTop(link: LiveLink, isLive: boolean, by: LoadFigure): PolledTop {
+  const [polled, setPolled] = useState<PolledTop>({})
   useEffect(() => {
     if (!isLive) return undefined
     let isCurrent = true
     const refresh = (): void => {
       if (document.hidden) return
-      // On an error, keep the old rows. A lost connection is already reported at the top of the
-      // page.
       link.ask({ ask: 'top', by, count: ROWS }).then(
-        found => isCurrent && setTop(found),
-        () => {},
+        top => isCurrent && setPolled({ top }),
+        error => isCurrent && setPolled(old => ({ ...old, failure: errorMessageOf(error) })),
       )
     }
     refresh()
@@ -167,5 +182,5 @@ function useTop(link: LiveLink, isLive: boolean, by: LoadFigure): LoadRanking | 
       clearInterval(timer)
     }
   }, [isLive, by])
-  return top
+  return polled
 }

@@ -6,6 +6,7 @@ import { hex } from '../../lib/wire/ids.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { permsText } from '../state/znode-text.ts'
+import { SessionLink } from './session-link.tsx'
 
 export interface StatProps {
   readonly stat: Stat
@@ -71,13 +72,13 @@ function Owner({
   const [address, setAddress] = useState<string | undefined>(undefined)
   useEffect(() => {
     link.ask({ ask: 'sessions', from: 0, count: 1, filter: session }).then(
-      ({ rows: [row] }) => setAddress(row?.address),
+      ({ rows: [row] }) => setAddress(row?.address ?? undefined),
       () => {},
     )
   }, [session])
   return (
     <>
-      <code>{session}</code> {address === undefined ? '' : `at ${escapeName(address)}`}
+      <SessionLink session={session} /> {address === undefined ? '' : `at ${escapeName(address)}`}
     </>
   )
 }

@@ -44,6 +44,8 @@ export interface Member extends Troubles {
   readonly isSilent?: boolean
   /** True if the member counts as `down`, although its messages still arrive on old connections. */
   readonly isHeard?: boolean
+  /** The role in which such a member goes on working, if that is known. */
+  readonly heardAs?: Role
   readonly connections: number | null
   readonly sessions: number | null
   readonly znodes: number | null
@@ -100,6 +102,8 @@ export type EventKind =
   | 'refused'
   | 'down'
   | 'up'
+  /** Ends a time in which no page was open, so that the other members weren't polled. */
+  | 'unobserved'
 
 export interface LiveEvent {
   readonly atMs: number
@@ -113,7 +117,7 @@ export interface LiveEvent {
 const EVENTS_MAX = 200
 const FOLD_MS = 10 * 60_000
 /** The kinds of events that are never merged with earlier ones, because each occurrence matters. */
-const NEVER_FOLDED: readonly EventKind[] = ['election', 'handover', 'reconfig']
+const NEVER_FOLDED: readonly EventKind[] = ['election', 'handover', 'reconfig', 'unobserved']
 
 /**
  * Adds an event to a list that is sorted newest first. If the event repeats a recent one, the two
@@ -133,9 +137,10 @@ export function addLiveEvent(events: readonly LiveEvent[], event: LiveEvent): re
 
 export interface SessionRow {
   /** The member to which the client is connected. */
-  readonly member: number
+  readonly member: number | null
   readonly session: string
-  readonly address: string
+  /** Null if no member has listed a connection of this session. */
+  readonly address: string | null
   /** The names under which the client has logged in. Absent if it hasn't. */
   readonly user?: string
   readonly timeoutMs: number | null
@@ -144,13 +149,30 @@ export interface SessionRow {
   readonly watches: number | null
 }
 
+/** Apache and zkcluster 0.8 don't tell persistent watches from others, hence the last two kinds. */
+export const WATCH_KINDS = [
+  'data',
+  'children',
+  'persistent',
+  'recursive',
+  'dataOrPersistent',
+  'childrenOrPersistent',
+] as const
+export type WatchKind = (typeof WATCH_KINDS)[number]
+
 export interface WatchRow {
   readonly member: number
   readonly path: string
   readonly session: string
-  /** True for a watch on the children, and absent for a watch on the data. */
-  readonly isOfChildren?: true
+  readonly kind: WatchKind
 }
+
+export interface EphemeralRow {
+  readonly path: string
+}
+
+/** A member closes `/live` if a query is longer. */
+export const QUERY_MAX_BYTES = 4096
 
 /**
  * A query from the dashboard. `from` and `count` select the rows that the page shows. Any query may
@@ -168,6 +190,14 @@ export type LiveQuestion =
       readonly from: number
       readonly count: number
       readonly path: string
+      /** Selects the watches of one session. */
+      readonly session?: string
+    }
+  | {
+      readonly ask: 'ephemerals'
+      readonly from: number
+      readonly count: number
+      readonly session: string
     }
 
 /** A query for the `count` busiest clients and paths of the ensemble, ranked by one figure. */
@@ -194,10 +224,6 @@ export interface LiveAnswer<Row> {
   readonly total: number
   readonly rows: readonly Row[]
   readonly missing?: readonly MissingMember[]
-  /**
-   * The number of sessions that are left out of `rows` because they aren't connected at the moment.
-   */
-  readonly unconnected?: number
   /** The users with the most matching sessions, also beyond this page of rows. */
   readonly users?: readonly { readonly user: string; readonly sessions: number }[]
 }
@@ -219,24 +245,29 @@ export type LiveSelfChecks = {
   readonly checks: readonly unknown[]
 }
 
+interface LiveMembers {
+  readonly members: readonly Member[]
+  /** The members whose first query has neither been answered nor timed out, if there are any. */
+  readonly awaited?: readonly number[]
+}
+
 export type LiveMessage =
   /**
    * The complete state. This is the first message, and it is sent again whenever members have been
    * removed.
    */
-  | {
+  | (LiveMembers & {
       readonly type: 'state'
       readonly self: number
       readonly isWritable: boolean
-      readonly members: readonly Member[]
       readonly events: readonly LiveEvent[]
       readonly selfChecks?: LiveSelfChecks
-    }
+    })
   /** Members whose state has changed. */
-  | { readonly type: 'members'; readonly members: readonly Member[] }
+  | (LiveMembers & { readonly type: 'members' })
   | { readonly type: 'event'; readonly event: LiveEvent }
   /** The latest self-checks of the members, in the form of the command `ok_to_stop`. */
   | ({ readonly type: 'selfChecks' } & LiveSelfChecks)
-  | LiveAnswer<SessionRow | WatchRow | ExpiryRow>
+  | LiveAnswer<SessionRow | WatchRow | EphemeralRow | ExpiryRow>
   | TopAnswer
   | QueryError

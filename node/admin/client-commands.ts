@@ -26,14 +26,9 @@ export const CLIENT_COMMANDS: readonly AdminCommand[] = [
     })),
   ),
   withOnlyDetails(
-    adminCommand('watches', ['wchc'], (view, query) => ({
-      session_id_to_watched_paths: keyed(view.watchesBySession()),
-      // The dashboard sets `children=true` to get the child watches too. They are left out by
-      // default, because Apache's answer doesn't include them.
-      ...(query.get('children') === 'true' && {
-        session_id_to_watched_parents: keyed(view.childWatchesBySession()),
-      }),
-    })),
+    adminCommand('watches', ['wchc'], (view, query) =>
+      query.get('kinds') === 'true' ? watchesWithKinds(view) : watchedPaths(view, query),
+    ),
   ),
   withOnlyDetails(
     adminCommand('watches_by_path', ['wchp'], view => ({
@@ -49,6 +44,20 @@ export const CLIENT_COMMANDS: readonly AdminCommand[] = [
     }
   }),
 ]
+
+function watchedPaths(view: AdminView, query: ReadonlyMap<string, string>): JsonObject {
+  return {
+    session_id_to_watched_paths: keyed(view.watchesBySession()),
+    // The child watches are left out by default, because Apache's answer doesn't include them.
+    ...(query.get('children') === 'true' && {
+      session_id_to_watched_parents: keyed(view.childWatchesBySession()),
+    }),
+  }
+}
+
+function watchesWithKinds(view: AdminView): JsonObject {
+  return { sessions: mapLazily(view.watches(), ([id, watches]) => ({ session_id: id, watches })) }
+}
 
 function keyed(groups: LazyGroups<string | bigint, JsonValue>): JsonEntries {
   return new JsonEntries(mapLazily(groups, ([key, values]) => [String(key), values]))

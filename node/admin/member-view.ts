@@ -29,7 +29,7 @@ import type { LargestZnode } from '../tree/large-znodes.ts'
 import type { Watcher } from '../tree/watch-table.ts'
 import type { DiskReports } from '../zab/disks/verdict.ts'
 import { handOverRefusal } from './hand-over.ts'
-import { lazyGroups, upToInitialSize } from './lazy-collections.ts'
+import { lazyGroups, mapLazily, upToInitialSize } from './lazy-collections.ts'
 import { LoadMeter } from './load-meter.ts'
 import { NOT_LEADING } from './own-commands.ts'
 import { quorumView } from './quorum-view.ts'
@@ -59,6 +59,7 @@ import type {
   ServerMode,
   SessionCounts,
   SessionsView,
+  SessionWatches,
   SizedZnode,
   SnapshotOperations,
   SnapshotView,
@@ -67,6 +68,7 @@ import type {
   TreeRight,
   WatchSummary,
 } from './view.ts'
+import { watchesWithKinds } from './watch-kinds.ts'
 
 /** Gives the admin commands access to the process and its machine. */
 export interface SystemInfo {
@@ -327,6 +329,10 @@ export class MemberView implements AdminView {
     return { global: database.sessions.size, local: sessions.local.size }
   }
 
+  sessionTimeouts(): ReadonlyMap<SessionId, number> {
+    return this.#pipeline.database.sessions
+  }
+
   ephemerals(): LazyGroups<SessionId, string> {
     const { tree } = this.#pipeline.database
     return lazyGroups(
@@ -342,6 +348,11 @@ export class MemberView implements AdminView {
 
   childWatchesBySession(): LazyGroups<SessionId, string> {
     return lazyGroups(this.#pipeline.watches.child.byWatcher, sessionOf, (path: string) => path)
+  }
+
+  watches(): SessionWatches {
+    const all = watchesWithKinds(this.#pipeline.watches)
+    return mapLazily(all, ([watcher, watches]) => [sessionOf(watcher), watches] as const)
   }
 
   watchesByPath(): LazyGroups<string, SessionId> {

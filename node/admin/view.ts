@@ -29,6 +29,7 @@ import type { PasswordStage } from '../sessions/password-rule.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import type { DiskReports } from '../zab/disks/verdict.ts'
 import type { GrowthRate } from './trend.ts'
+import type { KindOfWatch } from './watch-kinds.ts'
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'
 
@@ -86,6 +87,8 @@ export interface AdminView {
   digests(): readonly DigestView[]
   sessions(): SessionsView
   sessionCounts(): SessionCounts
+  /** The timeouts of all global sessions in milliseconds, whether they are connected or not. */
+  sessionTimeouts(): ReadonlyMap<SessionId, number>
   /**
    * The paths of ephemeral znodes, by the session that owns them. Sessions without any are left
    * out.
@@ -97,6 +100,8 @@ export interface AdminView {
   watchSummary(): WatchSummary
   /** The paths of child watches, by session. `watch_count` includes these too. */
   childWatchesBySession(): LazyGroups<SessionId, string>
+  /** All watches with their kinds. A session may appear twice, with different watches. */
+  watches(): SessionWatches
 
   /**
    * The client connections of the secure port, the plain port, or both. Connections for four-letter
@@ -361,6 +366,8 @@ export type SessionsView =
       readonly global: ReadonlyMap<SessionId, number>
       readonly local: readonly ExpiryBucket[] | undefined
     }
+
+export type SessionWatches = Iterable<readonly [SessionId, Iterable<KindOfWatch>]>
 
 export interface SessionCounts {
   readonly global: number

@@ -220,6 +220,8 @@ export function fakeView(changes: Partial<AdminView> = {}): AdminView {
     ephemerals: () => new Map([[SESSION, ['/smp1795350192']]]),
     watchesBySession: () => new Map([[SESSION, ['/']]]),
     childWatchesBySession: () => new Map(),
+    watches: () => [[SESSION, [['/', 'data']]]],
+    sessionTimeouts: () => new Map(),
     watchesByPath: () => new Map([['/', [SESSION]]]),
     watchSummary: () => ({ connectionCount: 1, pathCount: 1, watchCount: 1 }),
     connections: isSecure => (isSecure === true ? [] : FAKE_CONNECTIONS),

@@ -443,7 +443,9 @@ test('/live sends the state, and answers queries', async () => {
     const row = rows.find(({ session }) => session === own)
     assert.deepEqual([row?.['ephemerals'], row?.['watches']], [1, 1])
     socket.send(JSON.stringify({ ask: 'watches', id: 2, path: '/watched' }))
-    assert.deepEqual((await next('answer')).rows, [{ member: 0, path: '/watched', session: own }])
+    assert.deepEqual((await next('answer')).rows, [
+      { member: 0, path: '/watched', session: own, kind: 'data' },
+    ])
     socket.send('{"ask":"all","id":3}')
     assert.match((await next('answer')).error ?? '', /expected sessions/)
   } finally {

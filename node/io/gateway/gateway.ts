@@ -9,7 +9,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws'
 import type { Log } from '../../../lib/base/ports.ts'
-import { PASSWORD_CHANGED } from '../../../lib/wire/live.ts'
+import { PASSWORD_CHANGED, QUERY_MAX_BYTES } from '../../../lib/wire/live.ts'
 import type { Requester } from '../../admin/view.ts'
 import { clientsNeedCertificate } from '../../config/client-certificates.ts'
 import type { DashboardConfig } from '../../config/config.ts'
@@ -39,7 +39,6 @@ import { ZnodeRest } from './znode-rest.ts'
  * messages.
  */
 const ZK_MESSAGE_MAX_BYTES = 2 << 20
-const QUESTION_MAX_BYTES = 4096
 const VIEWERS_MAX = 100
 /**
  * The maximum number of WebSocket pongs that may be waiting for a client to read them. If the
@@ -117,7 +116,7 @@ export class Gateway {
       perMessageDeflate: isCompressed && { threshold: 1024, serverNoContextTakeover: true },
     }
     this.#clients = new WebSocketServer({ ...options, maxPayload: ZK_MESSAGE_MAX_BYTES })
-    this.#viewers = new WebSocketServer({ ...options, maxPayload: QUESTION_MAX_BYTES })
+    this.#viewers = new WebSocketServer({ ...options, maxPayload: QUERY_MAX_BYTES })
     this.#live = new LiveState({
       view: member.view,
       probe,
@@ -151,6 +150,8 @@ export class Gateway {
     if (!isPage && !this.#rest.isFor(path)) return this.#refuse(request, response)
     const { refusal, headers } = this.#admit(request)
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
+    // The page only wants to know whether its login still works, without the browser's dialog.
+    if ('x-requested-with' in request.headers) response.removeHeader('WWW-Authenticate')
     if (refusal !== undefined) answerRefused(response, refusal)
     else if (isPage) this.#pages.answer(path, request, response)
     else this.#rest.answer(request, response)

@@ -2,6 +2,7 @@
  * Derives the events for the dashboard's timeline, by comparing an earlier state of the members
  * with a later one.
  */
+import { formatDuration } from '../../../lib/base/amounts.ts'
 import type { EventKind, LiveEvent, Member, Role } from '../../../lib/wire/live.ts'
 import type { MemberView, QuorumView } from '../../admin/view.ts'
 
@@ -22,7 +23,9 @@ export function* eventsBetween(before: Member, after: Member, atMs: number): Gen
   const isLearner = role === 'following' || role === 'observing'
   const hasSynced = isLearner && after.isSynced && !before.isSynced
   if (role === 'down') {
-    if (before.role !== 'down') yield event('down', `member ${member} stopped responding`)
+    const what = after.isHeard === true ? 'accepts no new connections' : 'stopped responding'
+    if (before.role !== 'down' || before.isHeard !== after.isHeard)
+      yield event('down', `member ${member} ${what}`)
   } else {
     if (before.role === 'down') yield event('up', `member ${member} is responding again`)
     if (hasSynced) yield event('sync', `member ${member} is in sync`)
@@ -79,6 +82,20 @@ export function startEvent(
     kind: 'role',
     text: `member ${member} started and ${role} in epoch ${epoch}`,
   }
+}
+
+/** A shorter time without a page is only a reload. */
+const UNOBSERVED_MIN_MS = 5000
+
+/** Says that the timeline is incomplete for the `forMs` in which nobody polled the members. */
+export function* unobservedEvents(
+  quorum: QuorumView | undefined,
+  forMs: number,
+  atMs: number,
+): Generator<LiveEvent> {
+  if (quorum === undefined || forMs < UNOBSERVED_MIN_MS) return
+  const text = `no page was open for ${formatDuration(forMs)}, so only new leaders and changes of the membership are listed for that time`
+  yield { atMs, member: quorum.peerId, kind: 'unobserved', text }
 }
 
 function* changesBetween(

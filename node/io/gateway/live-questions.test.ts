@@ -2,17 +2,20 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { fakeView } from '../../admin/testing/view.ts'
+import type { KindOfWatch } from '../../admin/watch-kinds.ts'
 import { answerLiveQuery, parseLiveQuery } from './live-questions.ts'
+
+const remoteWatches = (session: bigint, ...watches: readonly KindOfWatch[]) => ({
+  bySession: new Map([[session as SessionId, watches]]),
+  hasChildWatches: true,
+})
 
 test('an answer stays short, although clients may watch paths of a megabyte', () => {
   const long = 'x'.repeat(1 << 20)
-  const watches = Array.from(
-    { length: 100 },
-    (_, i) => [`/${i}${long}`, [1n as SessionId]] as const,
-  )
+  const watches = Array.from({ length: 100 }, (_, i) => [`/${i}${long}`, 'data'] as const)
   const question = parseLiveQuery('{"ask":"watches","id":1,"count":100}')
   ok(typeof question !== 'string')
-  const view = fakeView({ watchesByPath: () => new Map(watches) })
+  const view = fakeView({ watches: () => [[1n as SessionId, watches]] })
   const text = [...answerLiveQuery(view, question, 0)].join('')
   equal(JSON.parse(text).rows.length, 100)
   ok(text.length < 1 << 20, `${text.length} characters`)
@@ -24,10 +27,10 @@ test('a query without rows does not search ephemerals and watches', () => {
     size: 1,
     *[Symbol.iterator]() {
       searched++
-      yield [1n as SessionId, ['/a']] as const
+      yield [1n as SessionId, []] as const
     },
   }
-  const view = fakeView({ ephemerals: () => owners, watchesBySession: () => owners })
+  const view = fakeView({ ephemerals: () => owners, watches: () => owners })
   const ask = (count: number): unknown => {
     const question = parseLiveQuery(JSON.stringify({ ask: 'sessions', id: 1, count }))
     ok(typeof question !== 'string')
@@ -45,66 +48,97 @@ test('pages of sessions continue with the other members, and name those that are
     address: 'b:1',
     timeoutMs: 9,
   }))
-  const paths = new Map([['0xfffffffffffffffe', ['/a']]])
+  const watches = remoteWatches(-2n, ['/a', 'data'], ['/a', 'children'])
   const gone = { member: 3, reason: 'down' }
   const others = [
-    { member: 2, sessions, watches: { data: paths, children: paths } },
+    { member: 2, sessions, watches },
     { member: 3, sessions: gone, watches: gone },
   ]
   const question = parseLiveQuery('{"ask":"sessions","id":1,"from":2}')
   ok(typeof question !== 'string')
   const answer = JSON.parse([...answerLiveQuery(fakeView(), question, 0, others)].join(''))
-  const [{ session, member, watches }] = answer.rows
-  deepEqual([answer.total, session, member, watches], [3, '0xfffffffffffffffe', 2, 2])
+  const [{ session, member, watches: count }] = answer.rows
+  deepEqual([answer.total, session, member, count], [3, '0xfffffffffffffffe', 2, 2])
   deepEqual(answer.missing, [gone])
 })
 
-const answerTo = (fields: object, others: Parameters<typeof answerLiveQuery>[3]) => {
+const OWN = 0x1000020c7ce0002n as SessionId
+const DISCONNECTED = 0x77n as SessionId
+
+const answerTo = (fields: object, others: Parameters<typeof answerLiveQuery>[3] = []) => {
   const question = parseLiveQuery(JSON.stringify({ id: 1, ...fields }))
   ok(typeof question !== 'string')
   const view = fakeView({
-    watchesByPath: () => new Map(['/a', '/ab'].map(path => [path, [1n as SessionId]])),
-    childWatchesBySession: () => new Map([[0x1000020c7ce0002n as SessionId, ['/a/own', '/b']]]),
-    sessionCounts: () => ({ global: 5, local: 0 }),
+    watches: () => [
+      [OWN, [['/app', 'recursive']]],
+      [OWN, [['/locks', 'children']]],
+      [1n as SessionId, [['/locks/a', 'data']]],
+      [1n as SessionId, [['/locksmith', 'persistent']]],
+    ],
+    ephemerals: () =>
+      new Map([
+        [OWN, ['/member']],
+        [DISCONNECTED, ['/locks/a', '/other']],
+      ]),
+    sessionTimeouts: () => new Map([OWN, 5n as SessionId, DISCONNECTED].map(id => [id, 4000])),
   })
   return JSON.parse([...answerLiveQuery(view, question, 0, others)].join(''))
 }
+const pathsOf = (fields: object) => answerTo(fields).rows.map(({ path }: { path: string }) => path)
 
-test('watches of both kinds and of all members are found in a subtree, one page at a time', () => {
-  const data = new Map([['0x2', ['/ab', '/a/far']]])
-  const others = [data, undefined].map((children, i) => ({
+test('watches of all members are found, one page at a time', () => {
+  const watches = remoteWatches(2n, ['/b', 'data'], ['/locks/far', 'persistent'])
+  const others = [true, false].map((hasChildWatches, i) => ({
     member: 2 + i,
     sessions: [],
-    watches: { data, children },
+    watches: { ...watches, hasChildWatches },
   }))
-  const { total, rows, missing } = answerTo(
-    { ask: 'watches', path: '/a', from: 1, count: 3 },
-    others,
-  )
-  deepEqual([total, missing.length], [5, 1])
+  const question = { ask: 'watches', path: '/locks/', from: 1, count: 2 }
+  const { total, rows, missing } = answerTo(question, others)
+  deepEqual([total, missing.length], [4, 1])
   deepEqual(rows, [
-    { member: 0, path: '/a/own', session: '0x1000020c7ce0002', isOfChildren: true },
-    { member: 2, path: '/a/far', session: '0x2' },
-    { member: 2, path: '/a/far', session: '0x2', isOfChildren: true },
+    { member: 0, path: '/locks/a', session: '0x1', kind: 'data' },
+    { member: 2, path: '/locks/far', session: '0x2', kind: 'persistent' },
   ])
 })
 
-test('a filter applies to all members, and unconnected sessions are counted only without one', () => {
+test('a filter matches a part of a watched path, and the recursive watches above it', () => {
+  for (const [path, ...expected] of [
+    ['/lock', '/locks', '/locks/a', '/locksmith'],
+    [' /locks/ ', '/locks', '/locks/a'],
+    ['SMITH', '/locksmith'],
+    ['/app/deep/below', '/app'],
+    ['/apple'],
+    ['/locksmith/below'],
+  ] as const) {
+    deepEqual(pathsOf({ ask: 'watches', path }), expected, path)
+  }
+})
+
+test('the watches and ephemeral znodes of one session are listed', () => {
+  deepEqual(pathsOf({ ask: 'watches', session: '0x1000020c7ce0002' }), ['/app', '/locks'])
+  deepEqual(pathsOf({ ask: 'ephemerals', session: '0x77' }), ['/locks/a', '/other'])
+  deepEqual(pathsOf({ ask: 'ephemerals', session: '0x7' }), [])
+})
+
+test('a filter applies to all members, and finds sessions without a connection', () => {
   const sessions = [{ sessionId: 5n as SessionId, address: 'far:1', timeoutMs: 9 }]
   const others = [{ member: 2, sessions, watches: { member: 2, reason: 'late' } }]
   for (const [filter, ...expected] of [
-    ['', 2, 3, 3, 1],
-    [' C7CE ', 1, undefined, 3, 1],
-    ['far', 1, undefined, null, 0],
+    ['', 3, 0, 2, 1],
+    [' C7CE ', 1, 0, 2, 1],
+    ['far', 1, 2, null, 0],
+    ['0x77', 1, null, null, 2],
+    ['/locks/', 1, null, null, 2],
   ]) {
-    const { total, unconnected, rows } = answerTo({ ask: 'sessions', filter }, others)
-    deepEqual([total, unconnected, rows[0].watches, rows[0].ephemerals], expected)
+    const { total, rows } = answerTo({ ask: 'sessions', filter }, others)
+    deepEqual([total, rows[0].member, rows[0].watches, rows[0].ephemerals], expected)
   }
 })
 
 test('invalid queries are refused, and a page has at most 1000 rows', () => {
   const parse = (fields: object) => parseLiveQuery(JSON.stringify({ ask: 'top', id: 0, ...fields }))
-  for (const name of ['ask', 'id', 'from', 'count', 'filter', 'path', 'by'])
+  for (const name of ['ask', 'id', 'from', 'count', 'filter', 'path', 'session', 'by'])
     equal(typeof parse({ [name]: -1 }), 'string', name)
   for (const text of ['null', '{']) equal(typeof parseLiveQuery(text), 'string')
   deepEqual(parse({ count: 5000 }), parse({ count: 1000 }))

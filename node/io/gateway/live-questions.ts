@@ -3,13 +3,14 @@ import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import type { TextPieces } from '../../../lib/base/time-slicer.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
-import type { MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
+import type { EphemeralRow, MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
 import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/top.ts'
-import { mapLazily } from '../../admin/lazy-collections.ts'
-import type { AdminView, ConnectionView, LazyGroups } from '../../admin/view.ts'
-import type { MemberClientLists, RemoteSession, RemoteWatches } from './remote-clients.ts'
+import { upToInitialSize } from '../../admin/lazy-collections.ts'
+import type { AdminView, ConnectionView, SessionWatches } from '../../admin/view.ts'
+import type { KindOfWatch } from '../../admin/watch-kinds.ts'
+import type { MemberClientLists, RemoteSession } from './remote-clients.ts'
 
-export const LIVE_QUERIES = ['sessions', 'watches', 'top', 'expiries'] as const
+export const LIVE_QUERIES = ['sessions', 'watches', 'ephemerals', 'top', 'expiries'] as const
 
 export interface ParsedLiveQuery {
   readonly ask: (typeof LIVE_QUERIES)[number]
@@ -18,10 +19,15 @@ export interface ParsedLiveQuery {
   readonly id: number
   readonly from: number
   readonly count: number
-  /** For a query about sessions, a part of an address, session id or user name. */
+  /**
+   * For a query about sessions, a part of an address, session id or user name, or of the path of an
+   * ephemeral znode if it starts with a slash.
+   */
   readonly filter: string
-  /** For a query about watches, the root of the subtree. */
+  /** For a query about watches, a part of the path. */
   readonly path: string
+  /** For a query about watches or ephemerals, the session in hex, or '' for all sessions. */
+  readonly session: string
   /**
    * For a query that ranks clients and paths by load, the figure to sort by, such as `requests` or
    * `bytes`.
@@ -57,15 +63,17 @@ export function parseLiveQuery(text: string): ParsedLiveQuery | string {
     count = ROWS,
     filter = '',
     path = '/',
+    session = '',
     by = 'requests',
   } = given as Partial<ParsedLiveQuery>
   if (!isCount(id)) return 'id: expected a whole number'
   if (ask === undefined || !LIVE_QUERIES.includes(ask))
-    return 'ask: expected sessions, watches, top or expiries'
+    return 'ask: expected sessions, watches, ephemerals, top or expiries'
   if (!LOAD_FIGURES.includes(by)) return `by: expected one of ${LOAD_FIGURES.join(', ')}`
   if (!isCount(from) || !isCount(count)) return 'from and count: expected whole numbers'
   if (typeof filter !== 'string' || typeof path !== 'string')
     return 'filter and path: expected strings'
+  if (typeof session !== 'string') return 'session: expected a string'
   if (auth !== undefined && typeof auth !== 'string') return 'auth: expected a string'
   return {
     ask,
@@ -74,6 +82,7 @@ export function parseLiveQuery(text: string): ParsedLiveQuery | string {
     count: Math.min(count, ROWS_MAX),
     filter,
     path,
+    session,
     by,
     ...(auth && { auth }),
   }
@@ -84,8 +93,8 @@ function isCount(value: unknown): value is number {
 }
 
 /**
- * Answers a query about sessions or watches. The rows for this member's clients come first. The
- * rows for the clients of other members (`others`) follow.
+ * Answers a query about sessions, watches or ephemerals. The rows for this member's clients come
+ * first. The rows for the clients of other members (`others`) follow.
  */
 export function answerLiveQuery(
   view: AdminView,
@@ -93,6 +102,7 @@ export function answerLiveQuery(
   nowMs: number,
   others: readonly MemberClientLists[] = [],
 ): TextPieces {
+  if (question.ask === 'ephemerals') return ephemeralRows(view, question)
   return question.ask === 'sessions'
     ? sessionRows(view, question, nowMs, others)
     : watchRows(view, question, others)
@@ -102,8 +112,7 @@ function answerText(
   id: number,
   total: number,
   rows: readonly object[],
-  missing: MissingMember[],
-  unconnected: number = 0,
+  missing: readonly MissingMember[] = [],
   users: ReadonlyMap<string, number> = new Map(),
 ): string {
   const most = largestItems([...users], USERS_MAX, ([, sessions]) => sessions)
@@ -113,12 +122,11 @@ function answerText(
     total,
     rows,
     ...(missing.length > 0 && { missing }),
-    ...(unconnected > 0 && { unconnected }),
     ...(most.length > 0 && { users: most.map(([user, sessions]) => ({ user, sessions })) }),
   })
 }
 
-type Found = RemoteSession & Pick<SessionRow, 'member' | 'idleMs' | 'watches'>
+type Found = Omit<SessionRow, 'session' | 'ephemerals'> & { readonly sessionId: SessionId }
 
 function* sessionRows(
   view: AdminView,
@@ -128,8 +136,12 @@ function* sessionRows(
 ): TextPieces {
   const self = view.quorum()?.peerId ?? 0
   const wanted = filter.trim().toLowerCase()
+  const owners = wanted.startsWith('/') ? yield* ownersOf(view, wanted) : undefined
+  const isWanted = (session: Pick<Found, 'sessionId' | 'address' | 'user'>): boolean =>
+    owners?.has(session.sessionId) ?? (wanted === '' || nameOf(session).includes(wanted))
   const found: Found[] = []
   const missing: MissingMember[] = []
+  const connected = new Set<SessionId>()
   let total = 0
   let seen = 0
   const users = new Map<string, number>()
@@ -140,9 +152,10 @@ function* sessionRows(
   for (const connection of view.connections()) {
     if (++seen % STEP === 0) yield ''
     if (connection.sessionId === 0n) continue
+    connected.add(connection.sessionId)
     // Build the text to search only if there is a filter, because building it is the slowest part
     // of this loop.
-    if (wanted !== '' && !nameOf(sessionOf(connection)).includes(wanted)) continue
+    if (wanted !== '' && !isWanted(sessionOf(connection))) continue
     if (!isShown(count > 0 ? connection.user?.() : '')) continue
     const { lastResponseAtMs: atMs } = connection
     const idleMs = atMs === 0 ? null : Math.max(0, Math.round(nowMs - atMs))
@@ -152,35 +165,33 @@ function* sessionRows(
     if ('reason' in sessions) missing.push(sessions)
     for (const session of 'reason' in sessions ? [] : sessions) {
       if (++seen % STEP === 0) yield ''
-      if ((wanted !== '' && !nameOf(session).includes(wanted)) || !isShown(session.user)) continue
-      const watched = 'reason' in watches ? null : watchCount(watches, hex(session.sessionId))
+      connected.add(session.sessionId)
+      if (!isWanted(session) || !isShown(session.user)) continue
+      const watched =
+        'reason' in watches ? null : (watches.bySession.get(session.sessionId)?.length ?? 0)
       // We can't compute the idle time of a session on another member. That member records the time
       // of the last reply with its own clock, which can't be compared with ours.
       found.push({ ...session, member, idleMs: null, watches: watched })
     }
   }
+  // A session keeps its locks without a connection, until it expires.
+  for (const [sessionId, timeoutMs] of count > 0 ? upToInitialSize(view.sessionTimeouts()) : []) {
+    if (++seen % STEP === 0) yield ''
+    if (connected.has(sessionId) || !isWanted({ sessionId, address: null }) || !isShown()) continue
+    found.push({ sessionId, address: null, timeoutMs, member: null, idleMs: null, watches: null })
+  }
   const shown = new Set(found.map(({ sessionId }) => sessionId))
   const ephemerals = yield* countOf(view.ephemerals(), shown)
-  const watches = yield* countOf(view.watchesBySession(), shown)
-  const ofChildren = yield* countOf(view.childWatchesBySession(), shown)
+  const watches = yield* countOf(view.watches(), shown)
   const rows = found.map(
     ({ sessionId, ...row }): SessionRow => ({
       ...row,
       session: hex(sessionId),
       ephemerals: ephemerals.get(sessionId) ?? 0,
-      watches:
-        row.member === self
-          ? (watches.get(sessionId) ?? 0) + (ofChildren.get(sessionId) ?? 0)
-          : row.watches,
+      watches: row.member === self ? (watches.get(sessionId) ?? 0) : row.watches,
     }),
   )
-  const isComplete = count > 0 && wanted === '' && missing.length === 0
-  const unconnected = isComplete ? view.sessionCounts().global - total : 0
-  yield answerText(id, total, rows, missing, unconnected, users)
-}
-
-function watchCount({ data, children }: RemoteWatches, session: string): number {
-  return (data.get(session)?.length ?? 0) + (children?.get(session)?.length ?? 0)
+  yield answerText(id, total, rows, missing, users)
 }
 
 function sessionOf({
@@ -194,12 +205,42 @@ function sessionOf({
   return { sessionId, address, ...(user && { user }), timeoutMs: sessionTimeoutMs }
 }
 
-function nameOf({ sessionId, address, user = '' }: RemoteSession): string {
-  return `${hex(sessionId)} ${address} ${user.toLowerCase()}`
+function nameOf({
+  sessionId,
+  address,
+  user,
+}: Pick<Found, 'sessionId' | 'address' | 'user'>): string {
+  return `${hex(sessionId)} ${address ?? ''} ${user?.toLowerCase() ?? ''}`
+}
+
+/** Finds the sessions that own an ephemeral znode whose path matches a lower-case filter. */
+function* ownersOf(view: AdminView, wanted: string): Generator<string, ReadonlySet<SessionId>> {
+  const owners = new Set<SessionId>()
+  let seen = 0
+  for (const [session, paths] of view.ephemerals()) {
+    for (const path of paths) {
+      if (++seen % STEP === 0) yield ''
+      if (isMatch(path.toLowerCase(), wanted)) owners.add(session)
+    }
+  }
+  return owners
+}
+
+/** The filter `/locks/` matches `/locks` itself too. */
+function isMatch(path: string, wanted: string): boolean {
+  return `${path}/`.includes(wanted)
+}
+
+/** A recursive watch also matches the paths below it, because it fires for them. */
+function isMatchingWatch([watched, kind]: KindOfWatch, wanted: string): boolean {
+  if (wanted === '' || wanted === '/') return true
+  const path = watched.toLowerCase()
+  const below = path === '/' ? path : `${path}/`
+  return isMatch(path, wanted) || (kind === 'recursive' && wanted.startsWith(below))
 }
 
 function* countOf(
-  groups: LazyGroups<SessionId, string>,
+  groups: Iterable<readonly [SessionId, Iterable<unknown>]>,
   wanted: ReadonlySet<SessionId>,
 ): Generator<string, ReadonlyMap<SessionId, number>> {
   const counts = new Map<SessionId, number>()
@@ -207,60 +248,65 @@ function* countOf(
   // rows, just to see whether the member still answers.
   if (wanted.size === 0) return counts
   let seen = 0
-  for (const [session, paths] of groups) {
+  for (const [session, items] of groups) {
     if (++seen % STEP === 0) yield ''
     if (!wanted.has(session)) continue
-    const all = paths[Symbol.iterator]()
-    let count = 0
+    const all = items[Symbol.iterator]()
+    let count = counts.get(session) ?? 0
     while (all.next().done !== true) if (++count % STEP === 0) yield ''
     counts.set(session, count)
   }
   return counts
 }
 
+/** Every member knows all ephemeral znodes, so the others aren't needed. */
+function* ephemeralRows(
+  view: AdminView,
+  { id, from, count, session }: ParsedLiveQuery,
+): TextPieces {
+  const rows: EphemeralRow[] = []
+  let total = 0
+  let seen = 0
+  for (const [owner, paths] of view.ephemerals()) {
+    if (++seen % STEP === 0) yield ''
+    for (const path of session === '' || hex(owner) === session ? paths : []) {
+      if (++seen % STEP === 0) yield ''
+      if (total++ >= from && rows.length < count) rows.push({ path: shortPath(path) })
+    }
+  }
+  yield answerText(id, total, rows)
+}
+
 function* watchRows(
   view: AdminView,
-  { id, from, count, path }: ParsedLiveQuery,
+  { id, from, count, path, session: wantedSession }: ParsedLiveQuery,
   others: readonly MemberClientLists[],
 ): TextPieces {
-  const self = view.quorum()?.peerId ?? 0
-  const below = path.endsWith('/') ? path : `${path}/`
-  const isWanted = (watched: string): boolean => watched === path || watched.startsWith(below)
+  const wanted = path.trim().toLowerCase()
   const rows: WatchRow[] = []
   const missing: MissingMember[] = []
   let total = 0
   let seen = 0
-  const isShown = (): boolean => total++ >= from && rows.length < count
-  for (const [watched, sessions] of view.watchesByPath()) {
-    if (++seen % STEP === 0) yield ''
-    for (const session of isWanted(watched) ? sessions : []) {
+  function* add(member: number, lists: SessionWatches): TextPieces {
+    for (const [sessionId, watches] of lists) {
       if (++seen % STEP === 0) yield ''
-      if (isShown()) rows.push({ member: self, path: shortPath(watched), session: hex(session) })
-    }
-  }
-  function* add(
-    member: number,
-    lists: Iterable<readonly [string, Iterable<string>]>,
-    kind: Pick<WatchRow, 'isOfChildren'>,
-  ): TextPieces {
-    for (const [session, paths] of lists) {
-      for (const watched of paths) {
+      const session = hex(sessionId)
+      for (const watch of wantedSession === '' || session === wantedSession ? watches : []) {
         if (++seen % STEP === 0) yield ''
-        if (isWanted(watched) && isShown())
-          rows.push({ member, path: shortPath(watched), session, ...kind })
+        if (isMatchingWatch(watch, wanted) && total++ >= from && rows.length < count)
+          rows.push({ member, path: shortPath(watch[0]), session, kind: watch[1] })
       }
     }
   }
-  const own = mapLazily(view.childWatchesBySession(), ([id, paths]) => [hex(id), paths] as const)
-  yield* add(self, own, { isOfChildren: true })
+  yield* add(view.quorum()?.peerId ?? 0, view.watches())
   for (const { member, watches } of others) {
     if ('reason' in watches) {
       missing.push(watches)
       continue
     }
-    yield* add(member, watches.data, {})
-    if (watches.children !== undefined) yield* add(member, watches.children, { isOfChildren: true })
-    else missing.push({ member, reason: 'it does not list watches of children' })
+    yield* add(member, watches.bySession)
+    if (!watches.hasChildWatches)
+      missing.push({ member, reason: 'it does not list watches of children' })
   }
   yield answerText(id, total, rows, missing)
 }

@@ -132,7 +132,7 @@ test('a change in the ensemble is reported at once, and kept for the next page',
 
 test('a query that fails is answered with an error, and the page can ask again', () => {
   const { add } = scene({
-    watchesByPath: () => {
+    watches: () => {
       throw new RangeError('Invalid string length')
     },
   })
@@ -216,19 +216,22 @@ test('a query needs the right to read every znode, and its login goes only to li
 
 test('the clients of another member have exact ids, and are asked for again after two seconds', async t => {
   const { sessionId } = FAKE_CONNECTION
+  const watches = [
+    ['/', 'recursive'],
+    ['/parent', 'children'],
+  ] as const
   const url = await serve(t, {
     connections: isSecure => fakeView().connections(!isSecure),
-    childWatchesBySession: () => new Map([[sessionId, ['/parent']]]),
+    watches: () => watches.map(watch => [sessionId, [watch]]),
   })
   let nowMs = 0
   const remote = new RemoteClients({ ...systemClock, monotonicMs: () => nowMs })
   const clients = await remote.ask(new Map([[2, { url: `${url}/commands`, auth: undefined }]]))
-  const watching = (path: string) => new Map([['0x1000020c7ce0002', [path]]])
   deepEqual(clients, [
     {
       member: 2,
       sessions: [{ sessionId, address: '127.0.0.1:43048', timeoutMs: 10_000 }],
-      watches: { data: watching('/'), children: watching('/parent') },
+      watches: { bySession: new Map([[sessionId, watches]]), hasChildWatches: true },
     },
   ])
   equal(await remote.ask(new Map()), clients)

@@ -16,7 +16,7 @@ import { EVERYTHING } from '../../admin/details.ts'
 import { evidenceFields } from '../../admin/ok-to-stop.ts'
 import type { AdminView, QuorumView, Requester } from '../../admin/view.ts'
 import { loginOf } from '../http/admin-guard.ts'
-import { ensembleEvents, eventsBetween, startEvent } from './live-events.ts'
+import { ensembleEvents, eventsBetween, startEvent, unobservedEvents } from './live-events.ts'
 import { answerLiveQuery, type ParsedLiveQuery, parseLiveQuery } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
 import {
@@ -26,6 +26,7 @@ import {
   type MemberClientLists,
   RemoteClients,
 } from './remote-clients.ts'
+import { UnreachableMembers } from './unreachable-members.ts'
 
 /**
  * The members' metrics are polled at this interval. A change in the ensemble triggers an immediate
@@ -70,6 +71,9 @@ export class LiveState {
   readonly #viewers = new Map<WebSocket, Viewer>()
   readonly #members = new Map<number, Member>()
   readonly #remote: RemoteClients
+  readonly #unreachable: UnreachableMembers
+  /** When the last page was closed, or else when the member started. */
+  #unobservedSinceMs: number
   /**
    * The recent events of the ensemble, which the dashboard shows as a timeline. The newest is
    * first.
@@ -85,6 +89,8 @@ export class LiveState {
   constructor(options: LiveOptions) {
     this.#options = options
     this.#remote = new RemoteClients(options.clock)
+    this.#unreachable = new UnreachableMembers(options.view, options.clock)
+    this.#unobservedSinceMs = options.clock.monotonicMs()
     this.#compareEnsemble()
   }
 
@@ -121,13 +127,18 @@ export class LiveState {
   close(): void {
     for (const alarm of this.#alarms) alarm.cancel()
     this.#alarms = []
+    this.#unobservedSinceMs = this.#options.clock.monotonicMs()
     // Forget the members' states, so that the next page to connect doesn't see outdated ones.
     this.#members.clear()
     this.#remote.forget()
   }
 
   #begin(): void {
-    const { timers } = this.#options
+    const { timers, clock, view } = this.#options
+    const forMs = clock.monotonicMs() - this.#unobservedSinceMs
+    for (const event of unobservedEvents(view.quorum(), forMs, clock.wallMs())) {
+      this.#sendEvent(event)
+    }
     this.#alarms = [
       timers.every(POLL_MS, () => this.#poll()),
       timers.every(PING_MS, () => this.#ping()),
@@ -175,14 +186,20 @@ export class LiveState {
   }
 
   #update(found: Member): void {
-    const state = this.#options.hasOwnPort ? { ...found, admin: null } : found
+    const known = this.#unreachable.complete(found)
+    const state = this.#options.hasOwnPort ? { ...known, admin: null } : known
     const before = this.#members.get(state.id)
     this.#members.set(state.id, state)
     if (JSON.stringify(before) === JSON.stringify(state)) return
-    this.#sendAll({ type: 'members', members: [state] })
+    this.#sendAll({ type: 'members', members: [state], ...this.#awaited() })
     if (before === undefined) return
     const atMs = this.#options.clock.wallMs()
     for (const event of eventsBetween(before, state, atMs)) this.#sendEvent(event)
+  }
+
+  #awaited(): { readonly awaited?: readonly number[] } {
+    const awaited = [...this.#options.probe.adminUrls().keys()].filter(id => !this.#members.has(id))
+    return awaited.length > 0 ? { awaited } : {}
   }
 
   #sendEvent(event: LiveEvent): void {
@@ -200,6 +217,7 @@ export class LiveState {
       self,
       isWritable,
       members,
+      ...this.#awaited(),
       events: this.#events.toReversed(),
       selfChecks,
     }
@@ -250,8 +268,9 @@ export class LiveState {
       return
     }
     // A dashboard page asks for zero rows only to test whether this member still answers, so don't
-    // ask the other members.
-    if (question.count === 0 || this.#options.probe.adminUrls().size === 0) {
+    // ask the other members. They aren't needed for ephemerals either, which every member knows.
+    const isOwn = question.count === 0 || question.ask === 'ephemerals'
+    if (isOwn || this.#options.probe.adminUrls().size === 0) {
       this.#answer(socket, viewer, question, [])
       return
     }

@@ -1,9 +1,10 @@
 /** Fetches the sessions and watches of the other members from their AdminServers. */
 import { askHttp, askHttpAs } from '../../../lib/base/io/query-member.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
-import { hex, type SessionId } from '../../../lib/wire/ids.ts'
-import { type MissingMember, NO_ADMIN_SERVER } from '../../../lib/wire/live.ts'
+import type { SessionId } from '../../../lib/wire/ids.ts'
+import { type MissingMember, NO_ADMIN_SERVER, WATCH_KINDS } from '../../../lib/wire/live.ts'
 import { NEEDS_LOGIN, UNKNOWN_USER } from '../../../lib/wire/top.ts'
+import type { KindOfWatch } from '../../admin/watch-kinds.ts'
 
 export interface RemoteSession {
   readonly sessionId: SessionId
@@ -12,16 +13,10 @@ export interface RemoteSession {
   readonly timeoutMs: number | null
 }
 
-/** Maps each session id, in hex, to the paths that the session watches. */
-type WatchedPaths = ReadonlyMap<string, readonly string[]>
-
 export interface RemoteWatches {
-  readonly data: WatchedPaths
-  /**
-   * The child watches. Undefined if the member runs Apache or an earlier zkcluster release, because
-   * those don't list child watches.
-   */
-  readonly children: WatchedPaths | undefined
+  readonly bySession: ReadonlyMap<SessionId, readonly KindOfWatch[]>
+  /** False if the member runs Apache, which doesn't list child watches. */
+  readonly hasChildWatches: boolean
 }
 
 /**
@@ -101,12 +96,15 @@ async function clientsOf(
       if (typeof answer['error'] === 'string') return { member, reason: 'it serves no clients' }
       return read(answer)
     } catch {
-      return { member, reason: `its answer to ${command} is late, or longer than 4 MiB` }
+      return {
+        member,
+        reason: `its answer to ${command.split('?')[0]} is late, or longer than 4 MiB`,
+      }
     }
   }
   const [sessions, watches] = await Promise.all([
     ask('connections?users=true', sessionsOf),
-    ask('watches?children=true', watchesOf),
+    ask('watches?kinds=true&children=true', watchesOf),
   ])
   return { member, sessions, watches }
 }
@@ -124,15 +122,35 @@ function sessionsOf(answer: Json): readonly RemoteSession[] {
 }
 
 function watchesOf(answer: Json): RemoteWatches {
-  const { session_id_to_watched_paths: data, session_id_to_watched_parents: parents } = answer
-  return { data: watchedPaths(data), children: parents ? watchedPaths(parents) : undefined }
-}
-
-function watchedPaths(lists: unknown): WatchedPaths {
-  const bySession = lists as Readonly<Record<string, unknown[]>>
-  return new Map(
-    Object.entries(bySession).map(([id, paths]) => [hex(sessionIdOf(id)), paths.map(String)]),
-  )
+  const bySession = new Map<SessionId, readonly KindOfWatch[]>()
+  const add = (id: unknown, watches: readonly KindOfWatch[]): void => {
+    const session = sessionIdOf(String(id))
+    bySession.set(session, bySession.get(session)?.concat(watches) ?? watches)
+  }
+  const { sessions, session_id_to_watched_parents: parents } = answer
+  for (const { session_id: id, watches } of (sessions ?? []) as Json[]) {
+    const pairs = watches as (readonly unknown[])[]
+    add(
+      id,
+      pairs.map(([path, kind]) => [
+        String(path),
+        WATCH_KINDS.find(each => each === kind) ?? 'dataOrPersistent',
+      ]),
+    )
+  }
+  // Apache and zkcluster 0.8 ignore the parameter `kinds`.
+  for (const [lists, kind] of [
+    [answer['session_id_to_watched_paths'], 'dataOrPersistent'],
+    [parents, 'childrenOrPersistent'],
+  ] as const) {
+    for (const [id, paths] of Object.entries((lists ?? {}) as Record<string, unknown[]>)) {
+      add(
+        id,
+        paths.map(path => [String(path), kind]),
+      )
+    }
+  }
+  return { bySession, hasChildWatches: (sessions ?? parents) !== undefined }
 }
 
 function sessionIdOf(decimal: string): SessionId {
