@@ -43,7 +43,7 @@ export const BRANCHES: readonly Branch[] = [
   ...inFile(
     'node/zab/following/learner.ts',
     ['safety 4', 'this.#core.disk.requireSnapshot({ isOnTrial: false'],
-    ['empty disks', "steps.unshift({ step: 'refill' })"],
+    ['empty disks', "{ step: 'refill' }"],
   ),
   ...inFile('node/storage/metadata/epoch-files.ts', ['safety 4', 'entered = last\n']),
   ...inFile('node/storage/recovery/truncate.ts', ['safety 4', 'await beforeCut()']),
