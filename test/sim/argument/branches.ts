@@ -70,7 +70,7 @@ export const BRANCHES: readonly Branch[] = [
   ...inFile(
     'node/zab/synchronisation/config-steps.ts',
     ['safety 7', 'core.putInForce(committed)'],
-    ['safety 7', 'steps.splice(1, 0,'],
+    ['safety 7', '{ configBeforeCut: meanwhile,'],
   ),
   ...inFile('node/member/consensus/config-store.ts', ['safety 7', 'const isInTree']),
   ...inFile('node/zab/election/candidates.ts', ['weights', 'this.#supported.set(from, candidate)']),
