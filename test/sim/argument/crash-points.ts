@@ -114,7 +114,8 @@ export class CrashPoints {
     if (isTreeWrong) return 'starts with a tree that fails its digest'
     // A write that the power loss has torn can't be told from damage (disk.md "Damaged
     // directories").
-    const isTorn = isPowerLost && loss?.includes('the member continues from') === true
+    const mayTear = isPowerLost || machine.tearsInAnyOrder
+    const isTorn = mayTear && loss?.includes('the member continues from') === true
     if (loss !== undefined && !isTorn) return `has no vote: ${loss}`
     const votes = copy.peer?.committedConfig.members.some(
       ({ id, role }) => id === copy.id && role === 'participant',
