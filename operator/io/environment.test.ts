@@ -36,7 +36,7 @@ test('every variable reaches its setting', () => {
 test('a mistyped limit on upgrades is an error, and never means no limit', () => {
   const limit = (value: string | undefined) =>
     readEnvironment({ ZKCLUSTER_NODE_IMAGE: 'node:1', ZKCLUSTER_MAX_UPGRADES: value }).upgradesMax
-  deepEqual([undefined, '0', '2'].map(limit), [0, 0, 2])
+  deepEqual([undefined, '0', '2'].map(limit), [1, 0, 2])
   for (const value of ['-1', '0.5', '10%', ' ']) throws(() => limit(value), /a number of ensembles/)
 })
 

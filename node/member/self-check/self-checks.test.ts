@@ -84,7 +84,11 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
       testPorts: async to => {
         world.contacted.add(to.id)
         if (to.id === 1 && Date.now() < world.refusesUntilMs) {
-          const now = { election: true, quorum: 'connect ECONNREFUSED' } as const
+          const now = {
+            election: true,
+            quorum: 'connect ECONNREFUSED',
+            quorumCode: 'refused',
+          } as const
           return { now, afterRestart: now, isQuorumPortIdle: false }
         }
         const now = world.frozen.has(to.id) ? { election: 'no answer', quorum: 'no answer' } : OPEN
