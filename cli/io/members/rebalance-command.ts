@@ -54,7 +54,11 @@ export async function rebalanceClients(
   const adminOf = (id: number): string => {
     const member = admins.get(id)!
     if (member.admin !== undefined) return member.admin
-    const message = `The AdminServer of member ${id} was not found. ${adminGapText([member])}`
+    const { cause, admin, httpsFailure } = member.missedAdmin ?? {}
+    const message =
+      cause === 'silent' && httpsFailure === undefined
+        ? `The AdminServer of member ${id} does not answer at ${admin}`
+        : `The AdminServer of member ${id} was not found. ${adminGapText([member])}`
     throw new CommandError(escapeName(message.replace(/\.? ?$/, '')), UNREACHED_ADVICE)
   }
   const exemptsOwners = flags.has('exempt-ephemeral-owners')
