@@ -12,14 +12,13 @@ import { formatCount } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { parseMembership, printHostPort } from '../../lib/wire/config-string.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
+import { SIZE_PROBE_PATH } from '../../lib/wire/refusals.ts'
 import { CommandError } from '../errors.ts'
 import { DEFAULT_MAX_BUFFER, type SizedWrite } from '../request-size.ts'
 
 /** The most that `zk` sends in one request, unless the user has set `jute.maxbuffer`. */
 export const REQUEST_MAX_BYTES: number = 128 << 20
 
-/** A member that refuses a probe logs the beginning of its path, so the path explains itself. */
-const PROBE_PATH = '/zk-is-testing-jute.maxbuffer'
 /** An `exists` request has a header, the length of its path, and the watch flag. */
 const EXISTS_BYTES: number = 8 + 4 + 1
 /** How long to wait for the members other than the one that the command is connected to. */
@@ -189,7 +188,7 @@ async function isAccepted(client: ZkClient, bytes: number): Promise<boolean> {
   const lost = new AbortController()
   const off = client.on('state', () => lost.abort())
   try {
-    await client.exists(PROBE_PATH.padEnd(bytes - EXISTS_BYTES, '-'), { signal: lost.signal })
+    await client.exists(SIZE_PROBE_PATH.padEnd(bytes - EXISTS_BYTES, '-'), { signal: lost.signal })
     return true
   } catch (error) {
     if (lost.signal.aborted || hasErrorCode(error, 'connectionLoss')) return false

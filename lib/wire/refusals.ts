@@ -8,6 +8,7 @@ import { kindIn } from './failure-kinds.ts'
 /** Each kind with its description. A test keeps the reference in step with this table. */
 export const REFUSAL_KINDS = {
   login: 'A login with SASL or `addauth` has failed.',
+  saslOff: 'A client has tried a SASL login, but the member has no SASL settings for clients.',
   loginRequired: 'A client has sent a request without the login that the member requires.',
   wrongEnsemble: 'A client has asked for an ensemble with another `ensembleAuthName`.',
   noAuth: 'An ACL, or the subtrees of a user, did not allow a request.',

@@ -65,6 +65,11 @@ const RULES: Readonly<Record<RefusalKind, Rule | undefined>> = {
     remedy:
       "Check that client's user name and password, or its Kerberos ticket, against the members' settings.",
   },
+  saslOff: {
+    whom: 'SASL logins, because SASL is not set up there',
+    remedy:
+      'Give that member a JAAS file with a Server section (-Djava.security.auth.login.config), and restart it. If this ensemble is not meant to use SASL, set zookeeper.sasl.client=false in that client.',
+  },
   loginRequired: {
     whom: 'clients that have not logged in',
     remedy: 'Give that client a login. If it has one, its log says why it does not use it.',

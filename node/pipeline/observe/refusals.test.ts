@@ -2,7 +2,7 @@ import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { refusalFindings } from '../../../lib/verdicts/findings/refusals.ts'
 import { OpCode, Perms } from '../../../lib/wire/opcodes.ts'
-import { authRequest, createRequest } from '../../../lib/wire/records/proto.ts'
+import { authRequest, createRequest, saslToken } from '../../../lib/wire/records/proto.ts'
 import {
   type RefusalKind,
   readRefusalSeries,
@@ -44,6 +44,15 @@ const push = (bytes: Uint8Array) => (member: TestMember) => member.open(ADDRESS)
 
 const CASES: readonly (readonly [string, RefusalKind, Keys, (member: TestMember) => unknown])[] = [
   ['an unknown scheme', 'login', {}, member => logIn(attached(member), 'other', 'x')],
+  [
+    'a SASL login at a member without a JAAS file',
+    'saslOff',
+    {},
+    member =>
+      attached(member).ask(OpCode.sasl, writer =>
+        saslToken.write(writer, { token: new Uint8Array(0) }),
+      ),
+  ],
   [
     'no login',
     'loginRequired',

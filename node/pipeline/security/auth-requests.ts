@@ -167,6 +167,9 @@ export function handleSasl(
   const { sasl } = pipeline.schemes
   if (sasl === undefined) {
     // SASL isn't configured, so let the client continue without a SASL identity.
+    const reason = 'this member has no JAAS file with a Server section'
+    pipeline.refusals.note('saslOff', connection.remote.address, reason)
+    pipeline.ports.log.warn('SASL failed', { client: connection.client, reason })
     sendToken(pipeline, connection, xid, ErrorCode.ok, null)
     return true
   }
