@@ -5,7 +5,7 @@ import { reportedSplitText } from '../lib/verdicts/findings/diagnose.ts'
 import { type Finding, mergeDiagnoses } from '../lib/verdicts/findings/finding.ts'
 import type { StopVerdicts } from '../lib/verdicts/ok-to-stop/verdict.ts'
 import { type AdminAnswer, type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
-import { type Troubles, troublesOf } from '../lib/wire/troubles.ts'
+import type { Troubles } from '../lib/wire/troubles.ts'
 import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { formatFinding } from './doctor/report.ts'
 import { judgeWithSelfChecks } from './ok-to-stop.ts'
@@ -56,7 +56,7 @@ export interface ClusterMember {
   readonly connections: number | null
   /** Why the member refuses to serve with the data on its disk, or null if it doesn't refuse. */
   readonly refusal: string | null
-  /** The connection that keeps the member from joining the ensemble. */
+  /** `--json` prints this copy of `troubles.joinTrouble`. */
   readonly joinProblem?: string
   readonly troubles?: Troubles
   /**
@@ -97,7 +97,7 @@ export function clusterStatus(
   )
   const leaderZxid = leader && reportedZxid(leader)
   const [split] = [...answers].flatMap(([pod, { zabState }]) => {
-    const text = readZabState(zabState).split
+    const text = readZabState(zabState).troubles.split
     return text === undefined ? [] : [reportedSplitText(pod, text)]
   })
   const seen = members.map(({ id, pod, voter }) => {
@@ -115,8 +115,8 @@ export function clusterStatus(
       const own = answers.get(pod)
       const ownZxid = own && reportedZxid(own)
       const connections = own?.monitor['num_alive_connections']
-      const state = readZabState(own?.zabState ?? {})
-      const { refusal, joinProblem } = state
+      const { refusal, troubles } = readZabState(own?.zabState ?? {})
+      const joinProblem = troubles.joinTrouble
       return {
         id,
         pod,
@@ -128,7 +128,7 @@ export function clusterStatus(
         connections: typeof connections === 'number' ? connections : null,
         refusal: refusal ?? null,
         ...(joinProblem === undefined ? {} : { joinProblem }),
-        ...(own && { troubles: troublesOf(state) }),
+        ...(own && { troubles }),
         isAsked: own !== undefined,
       }
     }),

@@ -11,30 +11,15 @@ import type {
   ZabStateFields,
 } from './admin-fields.ts'
 import { parseHostPort } from './config-string.ts'
-import {
-  ADDRESS_TROUBLES,
-  type AddressTroubleKind,
-  DISK_TROUBLES,
-  type DiskTroubleKind,
-  type Failure,
-  JOIN_TROUBLES,
-  type JoinTroubleKind,
-  kindIn,
-  MEMORY_SHORTAGES,
-  type MemoryShortage,
-  STAY_OUT_KINDS,
-  type StayOutKind,
-} from './failure-kinds.ts'
+import { kindIn, STAY_OUT_KINDS, type StayOutKind } from './failure-kinds.ts'
 import type { PeerId } from './ids.ts'
-import { ALL_REFUSAL_KINDS, type RefusalSeries, readRefusalSeries } from './refusals.ts'
-import { type Crash, type RoleLoss, readCrash, readRoleLoss, SETBACKS_MAX } from './setbacks.ts'
-import { DELAY_KINDS, type DelayFinding } from './slow-members.ts'
 import { parseMode, type SrvrMode } from './srvr.ts'
+import { readTroubles, type Troubles } from './troubles.ts'
+import { asList, asNumber, asText, type Raw } from './untyped.ts'
+
+export { asList, asNumber, asText }
 
 export type AdminAnswer = Readonly<Record<string, unknown>>
-
-/** An object with the field names of `Fields`, whose values haven't been validated yet. */
-type Raw<Fields> = { readonly [Name in keyof Fields | 'error']?: unknown }
 
 /** A member's answers, by the name of the AdminServer command. */
 export interface AdminAnswers {
@@ -57,7 +42,7 @@ export function monitorP99(monitor: AdminAnswer, name: string): number | undefin
   return asNumber(monitor[`${name}{quantile="0.99"}`]) ?? asNumber(monitor[`p99_${name}`])
 }
 
-/** The answer to `zabstate`. Each problem has a kind, even if the member has sent none. */
+/** The answer to `zabstate`, as `zk`, the dashboard and the operator all read it. */
 export interface ZabState {
   readonly id: PeerId | undefined
   /** True if the member is in the broadcast phase. */
@@ -75,35 +60,14 @@ export interface ZabState {
    * quorum.
    */
   readonly decision: string | undefined
-  /** Describes a second ensemble that the member has detected. */
-  readonly split: string | undefined
-  /** `split` without its advice, and without a full stop. */
+  /** `troubles.split` without its advice, and without a full stop. */
   readonly splitCause: string | undefined
-  /** The folders in which the member has saved copies of its earlier data. */
-  readonly setAside: readonly string[]
-  readonly diskProblem: string | undefined
-  readonly diskProblemKind: DiskTroubleKind | undefined
   /**
    * Set while the member's disk no longer holds what the member has acknowledged, so that a restart
    * would lose its copy of the data. The text names the cause and the remedy.
    */
   readonly lostFiles: string | undefined
-  readonly memoryProblem: string | undefined
-  readonly memoryShortages: readonly MemoryShortage[]
-  /** The connection that keeps the member from joining the ensemble. */
-  readonly joinProblem: string | undefined
-  readonly joinProblemKind: JoinTroubleKind | undefined
-  /** Why other members can't connect to this one. */
-  readonly addressProblem: Failure<AddressTroubleKind> | undefined
-  readonly refusals: readonly RefusalSeries[]
-  readonly crashes: readonly Crash[]
-  readonly roleLosses: readonly RoleLoss[]
-  readonly connectionProblem: string | undefined
-  readonly loadProblem: string | undefined
-  readonly slowFlushMs: number | undefined
-  readonly lossyLinks: readonly PeerId[]
-  /** The members and links that this member has found to be slow for a while. */
-  readonly slow: readonly DelayFinding[]
+  readonly troubles: Troubles
 }
 
 export function readZabState(
@@ -111,12 +75,6 @@ export function readZabState(
 ): ZabState {
   const refusal = asText(answer.refusal)
   const split = asText(answer.split)
-  const diskProblem = asText(answer.disk_trouble)
-  const memoryProblem = asText(answer.memory_trouble)
-  const joinProblem = asText(answer.join_trouble)
-  const addressText = asText(answer.address_trouble)
-  const addressKind = kindIn(ADDRESS_TROUBLES, answer.address_trouble_kind) ?? 'other'
-  const shortages = asList(answer.memory_trouble_kinds, kind => kindIn(MEMORY_SHORTAGES, kind))
   return {
     id: asNumber(answer.myid),
     isServing: answer.zabstate === 'broadcast' && answer.error === null,
@@ -128,42 +86,10 @@ export function readZabState(
       refusal === undefined ? undefined : (kindIn(STAY_OUT_KINDS, answer.refusal_kind) ?? 'other'),
     refusalCause: refusal && (asText(answer.refusal_cause) ?? refusal),
     decision: asText(answer.decision),
-    split,
     splitCause: split && (asText(answer.split_cause)?.replace(/\.$/, '') ?? split),
-    setAside: asList(answer.set_aside, asText),
-    diskProblem,
-    diskProblemKind:
-      diskProblem === undefined
-        ? undefined
-        : (kindIn(DISK_TROUBLES, answer.disk_trouble_kind) ?? 'other'),
     lostFiles: asText(answer.lost_files),
-    memoryProblem,
-    memoryShortages: memoryProblem === undefined || shortages.length > 0 ? shortages : ['other'],
-    joinProblem,
-    joinProblemKind:
-      joinProblem === undefined
-        ? undefined
-        : (kindIn(JOIN_TROUBLES, answer.join_trouble_kind) ?? 'other'),
-    addressProblem:
-      addressText === undefined ? undefined : { kind: addressKind, text: addressText },
-    refusals: asList(answer.refusals, readRefusalSeries).slice(0, 2 * ALL_REFUSAL_KINDS.length),
-    crashes: asList(answer.crashes, readCrash).slice(0, SETBACKS_MAX),
-    roleLosses: asList(answer.role_losses, readRoleLoss).slice(0, SETBACKS_MAX),
-    connectionProblem: asText(answer.connection_trouble),
-    loadProblem: asText(answer.load_trouble),
-    slowFlushMs: asNumber(answer.slow_flush_ms),
-    lossyLinks: asList(answer.lossy_links, asNumber),
-    slow: asList(answer.slow, asFinding),
+    troubles: readTroubles(answer),
   }
-}
-
-function asFinding(value: unknown): DelayFinding | undefined {
-  const fields = (value ?? {}) as AdminAnswer
-  const kind = DELAY_KINDS.find(each => each === fields['kind'])
-  const member = asNumber(fields['member'])
-  if (kind === undefined || member === undefined) return undefined
-  const others = asList(fields['others'], asNumber)
-  return { kind, member, others, delayMs: asNumber(fields['delay_ms']) ?? 0 }
 }
 
 /** The answer to `disks`, a command that Apache lacks. */
@@ -257,23 +183,4 @@ export function unlistedObservers(
   return [...new Map(connected.map(each => [each.id, each])).values()]
     .filter(({ id }) => id >= 0 && !listed.some(member => member.id === id))
     .sort((a, b) => a.id - b.id)
-}
-
-/**
- * Reads a finite number, which may have arrived as text. Returns undefined for anything else,
- * including `NaN`.
- */
-export function asNumber(value: unknown): number | undefined {
-  const number = asText(value) === undefined ? value : Number(value)
-  return typeof number === 'number' && Number.isFinite(number) ? number : undefined
-}
-
-/** Reads a string. An empty one counts as absent. */
-export function asText(value: unknown): string | undefined {
-  return typeof value === 'string' && value !== '' ? value : undefined
-}
-
-/** Reads a list, and keeps only the items that `read` accepts. */
-export function asList<T>(value: unknown, read: (item: unknown) => T | undefined): readonly T[] {
-  return Array.isArray(value) ? value.map(read).filter(item => item !== undefined) : []
 }

@@ -4,14 +4,14 @@ import { readZabState } from './admin-answers.ts'
 import { linkFailureOfError } from './failure-kinds.ts'
 
 test('a kind outranks the sentence, even a kind of a later release', () => {
-  const state = readZabState({
+  const { troubles: state } = readZabState({
     disk_trouble: 'writes are refused until voters have free disk space',
     disk_trouble_kind: 'melted',
     memory_trouble: 'the tree needs 1 B',
     memory_trouble_kinds: ['watches'],
     refusals: [{ kind: 'future', count: 1, for_ms: 0, ago_ms: 0 }, { kind: 'login' }, null],
   })
-  deepEqual([state.diskProblemKind, state.memoryShortages], ['other', ['watches']])
+  deepEqual([state.diskTroubleKind, state.memoryShortages], ['other', ['watches']])
   deepEqual(state.refusals, [{ kind: 'other', count: 1, forMs: 0, agoMs: 0 }])
 })
 

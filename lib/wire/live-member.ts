@@ -15,7 +15,6 @@ import {
 } from './admin-answers.ts'
 import type { Member, Role } from './live.ts'
 import type { SrvrMode } from './srvr.ts'
-import { troublesOf } from './troubles.ts'
 
 /** The facts about a member that the configuration contains. */
 export type KnownMember = Pick<Member, 'id' | 'isVoter' | 'address' | 'admin'>
@@ -72,7 +71,7 @@ export function liveMemberOf(
     freeBytes: numberOf(volume['free_bytes']),
     sizeBytes: numberOf(volume['size_bytes']),
   }
-  const alerts = troublesOf(zab)
+  const alerts = zab.troubles
   const role = roleOf(monitor)
   if (role === 'looking') return { ...silentMember(known, role, refusal), ...alerts, disk }
   const [, phase] = peerState(monitor)

@@ -1,16 +1,22 @@
-/** The problems that a member reports about itself, as the tools and the dashboard pass them on. */
+/** The problems that a member reports about itself, under the names that all programs use. */
 import { omitUndefined } from '../base/omit-undefined.ts'
-import type { ZabState } from './admin-answers.ts'
-import type {
-  AddressTroubleKind,
-  DiskTroubleKind,
-  JoinTroubleKind,
-  MemoryShortage,
+import type { ProblemFields } from './admin-fields.ts'
+import {
+  ADDRESS_TROUBLES,
+  type AddressTroubleKind,
+  DISK_TROUBLES,
+  type DiskTroubleKind,
+  JOIN_TROUBLES,
+  type JoinTroubleKind,
+  kindIn,
+  MEMORY_SHORTAGES,
+  type MemoryShortage,
 } from './failure-kinds.ts'
 import type { PeerId } from './ids.ts'
-import type { RefusalSeries } from './refusals.ts'
-import type { Crash, RoleLoss } from './setbacks.ts'
-import type { DelayFinding } from './slow-members.ts'
+import { ALL_REFUSAL_KINDS, type RefusalSeries, readRefusalSeries } from './refusals.ts'
+import { type Crash, type RoleLoss, readCrash, readRoleLoss, SETBACKS_MAX } from './setbacks.ts'
+import { DELAY_KINDS, type DelayFinding } from './slow-members.ts'
+import { asList, asNumber, asText, type Raw } from './untyped.ts'
 
 /** What a member says about its own problems. Each field is absent while all is well. */
 export interface Troubles {
@@ -53,28 +59,52 @@ export interface Troubles {
 /** Limits what a member can make us print. */
 const TEXT_MAX = 4000
 
-export function troublesOf(state: ZabState): Troubles {
-  const short = (text: string | undefined): string | undefined => text?.slice(0, TEXT_MAX)
+/** Reads the answer to `zabstate`. Each problem has a kind, even if the member has sent none. */
+export function readTroubles(answer: Raw<ProblemFields & { slow?: unknown }>): Troubles {
+  const short = (text: unknown): string | undefined => asText(text)?.slice(0, TEXT_MAX)
   const some = <T>(list: readonly T[]): readonly T[] | undefined =>
     list.length === 0 ? undefined : list
+  const kindOf = <K extends string>(text: unknown, kind: K | undefined): K | 'other' | undefined =>
+    asText(text) === undefined ? undefined : (kind ?? 'other')
+  const lostFiles = short(answer.lost_files)
+  const memoryTrouble = short(answer.memory_trouble)
+  const shortages = asList(answer.memory_trouble_kinds, kind => kindIn(MEMORY_SHORTAGES, kind))
   return omitUndefined({
-    split: short(state.split),
-    setAside: some(state.setAside),
-    diskTrouble: short(state.lostFiles ?? state.diskProblem),
-    diskTroubleKind: state.lostFiles === undefined ? state.diskProblemKind : ('lostFiles' as const),
-    memoryTrouble: short(state.memoryProblem),
-    memoryShortages: some(state.memoryShortages),
-    joinTrouble: short(state.joinProblem),
-    joinTroubleKind: state.joinProblemKind,
-    addressTrouble: short(state.addressProblem?.text),
-    addressTroubleKind: state.addressProblem?.kind,
-    refusals: some(state.refusals),
-    crashes: some(state.crashes),
-    roleLosses: some(state.roleLosses),
-    connectionTrouble: short(state.connectionProblem),
-    loadTrouble: short(state.loadProblem),
-    slow: some(state.slow),
-    slowFlushMs: state.slowFlushMs,
-    lossyLinks: some(state.lossyLinks),
+    split: short(answer.split),
+    setAside: some(asList(answer.set_aside, asText)),
+    diskTrouble: lostFiles ?? short(answer.disk_trouble),
+    diskTroubleKind:
+      lostFiles === undefined
+        ? kindOf(answer.disk_trouble, kindIn(DISK_TROUBLES, answer.disk_trouble_kind))
+        : ('lostFiles' as const),
+    memoryTrouble,
+    memoryShortages:
+      some(shortages) ?? (memoryTrouble === undefined ? undefined : ['other' as const]),
+    joinTrouble: short(answer.join_trouble),
+    joinTroubleKind: kindOf(answer.join_trouble, kindIn(JOIN_TROUBLES, answer.join_trouble_kind)),
+    addressTrouble: short(answer.address_trouble),
+    addressTroubleKind: kindOf(
+      answer.address_trouble,
+      kindIn(ADDRESS_TROUBLES, answer.address_trouble_kind),
+    ),
+    refusals: some(
+      asList(answer.refusals, readRefusalSeries).slice(0, 2 * ALL_REFUSAL_KINDS.length),
+    ),
+    crashes: some(asList(answer.crashes, readCrash).slice(0, SETBACKS_MAX)),
+    roleLosses: some(asList(answer.role_losses, readRoleLoss).slice(0, SETBACKS_MAX)),
+    connectionTrouble: short(answer.connection_trouble),
+    loadTrouble: short(answer.load_trouble),
+    slow: some(asList(answer.slow, readDelayFinding)),
+    slowFlushMs: asNumber(answer.slow_flush_ms),
+    lossyLinks: some(asList(answer.lossy_links, asNumber)),
   })
+}
+
+function readDelayFinding(value: unknown): DelayFinding | undefined {
+  const fields = Object(value) as Readonly<Record<string, unknown>>
+  const kind = DELAY_KINDS.find(each => each === fields['kind'])
+  const member = asNumber(fields['member'])
+  if (kind === undefined || member === undefined) return undefined
+  const others = asList(fields['others'], asNumber)
+  return { kind, member, others, delayMs: asNumber(fields['delay_ms']) ?? 0 }
 }

@@ -144,12 +144,10 @@ test('a member that does not serve names its problems, and a duplicate id needs 
     const both = { split: 'two', setAside: ['/aside'] }
     const state = readZabState(ask('zabstate', view))
     partialDeepStrictEqual(state, {
-      ...both,
       isServing: false,
       refusal: 'why',
-      diskProblem: 'full',
       lostFiles: 'deleted',
-      memoryProblem: 'short',
+      troubles: { ...both, diskTrouble: 'deleted', memoryTrouble: 'short' },
     })
     equal(typeof state.decision, 'string')
     partialDeepStrictEqual(readDisks(ask('disks', view)), {

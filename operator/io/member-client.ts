@@ -174,6 +174,7 @@ export function combineMemberAnswers(
   conf: string,
 ): MemberAnswer | undefined {
   const zab = readZabState(zabState)
+  const { memoryTrouble, slow, setAside = [] } = zab.troubles
   const id = zab.id ?? asNumber(pod['id'])
   if (id === undefined) return undefined
   const role = zab.isServing ? roleOf(monitorMode(monitor)) : 'looking'
@@ -199,12 +200,12 @@ export function combineMemberAnswers(
     // The rest of these reports is a remedy that only applies outside Kubernetes.
     refusal: zab.refusalCause,
     split: zab.splitCause,
-    memoryProblem: zab.memoryProblem,
+    memoryTrouble,
     ...(isTreeFull(zab, monitor) && { isTreeFull: true }),
     ...omitUndefined({ memoryLimitBytes: asNumber(monitor['memory_limit_bytes']) }),
     ...omitUndefined({ lostFiles: zab.lostFiles }),
-    ...(zab.slow.length > 0 && { slow: zab.slow }),
-    setAside: zab.setAside,
+    ...(slow && { slow }),
+    setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
   }
 }
@@ -213,7 +214,10 @@ export function combineMemberAnswers(
  * The figures are exact from the member's start on, whereas its report follows within a second. The
  * report lasts until there is some room again, which keeps the condition from flapping.
  */
-function isTreeFull({ memoryShortages }: ZabState, monitor: AdminAnswer): boolean {
+function isTreeFull(
+  { troubles: { memoryShortages = [] } }: ZabState,
+  monitor: AdminAnswer,
+): boolean {
   const usedBytes = asNumber(monitor['memory_used_bytes']) ?? 0
   const mostBytes = asNumber(monitor['memory_refusal_bytes']) ?? 0
   return memoryShortages.includes('tree') || (mostBytes > 0 && usedBytes >= mostBytes)

@@ -198,7 +198,7 @@ test('obstacles to Switch', () => {
       'an old member has not called': ['PodsUnreachable', shadow({ calledBy: [1, 2, 4] })],
       'a pod tests no route': ['PodsUnreachable', answer(1, { shadow: undefined })],
       'a pod does not follow': ['NotFollowing', answer(1, { isServing: false })],
-      'little memory': ['Memory', answer(1, { memoryProblem: 'full' })],
+      'little memory': ['Memory', answer(1, { memoryTrouble: 'full' })],
       'old members are a quorum of their list': ['StaticServers', listing([1, 2, 3, 11, 12])],
       'no list': ['StaticServers', listing([])],
       'rolling updates': ['StaticServers', workload({ isOnDelete: false })],

@@ -215,13 +215,13 @@ function* ofShadow(
       'Look for "tree digest differs" in the logs, and for digest_mismatches_count in mntr of the old members.',
     )
   }
-  const short = pods.find(({ answer }) => answer?.memoryProblem !== undefined)
+  const short = pods.find(({ answer }) => answer?.memoryTrouble !== undefined)
   if (short !== undefined) {
     const remedy = 'Raise resources.limits.memory to status.migration.memoryNeeded, or more.'
     yield migrationObstacle(
       'Memory',
       'Switch',
-      `${short.name}: ${short.answer?.memoryProblem}.`,
+      `${short.name}: ${short.answer?.memoryTrouble}.`,
       remedy,
     )
   }

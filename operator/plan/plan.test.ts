@@ -271,7 +271,7 @@ test('StorageHealthy reports what the disks lack', () => {
 test('MemoryShort repeats what a member reports', () => {
   assertCases(condition('MemoryShort'), [], {
     nothing: ['False EnoughMemory'],
-    'a follower at its limit': ['True AtLimit', answer(2, { memoryProblem: 'full' })],
+    'a follower at its limit': ['True AtLimit', answer(2, { memoryTrouble: 'full' })],
   })
 })
 

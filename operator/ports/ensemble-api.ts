@@ -103,7 +103,7 @@ export interface MemberAnswer {
   /** The member's latest self-check, and those that it has heard from the other voters. */
   readonly checks?: readonly SelfCheck[] | undefined
   /** Describes what the member currently rejects because it is short of memory. */
-  readonly memoryProblem?: string | undefined
+  readonly memoryTrouble?: string | undefined
   /** True if the tree has reached this member's limit, or the lower limit of another voter. */
   readonly isTreeFull?: boolean
   /** The memory that the member may use in total. */

@@ -10,7 +10,6 @@ import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
 import { type AdminAnswer, monitorMode, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
-import { troublesOf } from '../../../lib/wire/troubles.ts'
 import type { MemberReplies, MemberReports, MissedAdmin } from '../../status.ts'
 import { askWithLogin } from './admin-login.ts'
 import type { FoundAdmin } from './admin-ports.ts'
@@ -44,7 +43,7 @@ export async function collectProblemReports(
   const state = readZabState(answer)
   // A standalone server has no id of its own.
   const source = { admin, id: state.id ?? (stated?.membership && stated.id) }
-  const troubles = troublesOf(state)
+  const { troubles } = state
   const leading = answer['only_leads'] === true && (await srvrOverHttp(admin, place.port, 'leader'))
   if (leading) return { source, troubles, srvr: leading }
   if (srvr !== '' && !isOut) return { source, troubles }

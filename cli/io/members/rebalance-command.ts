@@ -146,7 +146,7 @@ async function countClients(
     const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin)}`
     throw new CommandError(message, UNREACHED_ADVICE)
   }
-  const slow = state.slow.find(finding => !shouldHaveClients(id, [finding]))
+  const slow = state.troubles.slow?.find(finding => !shouldHaveClients(id, [finding]))
   if (slow !== undefined) {
     const message = `Member ${id} should not get more clients. ${delayFindingSummary(slow).slice(0, -1)}`
     throw new CommandError(message, 'repair that first, because clients choose members at random')

@@ -15,7 +15,6 @@ import {
 } from '../../../lib/wire/admin-answers.ts'
 import { haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { troublesOf } from '../../../lib/wire/troubles.ts'
 import { parseZxid, reportedRole } from '../../admin-answers.ts'
 import {
   type EnsembleStatus,
@@ -114,7 +113,7 @@ async function statusOf(
     zxid: state.lastZxid,
     behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
-    ...printedReports(isAnswered ? { source: { admin, id }, troubles: troublesOf(state) } : {}, id),
+    ...printedReports(isAnswered ? { source: { admin, id }, troubles: state.troubles } : {}, id),
     ...(isAnswered && { admin }),
     unlisted: { admin: isAnswered ? admin : null },
   }

@@ -73,7 +73,7 @@ test("a greedy client and an observer's shortage of memory are not Degraded", as
   const platform = await Platform.start({ observers: { replicas: 1 } })
   platform.isHealthy = true
   platform.world.ensemble.figures = ({ isVoter }) =>
-    isVoter ? { memoryProblem: 'new watches are refused' } : { isTreeFull: true }
+    isVoter ? { memoryTrouble: 'new watches are refused' } : { isTreeFull: true }
   await platform.run(120)
   deepEqual(
     [platform.state('MemoryShort'), ...states(platform)],

@@ -514,7 +514,7 @@ export class TestEnsemble implements EnsembleApi {
     )
     return {
       memoryLimitBytes,
-      ...(isTreeFull && { isTreeFull, memoryProblem: 'the tree is full' }),
+      ...(isTreeFull && { isTreeFull, memoryTrouble: 'the tree is full' }),
     }
   }
 

@@ -302,13 +302,13 @@ const QUESTIONS: Readonly<Record<string, Question>> = {
   MemoryShort: observed => {
     // If several members are short of memory, show the leader's report, because the leader knows
     // which voter has the least memory.
-    const short = observed.pods.filter(({ answer }) => answer?.memoryProblem !== undefined)
+    const short = observed.pods.filter(({ answer }) => answer?.memoryTrouble !== undefined)
     const pod = short.find(({ answer }) => answer?.role === 'leader') ?? short[0]
     return pod === undefined
       ? conditionFalse('EnoughMemory', 'no member refuses data or watches for lack of memory')
       : conditionTrue(
           'AtLimit',
-          `${pod.name}: ${withPodNames(observed, pod.answer?.memoryProblem ?? '')}; see docs/troubleshooting/memory.md`,
+          `${pod.name}: ${withPodNames(observed, pod.answer?.memoryTrouble ?? '')}; see docs/troubleshooting/memory.md`,
         )
   },
   MemberSlow: observed => {

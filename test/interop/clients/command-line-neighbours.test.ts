@@ -38,7 +38,7 @@ async function standalone(cfg: Record<string, string | boolean>) {
   await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
   const refused = async () => {
     const state = readZabState((await askAdminServer(`127.0.0.1:${adminPort}`, 'zabstate'))!)
-    return state.refusals.map(({ kind }) => kind)
+    return (state.troubles.refusals ?? []).map(({ kind }) => kind)
   }
   return { server, refused }
 }
