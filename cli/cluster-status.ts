@@ -158,6 +158,7 @@ function isGood({ type, status }: ClusterCondition): boolean {
 
 /** The members' own answers say the same as these conditions, and are newer. */
 const REPEATING = /^(QuorumAvailable|FaultTolerant|MemoryShort|MemberSlow|DataSetAside)$/
+const RESTATING = /^(Degraded|QuorumAvailable)$/
 const INTENDED = /^(UpgradeInProgress|Paused|Stopped)$/
 
 /** The ZkCluster's members in the form that `zk` has for servers. */
@@ -216,8 +217,9 @@ export function conditionFindings(
     (each, i, all) => !all.some((other, k) => saysMore(other, each, k < i)),
   )
   const risk = bad.find(({ type }) => type === 'DataAtRisk')
-  const isCause = ({ message }: ClusterCondition): boolean =>
-    risk !== undefined && message.includes(risk.message)
+  // If the risk isn't shown itself, a condition that also has its remedy has taken its place.
+  const isCause = ({ type }: ClusterCondition): boolean =>
+    risk !== undefined && (shown.includes(risk) ? type === risk.type : RESTATING.test(type))
   return {
     causes: shown.filter(isCause).map(asFinding),
     others: shown.filter(each => !isCause(each)).map(asFinding),

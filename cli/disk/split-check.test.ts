@@ -29,7 +29,7 @@ function server(mode: string, isApache = false): ServerWithoutReport {
 const ONE = disk(1, 'leads')
 
 test('the advice to give up a member covers its voters, too', () => {
-  for (const text of [apacheRefusal(1, [2, 3]), splitBrainText(1, 3, [3], true)]) {
+  for (const text of [apacheRefusal(1, [2, 3]), splitBrainText(1, 3, [3], true).text]) {
     assert.match(text, /To keep .* To give it up, .*data and its list of members.*#give-up-one/)
   }
 })

@@ -1,5 +1,5 @@
 import type { Zxid } from './ids.ts'
-import { intAt, JuteError, Reader, unreasonableLength } from './reader.ts'
+import { intAt, JuteError, LengthError, Reader } from './reader.ts'
 import { type Id, readId } from './records/data.ts'
 import { AUTHINFO_MAX_BYTES, PACKET_FIXED_BYTES, type QuorumPacket } from './records/quorum.ts'
 
@@ -51,7 +51,7 @@ export function measureQuorumPacket(
 function skipField(bytes: Uint8Array, at: number, end: number, maxField: number): number {
   if (at + 4 > end) return -1
   const length = intAt(bytes, at)
-  if (length < -1 || length > maxField) throw unreasonableLength(length)
+  if (length < -1 || length > maxField) throw new LengthError(length)
   const next = at + 4 + Math.max(length, 0)
   return next > end ? -1 : next
 }

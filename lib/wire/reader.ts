@@ -13,21 +13,14 @@ export class JuteError extends Error {
   }
 }
 
-const TOO_LONG = 'unreasonable length '
+/** A field exceeds the size limit, or its length is invalid. */
+export class LengthError extends JuteError {
+  readonly length: number
 
-/** The error for a field that exceeds the size limit, or whose length is invalid. */
-export function unreasonableLength(length: number): JuteError {
-  return new JuteError(`${TOO_LONG}${length}`)
-}
-
-/**
- * Returns the length in a text that ends with the message of `unreasonableLength`. Both share their
- * wording, because the reason why a link has ended travels through the member as text.
- */
-export function unreasonableLengthIn(reason: string): number | undefined {
-  const at = reason.lastIndexOf(TOO_LONG)
-  const length = at < 0 ? 0 : Number(reason.slice(at + TOO_LONG.length))
-  return length > 0 ? length : undefined
+  constructor(length: number) {
+    super(`unreasonable length ${length}`)
+    this.length = length
+  }
 }
 
 /**
@@ -150,7 +143,7 @@ export class Reader {
   range(): number {
     const length = this.int()
     if (length === -1) return -1
-    if (length < 0 || length > this.maxField) throw unreasonableLength(length)
+    if (length < 0 || length > this.maxField) throw new LengthError(length)
     this.rangeStart = this.#take(length)
     return length
   }

@@ -11,7 +11,6 @@ import type { Failure, JoinTroubleKind, MemoryShortage } from '../../lib/wire/fa
 import { refusalSeriesFields } from '../../lib/wire/refusals.ts'
 import { linkFailureOf } from '../../lib/wire/self-check.ts'
 import { crashFields, roleLossFields } from '../../lib/wire/setbacks.ts'
-import { withoutRecoveryAdvice } from '../zab/disks/disk-text.ts'
 import { DETAILS_HIDDEN, type Visibility } from './details.ts'
 import type { AdminView, MemoryView } from './view.ts'
 
@@ -31,7 +30,7 @@ export function problemFields(view: AdminView, visibility: Visibility): ProblemF
   return {
     ...omitUndefined({
       split: quorum?.split,
-      split_cause: quorum?.split && withoutRecoveryAdvice(quorum.split),
+      split_cause: quorum?.splitCause,
       decision: quorum?.isChosen === true ? PENDING_DECISION : undefined,
       set_aside: ifAny(disk.setAside),
       disk_trouble: disk.problem,

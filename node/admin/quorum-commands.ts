@@ -10,7 +10,7 @@ import type {
 import { printDiskReport } from '../../lib/wire/disk-report.ts'
 import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type { ObserverLink } from '../member/ports.ts'
-import { lastWriteTime, withoutRecoveryAdvice } from '../zab/disks/disk-text.ts'
+import { lastWriteTime } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'
 import { delayFindingFields } from './cause-commands.ts'
 import { type AdminCommand, adminCommand, asChangingCommand } from './command.ts'
@@ -149,7 +149,7 @@ function zabState(view: AdminView): ZabStateFields {
       zabstate: '',
       ...(refusal === undefined
         ? {}
-        : { refusal, refusal_kind: refusalKind, refusal_cause: withoutRecoveryAdvice(refusal) }),
+        : { refusal, refusal_kind: refusalKind, refusal_cause: quorum?.refusalCause ?? refusal }),
       ...onlyLeads,
     }
   }

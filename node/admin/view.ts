@@ -549,6 +549,9 @@ export interface QuorumView {
   /** Why this member waits for an administrator, and what the administrator can do. */
   readonly refusal: string | undefined
   readonly refusalKind?: StayOutKind | undefined
+  /** `refusal` and `split` without their advice about `zk recover`. */
+  readonly refusalCause?: string | undefined
+  readonly splitCause?: string | undefined
   /** The connection that keeps this member from joining the ensemble, and what to check. */
   readonly joinProblem: Failure<JoinTroubleKind> | undefined
   readonly roleLosses?: Pick<RoleLosses, 'recent' | 'total'>

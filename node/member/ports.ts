@@ -36,17 +36,20 @@ export interface NetworkEvents {
    * sender. On a slow link such a packet takes seconds, and no ping can get through meanwhile.
    */
   onPartOfPacket(link: LinkId): void
-  onLinkDown(link: LinkId, reason: string): void
+  /** `reason` is for people. `end` is given if the member must react to the way it has ended. */
+  onLinkDown(link: LinkId, reason: string, end?: LinkEnd): void
 }
 
 /**
- * A reason that `onLinkDown` can report. It means that the link was closed while a snapshot was
- * being sent, because its send queue grew beyond `backlogBytes`.
+ * The link's send queue has grown beyond `backlogBytes`. With `backlogFull`, that happened while a
+ * snapshot was being sent.
  */
-export const BACKLOG_FULL = 'clients write too much while the learner catches up'
+export type StuckKind = 'backlogFull' | 'notReading'
 
-/** A reason that `onLinkDown` can report. The link's send queue grew beyond `backlogBytes`. */
-export const DOES_NOT_READ = 'the learner does not read'
+export type LinkEnd =
+  | { readonly kind: StuckKind }
+  /** The other member has sent a field that exceeds this member's `jute.maxbuffer`. */
+  | { readonly kind: 'tooLarge'; readonly sizeBytes: number }
 
 /** Traffic of one link since it was opened, or since its counters were reset. */
 export interface LinkTraffic {

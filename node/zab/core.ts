@@ -280,9 +280,9 @@ export class PeerCore {
    * Logs a warning that tells the administrator why this member is waiting. To avoid repeats, the
    * warning is logged only if `kind` has changed since the previous call.
    */
-  ask(kind: AdminQuestion['kind'], text: string): void {
+  ask(kind: AdminQuestion['kind'], text: string, cause?: string): void {
     const former = this.survey.question
-    this.survey.ask({ kind, text })
+    this.survey.ask(cause === undefined ? { kind, text } : { kind, text, cause })
     if (former?.kind !== kind) this.warn(kind, { why: text })
     // Stop serving read-only clients, because this member's data may be wrong. The member may be in
     // read-only mode already, because it learns of the problem only when it hears from another
@@ -299,10 +299,9 @@ export class PeerCore {
     this.survey.refuse(decision, isDifferent)
     const isLeftOut = this.contacts.apacheQuorum(this.members.rulesOfOthers) !== undefined
     if (isLeftOut && this.disk.isChosen) this.disk.suspendRecovery()
-    this.ask(
-      'stays out',
-      adminQuestionText(`${what} (leader: member ${decision.leader})`, this.disks()),
-    )
+    const why = `${what} (leader: member ${decision.leader})`
+    const { text, cause } = adminQuestionText(why, this.disks())
+    this.ask('stays out', text, cause)
   }
 
   /**

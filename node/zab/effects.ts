@@ -156,6 +156,8 @@ export type Effect =
       readonly do: 'close'
       readonly link: LinkId
       readonly reason: string
+      /** Set if the member at the other end is a learner that is too slow. */
+      readonly hasFallenBehind?: true
       /**
        * The member at the other end, if it has introduced itself. The number is negative if it has
        * no id.

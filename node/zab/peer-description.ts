@@ -51,6 +51,8 @@ export interface PeerDescription {
    * tells the administrator what to do.
    */
   readonly split: string | undefined
+  /** `split` without its advice. */
+  readonly splitCause?: string | undefined
   /**
    * Whether an administrator has chosen this member's data with `zk recover`, and no leader has
    * been established with that data yet.

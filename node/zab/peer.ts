@@ -203,6 +203,7 @@ export class Peer {
     const { disk, history, members, survey, voting } = this.#core
     const isLeader = active instanceof Leader
     const isLearner = active instanceof Learner
+    const split = this.#splitMonitor?.description
     return {
       id: this.#core.me,
       role: this.#role,
@@ -224,7 +225,8 @@ export class Peer {
       hasHole: disk.hasHoleBeyond([]),
       isTreeWrong: disk.isTreeWrong,
       question: survey.question,
-      split: this.#splitMonitor?.text,
+      split: split?.text,
+      splitCause: split?.cause,
       isChosen: disk.isChosen,
       learners:
         isLeader || isLearner

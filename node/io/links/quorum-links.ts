@@ -9,11 +9,18 @@ import type { Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { findMember, type HostPort, type Membership } from '../../../lib/wire/config-string.ts'
 import { NO_ZXID, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
-import { JuteError } from '../../../lib/wire/reader.ts'
+import { JuteError, LengthError } from '../../../lib/wire/reader.ts'
 import { PacketType, type QuorumPacket, readLearnerInfo } from '../../../lib/wire/records/quorum.ts'
 import { dial } from '../../links/dialer.ts'
 import { hasSpareAddress, type ProbeOptions, watchAddress } from '../../links/reachability.ts'
-import type { LinkPort, LinkTraffic, NetworkEvents, NetworkMemory } from '../../member/ports.ts'
+import type {
+  LinkEnd,
+  LinkPort,
+  LinkTraffic,
+  NetworkEvents,
+  NetworkMemory,
+  StuckKind,
+} from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import type { QuorumPortCall } from '../../zab/effects.ts'
 import type { LinkId, TxnEntry } from '../../zab/inputs.ts'
@@ -27,6 +34,11 @@ import { QuorumOutput } from './quorum-output.ts'
 import { QuorumReceiver } from './quorum-receiver.ts'
 import { type AddressOptions, SYSTEM_DIALER, socketTransport } from './transport.ts'
 import { UnlistedLearners } from './unlisted-learners.ts'
+
+const STUCK_REASONS: Readonly<Record<StuckKind, string>> = {
+  backlogFull: 'clients write too much while the learner catches up',
+  notReading: 'the learner does not read',
+}
 
 const FINISH_MS = 500
 
@@ -370,7 +382,7 @@ export class QuorumLinks {
     const receiver = new QuorumReceiver(this.#options.maxFieldBytes, newDatabase)
     const events = {
       onProgress: () => this.#events?.onProgress(id),
-      onStuck: (reason: string) => this.#down(link, reason),
+      onStuck: (kind: StuckKind) => this.#down(link, STUCK_REASONS[kind], { kind }),
     }
     const output = new QuorumOutput(socket, events, this.#options)
     const link = new Link(id, socket, receiver, output)
@@ -408,15 +420,17 @@ export class QuorumLinks {
       if (link.receiver.isCollecting && link.packetsReceived > 0) events.onPartOfPacket(link.id)
     } catch (error) {
       if (!(error instanceof JuteError)) throw error
-      this.#down(link, `unreadable: ${error.message}`)
+      const sizeBytes = error instanceof LengthError ? error.length : 0
+      const end = sizeBytes > 0 ? ({ kind: 'tooLarge', sizeBytes } as const) : undefined
+      this.#down(link, `unreadable: ${error.message}`, end)
     }
   }
 
-  #down(link: Link, reason: string): void {
+  #down(link: Link, reason: string, end?: LinkEnd): void {
     link.socket.destroy()
     if (!this.#links.delete(link.id)) return
     this.#dirty.delete(link)
-    this.#events?.onLinkDown(link.id, reason)
+    this.#events?.onLinkDown(link.id, reason, end)
   }
 }
 

@@ -86,7 +86,7 @@ test('a learner that does not read is disconnected', async t => {
     output.send(proposal(i, data))
     output.flush()
   }
-  deepEqual(stuck, ['the learner does not read'])
+  deepEqual(stuck, ['notReading'])
 })
 
 test('a closed link releases the tree that it was sending', async t => {

@@ -15,7 +15,7 @@ import {
   writeQuorumPacket,
 } from '../../../lib/wire/records/quorum.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
-import { BACKLOG_FULL, DOES_NOT_READ } from '../../member/ports.ts'
+import type { StuckKind } from '../../member/ports.ts'
 import type { TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import type { TxnEntry } from '../../zab/inputs.ts'
 import { LinkSpeed } from './link-speed.ts'
@@ -52,7 +52,7 @@ interface OutputEvents {
   /** Reports that a long transfer is making progress. */
   onProgress(): void
   /** Reports that the link can't continue and must be closed. */
-  onStuck(reason: string): void
+  onStuck(kind: StuckKind): void
 }
 
 /**
@@ -175,7 +175,7 @@ export class QuorumOutput {
     if (isTaken && out.bytes.length <= OUTPUT_KEEP_BYTES) out.clear()
     else this.#out = new Writer(OUTPUT_START_BYTES)
     if (socket.writableLength > Math.min(UNSENT_MAX_BYTES, this.#backlogBytes())) {
-      this.#events.onStuck(DOES_NOT_READ)
+      this.#events.onStuck('notReading')
     }
   }
 
@@ -195,7 +195,7 @@ export class QuorumOutput {
     behind.push(next)
     this.#behindBytes += bytesOf(next)
     if (this.#behindBytes > Math.min(BEHIND_MAX_BYTES, this.#backlogBytes())) {
-      this.#events.onStuck(BACKLOG_FULL)
+      this.#events.onStuck('backlogFull')
     }
   }
 

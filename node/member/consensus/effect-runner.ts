@@ -25,7 +25,7 @@ import type { AlarmName, LinkId } from '../../zab/inputs.ts'
 import type { ZabOptions } from '../../zab/options.ts'
 import { concernsLeases } from '../clients/leases.ts'
 import { type EnsembleParts, memberName, memberOnLink } from '../ensemble-parts.ts'
-import { warnIfDroppedForLag } from '../health/dropped-learners.ts'
+import { warnOfDroppedLearner } from '../health/dropped-learners.ts'
 import type { Network } from '../ports.ts'
 import { applyEnsembleConfig } from './config-in-force.ts'
 
@@ -146,7 +146,8 @@ export class EffectRunner {
           at: this.#parts.join.addressOf(effect.link),
           reason: effect.reason,
         })
-        warnIfDroppedForLag(this.#options.log, memberName(effect.member), effect.reason)
+        if (effect.hasFallenBehind === true)
+          warnOfDroppedLearner(this.#options.log, memberName(effect.member), effect.reason)
         this.#parts.leases.closing(effect.link)
         network.close(effect.link)
         this.#parts.shared.onLinkClosed(effect.link)

@@ -43,7 +43,6 @@ import { emptyState } from '../../zab/testing/state.ts'
 import { Ensemble } from '../ensemble.ts'
 import { SessionPasswords } from '../passwords/session-passwords.ts'
 import type { Network } from '../ports.ts'
-import { BACKLOG_FULL } from '../ports.ts'
 import { CheckExchange } from '../self-check/exchange.ts'
 import { DiskTasks } from './disk-tasks.ts'
 
@@ -335,10 +334,10 @@ test('only a leader hands over, and it blocks writes until its successor has eve
 })
 
 test('writers are slowed down only if the link of a voter broke because of its backlog', async () => {
-  for (const reason of ['closed', BACKLOG_FULL]) {
+  for (const kind of ['notReading', 'backlogFull'] as const) {
     const { links, pipeline } = await leader()
-    links.onLinkDown(2, reason)
-    equal(pipeline.limits.pace.bytesPerSecond > 0, reason === BACKLOG_FULL)
+    links.onLinkDown(2, 'stuck', { kind })
+    equal(pipeline.limits.pace.bytesPerSecond > 0, kind === 'backlogFull')
   }
 })
 

@@ -8,7 +8,6 @@ import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { readDelayFrame } from '../../../lib/wire/delay-frame.ts'
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
 import { readNotification, understandsSelfChecks } from '../../../lib/wire/notification.ts'
-import { unreasonableLengthIn } from '../../../lib/wire/reader.ts'
 import { readClientNotes } from '../../../lib/wire/records/client-notes.ts'
 import { type PingNotes, readPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
@@ -19,9 +18,9 @@ import type { Database } from '../../tree/database.ts'
 import type { LinkId } from '../../zab/inputs.ts'
 import { concernsLeases } from '../clients/leases.ts'
 import { type EnsembleParts, memberOnLink } from '../ensemble-parts.ts'
-import { warnIfDroppedForLag } from '../health/dropped-learners.ts'
+import { warnOfDroppedLearner } from '../health/dropped-learners.ts'
 import { LACKS_SESSION_SECRET } from '../passwords/password-exchange.ts'
-import { BACKLOG_FULL, type NetworkEvents } from '../ports.ts'
+import type { LinkEnd, NetworkEvents } from '../ports.ts'
 import { inputFromPackets } from './input-queue.ts'
 
 export class NetworkInputs implements NetworkEvents {
@@ -180,9 +179,7 @@ export class NetworkInputs implements NetworkEvents {
   }
 
   /** A link also breaks if the other member has accepted a write that is too large for this one. */
-  #warnIfTooLarge(member: PeerId, reason: string): void {
-    const sizeBytes = unreasonableLengthIn(reason)
-    if (sizeBytes === undefined) return
+  #warnTooLarge(member: PeerId, sizeBytes: number): void {
     const { config, ports } = this.#parts.pipeline
     this.#warnings ??= new WarningLimiter(this.#log, ports.clock)
     this.#warnings.warn('another member sent more than jute.maxbuffer allows here', {
@@ -193,15 +190,20 @@ export class NetworkInputs implements NetworkEvents {
     })
   }
 
-  onLinkDown(link: LinkId, reason: string): void {
+  onLinkDown(link: LinkId, reason: string, end?: LinkEnd): void {
     const { limits, memory } = this.#parts.pipeline
     const member = memberOnLink(this.#parts.peer, link)
     this.#log.info('quorum link down', { member, at: this.#parts.join.addressOf(link), reason })
     const isOfLearner = this.#parts.peer.describe().learners.some(each => each.link === link)
-    if (isOfLearner) warnIfDroppedForLag(this.#log, member, reason)
-    this.#parts.join.onLinkDown(link, reason)
-    if (typeof member === 'number') this.#warnIfTooLarge(member, reason)
-    if (reason === BACKLOG_FULL && this.#parts.shared.onBacklogFull(link, memory.backlogMaxBytes)) {
+    const isStuck = end?.kind === 'backlogFull' || end?.kind === 'notReading'
+    if (isOfLearner && isStuck) warnOfDroppedLearner(this.#log, member, reason)
+    this.#parts.join.onLinkDown(link, reason, end)
+    if (typeof member === 'number' && end?.kind === 'tooLarge')
+      this.#warnTooLarge(member, end.sizeBytes)
+    if (
+      end?.kind === 'backlogFull' &&
+      this.#parts.shared.onBacklogFull(link, memory.backlogMaxBytes)
+    ) {
       const { bytesPerSecond } = limits.pace
       this.#log.warn('heavy writers are slowed down until a voter has caught up', {
         member,

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
-import { unreasonableLength } from '../../../lib/wire/reader.ts'
 import { NO_LOG } from '../../pipeline/testing/member.ts'
 import type { QuorumPortCall, Role } from '../../zab/effects.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
@@ -104,7 +103,7 @@ test('a znode above jute.maxbuffer is named instead of the connection', () => {
   opened(watch)
   state.nowMs += 6000
   heard(watch)
-  watch.onLinkDown(LINK, `unreadable: ${unreasonableLength(3_000_000).message}`)
+  watch.onLinkDown(LINK, 'unreadable', { kind: 'tooLarge', sizeBytes: 3_000_000 })
   become('looking')
   assert.equal(watch.problem?.kind, 'tooLarge')
   assert.match(watch.problem.text, /3000000 bytes.*jute.maxbuffer/)

@@ -8,10 +8,10 @@ import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { findMember, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Failure, JoinTroubleKind } from '../../../lib/wire/failure-kinds.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { unreasonableLengthIn } from '../../../lib/wire/reader.ts'
 import type { QuorumPortCall, Role } from '../../zab/effects.ts'
 import type { LinkId } from '../../zab/inputs.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
+import type { LinkEnd } from '../ports.ts'
 import { RoleLosses } from './role-losses.ts'
 
 /** Failures are reported only after this long, because they are normal while a leader changes. */
@@ -42,6 +42,7 @@ interface Attempt {
   hasHeard: boolean
   /** Why the connection couldn't be opened, or why it broke. */
   error: string | undefined
+  end?: LinkEnd | undefined
 }
 
 export class JoinMonitor {
@@ -112,7 +113,14 @@ export class JoinMonitor {
   onConnected(attempt: number, link: LinkId): void {
     if (this.#attempt?.call.attempt !== attempt) return
     const heardAtMs = this.#options.clock.monotonicMs()
-    this.#attempt = { ...this.#attempt, link, heardAtMs, openedAtMs: heardAtMs, error: undefined }
+    this.#attempt = {
+      ...this.#attempt,
+      link,
+      heardAtMs,
+      openedAtMs: heardAtMs,
+      error: undefined,
+      end: undefined,
+    }
   }
 
   onConnectFailed(attempt: number, reason: string): void {
@@ -131,8 +139,10 @@ export class JoinMonitor {
     this.#attempt.heardAtMs = this.#options.clock.monotonicMs()
   }
 
-  onLinkDown(link: LinkId, reason: string): void {
-    if (this.#attempt?.link === link) this.#attempt.error = reason
+  onLinkDown(link: LinkId, reason: string, end?: LinkEnd): void {
+    if (this.#attempt?.link !== link) return
+    this.#attempt.error = reason
+    this.#attempt.end = end
   }
 
   became(role: Role, reason: string = '', isHandOver: boolean = false): void {
@@ -178,16 +188,15 @@ export class JoinMonitor {
     return ['promising', 'logging', 'delivering'].includes(this.#options.describe().phase)
   }
 
-  #problemOf({ call, link, hasHeard, heardAtMs, error }: Attempt): JoinProblem {
+  #problemOf({ call, link, hasHeard, heardAtMs, error, end }: Attempt): JoinProblem {
     const port = call.port === 'quorum' ? 'quorum port of leader' : 'observerMasterPort of member'
     const target = `the ${port} ${call.to} at ${this.#address(call)}`
     if (link === undefined) {
       const text = `it cannot connect to ${target} (${error ?? 'no answer'})`
       return { kind: 'quorumPort', text }
     }
-    const sizeBytes = unreasonableLengthIn(error ?? '')
-    if (sizeBytes !== undefined) {
-      const text = `member ${call.to} sends it a znode or a transaction of ${sizeBytes} bytes, which is more than its jute.maxbuffer allows. Restart it with the highest jute.maxbuffer of the ensemble`
+    if (end?.kind === 'tooLarge') {
+      const text = `member ${call.to} sends it a znode or a transaction of ${end.sizeBytes} bytes, which is more than its jute.maxbuffer allows. Restart it with the highest jute.maxbuffer of the ensemble`
       return { kind: 'tooLarge', text }
     }
     // The other side closes a stalled connection in the end, but the stall is the cause.

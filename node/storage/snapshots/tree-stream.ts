@@ -10,8 +10,8 @@ import { LOST_ACL } from '../../../lib/wire/lost-acl.ts'
 import {
   DEFAULT_MAX_FIELD_BYTES,
   JuteError,
+  LengthError,
   Reader,
-  unreasonableLength,
 } from '../../../lib/wire/reader.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { type AclListing, type AclTableEntry, writeAclEntry } from '../../tree/acl-table.ts'
@@ -448,7 +448,7 @@ class AclWalk {
 
 /** Validates the length of a string or buffer, where -1 means null. */
 function checkedLength(length: number, maxField: number): number {
-  if (length < -1 || length > maxField) throw unreasonableLength(length)
+  if (length < -1 || length > maxField) throw new LengthError(length)
   return length
 }
 

@@ -7,12 +7,16 @@ import type { DiskReports } from './verdict.ts'
 
 const TO_DECIDE =
   'To decide: `zk recover` shows the disks, and `zk recover --member N` keeps the data of member N'
-const TO_KEEP = 'To keep the data here'
 const REMEDY = `${TO_DECIDE} (docs/troubleshooting/quorum-lost.md)`
 
-/** Returns one of this file's texts without its advice, for tools that give their own. */
-export function withoutRecoveryAdvice(text: string): string {
-  return text.split(` ${TO_DECIDE}`)[0]!.split(` ${TO_KEEP}`)[0]!
+/** A message with its advice, and without it for tools that give their own. */
+export interface Advised {
+  readonly text: string
+  readonly cause: string
+}
+
+function advised(cause: string, advice: string): Advised {
+  return { text: `${cause} ${advice}`, cause }
 }
 
 /** The last millisecond that a Date can hold. */
@@ -22,9 +26,9 @@ const TIME_MAX_MS = 8.64e15
  * Builds the message that asks an administrator which member's data to keep. `what` is its first
  * sentence, without the full stop.
  */
-export function adminQuestionText(what: string, disks: DiskReports): string {
+export function adminQuestionText(what: string, disks: DiskReports): Advised {
   const held = [...disks].sort(([a], [b]) => a - b).map(([id, disk]) => diskText(id, disk))
-  return `${what}. On disk: ${held.join('; ')}. ${REMEDY}`
+  return advised(`${what}. On disk: ${held.join('; ')}.`, REMEDY)
 }
 
 function diskText(id: number, disk: DiskReport): string {
@@ -89,16 +93,17 @@ export function splitBrainText(
   otherLeader: number,
   rivals: readonly number[],
   areApache: boolean,
-): string {
+): Advised {
   const page = '(docs/troubleshooting/split-brain.md)'
   const remedy = areApache
-    ? `${TO_KEEP}, stop ${memberListText(rivals)} and all others of that side. Prepare their ` +
+    ? `To keep the data here, stop ${memberListText(rivals)} and all others of that side. Prepare their ` +
       `return before you start them ${page}. ` +
       giveUpText('each member of this side')
     : `${TO_DECIDE} ${page}`
-  return (
+  return advised(
     `the members are split into two ensembles, and both accept writes. Member ${ownLeader} leads ` +
-    `here, and member ${otherLeader} leads the other one (heard from ${memberListText(rivals)}). ${remedy}`
+      `here, and member ${otherLeader} leads the other one (heard from ${memberListText(rivals)}).`,
+    remedy,
   )
 }
 

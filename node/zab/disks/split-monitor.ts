@@ -7,7 +7,7 @@
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
-import { splitBrainText } from './disk-text.ts'
+import { type Advised, splitBrainText } from './disk-text.ts'
 import { isForeignEnsemble, isSameEnsemble } from './ensemble-id.ts'
 
 /**
@@ -78,7 +78,7 @@ export class SplitBrainMonitor {
   }
 
   /** A description for the administrator, or undefined if no other ensemble is known. */
-  get text(): string | undefined {
+  get description(): Advised | undefined {
     if (this.#sightings.size === 0) return undefined
     const { rivals } = this
     const other = this.#sightings.get(rivals[0] ?? -1)?.leader
@@ -226,7 +226,7 @@ export class SplitBrainMonitor {
   }
 
   #warn(): void {
-    const reason = this.text
+    const reason = this.description?.text
     if (reason !== undefined) this.#core.warn('two ensembles', { why: reason })
   }
 }

@@ -20,6 +20,8 @@ export interface AdminQuestion {
   /** The kind of problem. It is used as the event name in the log. */
   readonly kind: 'stays out' | 'histories conflict' | 'data is lost' | 'id is in use'
   readonly text: string
+  /** `text` without its advice about `zk recover`, if it has any. */
+  readonly cause?: string
 }
 
 interface Refusal {

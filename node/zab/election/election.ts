@@ -563,7 +563,7 @@ export class Election {
           confirming: this.#disks.confirming,
         })
     const former = survey.question
-    if (question !== undefined) this.#core.ask(question.kind, question.text)
+    if (question !== undefined) this.#core.ask(question.kind, question.text, question.cause)
     else if (!survey.hasConflicts) survey.ask(undefined)
     if (this.#resends % REMINDER_RESENDS !== FIRST_REMINDER_RESEND) return
     if (survey.question === undefined)

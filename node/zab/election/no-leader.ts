@@ -87,7 +87,7 @@ export function adminQuestionOf(
   const areQuorum = (has: (id: PeerId) => boolean): boolean =>
     isQuorumOfAll(core.members.rules, has)
   const ask = (kind: AdminQuestion['kind'], what: string): AdminQuestion => {
-    return { kind, text: adminQuestionText(what, core.disks()) }
+    return { kind, ...adminQuestionText(what, core.disks()) }
   }
   if (isLed) return { kind: 'id is in use', text: duplicateIdText(core.me) }
   // Report a conflict between histories only if one of the members involved blocks the election.

@@ -33,7 +33,6 @@ import {
   proposedEnsembleId,
 } from '../disks/ensemble-id.ts'
 import type { DiskStep } from '../effects.ts'
-import { ACKNOWLEDGES_NOTHING } from '../fell-behind.ts'
 import { AlarmName, type HandOverRequest, type LinkId, type RoleInput } from '../inputs.ts'
 import {
   EPOCH_MAX,
@@ -42,7 +41,7 @@ import {
   isAhead,
   type StateSummary,
 } from '../synchronisation/epochs.ts'
-import { LearnerSync } from '../synchronisation/leader-sync.ts'
+import { type Lag, LearnerSync } from '../synchronisation/leader-sync.ts'
 import { Broadcast } from './broadcast.ts'
 import { HandOver } from './hand-over.ts'
 import { Heartbeat } from './heartbeat.ts'
@@ -96,7 +95,7 @@ export class Leader {
     this.#learnerSync = new LearnerSync(core, this.#links, {
       epoch: () => this.#epoch,
       committedTo: () => (this.isEstablished ? core.history.delivered : core.history.last),
-      close: (handle, reason) => this.#close(handle, reason),
+      close: (handle, reason, lag) => this.#close(handle, reason, lag),
       onSyncing: () => this.#broadcast.refresh(),
     })
     this.#broadcast = new Broadcast(core, this.#handles, this.#syncs, acceptedEpoch)
@@ -583,7 +582,7 @@ export class Leader {
     for (const handle of this.#links.values()) {
       if (handle.silence.tick()) this.#close(handle, `silent too long (${handle.phase})`)
       else if (handle.isStalled(history.last, options.syncLimitTicks)) {
-        this.#close(handle, ACKNOWLEDGES_NOTHING)
+        this.#close(handle, 'acknowledges nothing', { hasFallenBehind: true })
       }
     }
     this.#broadcast.onTick()
@@ -646,8 +645,8 @@ export class Leader {
     handOver.tryFinish()
   }
 
-  #close(handle: LearnerHandle, reason: string): void {
-    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id })
+  #close(handle: LearnerHandle, reason: string, lag?: Lag): void {
+    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id, ...lag })
     this.#drop(handle.link)
   }
 

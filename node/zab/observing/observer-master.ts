@@ -28,7 +28,7 @@ import {
   LearnerHandle,
   readLearnerIntroduction,
 } from '../leading/learner-handle.ts'
-import { LearnerSync } from '../synchronisation/leader-sync.ts'
+import { type Lag, LearnerSync } from '../synchronisation/leader-sync.ts'
 import { type SessionRoute, SessionRoutes } from './session-routes.ts'
 
 /**
@@ -67,7 +67,7 @@ export class ObserverMaster {
     this.#learnerSync = new LearnerSync(core, this.#handles, {
       epoch: () => epoch,
       committedTo: () => core.history.delivered,
-      close: (handle, reason) => this.#close(handle, reason),
+      close: (handle, reason, lag) => this.#close(handle, reason, lag),
       onSyncing: () => undefined,
     })
   }
@@ -298,8 +298,8 @@ export class ObserverMaster {
     }
   }
 
-  #close(handle: LearnerHandle, reason: string): void {
-    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id })
+  #close(handle: LearnerHandle, reason: string, lag?: Lag): void {
+    this.#core.emit({ do: 'close', link: handle.link, reason, member: handle.id, ...lag })
     this.onLinkDown(handle.link)
   }
 }

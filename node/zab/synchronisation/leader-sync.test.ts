@@ -47,8 +47,8 @@ class Source {
     this.sync = new LearnerSync(this.core, this.handles, {
       epoch: () => EPOCH,
       committedTo: () => this.committedTo ?? this.core.history.delivered,
-      close: (handle, reason) => {
-        this.closed.push(reason)
+      close: (handle, reason, lag) => {
+        this.closed.push(lag === undefined ? reason : `lag: ${reason}`)
         this.handles.delete(handle.link)
       },
       onSyncing: () => undefined,
@@ -135,7 +135,7 @@ test('if the log on disk is disabled, a learner that falls behind the history in
   source.commit(60)
   const sent = source.sent(() => source.sync.onCatchUp())
   assert.deepEqual(sent, [], 'nothing is sent after a gap')
-  assert.deepEqual(source.closed, ['is slower than history is forgotten'])
+  assert.deepEqual(source.closed, ['lag: is slower than history is forgotten'])
 })
 
 test('a learner that falls behind the history in memory gets the rest from the log on disk', () => {

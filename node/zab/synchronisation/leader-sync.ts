@@ -18,11 +18,15 @@ import { headerChecksumOf } from '../../../lib/wire/records/txn-identity.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { epochZxid, type PeerCore, quorumPacket } from '../core.ts'
 import { type CommonPoint, commonPoint, NO_COMMON_POINT } from '../disks/ancestry.ts'
-import { SLOWER_THAN_HISTORY } from '../fell-behind.ts'
 import { AlarmName, type LinkId, type LogSlice, type TxnEntry } from '../inputs.ts'
 import type { LearnerHandle } from '../leading/learner-handle.ts'
 import { isOpenReconfig } from '../membership/membership-tracker.ts'
 import { planSync } from './sync-plan.ts'
+
+/** Marks a link that is closed because its learner is too slow. */
+export interface Lag {
+  readonly hasFallenBehind: true
+}
 
 /**
  * The size limit of one slice of the history that is sent to a learner. The entry that crosses the
@@ -47,7 +51,7 @@ export interface SyncSource {
    */
   committedTo(): Zxid
   /** Closes the link of a learner that must connect again. */
-  close(handle: LearnerHandle, reason: string): void
+  close(handle: LearnerHandle, reason: string, lag?: Lag): void
   /**
    * Called when a learner has been sent NEWLEADER, and so starts getting new proposals and commits.
    */
@@ -374,7 +378,8 @@ export class LearnerSync {
     const { history, options } = this.#core
     if (!history.has(transfer.sentTo)) {
       if (options.isLogSynced) this.#readLog(handle, transfer.sentTo)
-      else this.#source.close(handle, SLOWER_THAN_HISTORY)
+      else
+        this.#source.close(handle, 'is slower than history is forgotten', { hasFallenBehind: true })
       return
     }
     const max = this.#source.committedTo()
