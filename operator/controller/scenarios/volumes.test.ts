@@ -304,12 +304,15 @@ test('claims that never got a volume are recreated', async () => {
     world.kube.create({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec })
   }
   // No time passes, because the model binds claims at once.
-  for (let i = 0; i < 5; i++) await world.reconcile()
+  for (let i = 0; i < 8; i++) await world.reconcile()
   deepEqual(steps(world), [
     'credentials: createCredentials',
+    'certificates: writeCertificates',
+    'certificates: writeCertificates',
     'deleteUnboundClaims: deleteClaim',
     'deleteUnboundClaims: deleteClaim',
     'foundation: apply',
+    'recordDefaults: label',
     'voterSet: apply',
   ])
   ok(await world.settle(), world.log.join('\n'))
