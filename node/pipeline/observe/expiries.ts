@@ -54,7 +54,7 @@ export class RecentExpiries {
 
 function causeText(sighting: LastConnection | undefined): string {
   if (sighting === undefined) {
-    return 'no member has reported the client, so it was last connected to an earlier leader, or to a server that runs Apache or a release before 0.5'
+    return 'no member has reported the client, so it was last connected to an earlier leader, or to a server that runs Apache'
   }
   const { cause, member, reason } = sighting
   if (cause === 'silent') return 'the client fell silent on an open connection'
