@@ -16,6 +16,7 @@ import type {
   StayOutKind,
 } from '../../lib/wire/failure-kinds.ts'
 import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
+import type { WatchKind } from '../../lib/wire/live.ts'
 import { type LostAcls } from '../../lib/wire/lost-acl.ts'
 import type { Crash } from '../../lib/wire/setbacks.ts'
 import type { MemberLoadRanking } from '../../lib/wire/top.ts'
@@ -29,7 +30,6 @@ import type { PasswordStage } from '../sessions/password-rule.ts'
 import type { VolumeSpace } from '../storage/space.ts'
 import type { DiskReports } from '../zab/disks/verdict.ts'
 import type { GrowthRate } from './trend.ts'
-import type { KindOfWatch } from './watch-kinds.ts'
 
 export type ServerMode = 'standalone' | 'leader' | 'follower' | 'observer' | 'read-only'
 
@@ -366,6 +366,8 @@ export type SessionsView =
       readonly global: ReadonlyMap<SessionId, number>
       readonly local: readonly ExpiryBucket[] | undefined
     }
+
+export type KindOfWatch = readonly [path: string, kind: WatchKind]
 
 export type SessionWatches = Iterable<readonly [SessionId, Iterable<KindOfWatch>]>
 

@@ -3,8 +3,7 @@ import type { WatchKind } from '../../lib/wire/live.ts'
 import { type Watcher, WatchMode, type WatchTable } from '../tree/watch-table.ts'
 import type { Watches } from '../tree/watches.ts'
 import { upToInitialSize } from './lazy-collections.ts'
-
-export type KindOfWatch = readonly [path: string, kind: WatchKind]
+import type { KindOfWatch } from './view.ts'
 
 type KindsByMode = readonly (readonly [number, WatchKind])[]
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { fakeView } from '../../admin/testing/view.ts'
-import type { KindOfWatch } from '../../admin/watch-kinds.ts'
+import type { KindOfWatch } from '../../admin/view.ts'
 import { answerLiveQuery, parseLiveQuery } from './live-questions.ts'
 
 const remoteWatches = (session: bigint, ...watches: readonly KindOfWatch[]) => ({

@@ -6,8 +6,7 @@ import { hex, type SessionId } from '../../../lib/wire/ids.ts'
 import type { EphemeralRow, MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
 import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/top.ts'
 import { upToInitialSize } from '../../admin/lazy-collections.ts'
-import type { AdminView, ConnectionView, SessionWatches } from '../../admin/view.ts'
-import type { KindOfWatch } from '../../admin/watch-kinds.ts'
+import type { AdminView, ConnectionView, KindOfWatch, SessionWatches } from '../../admin/view.ts'
 import type { MemberClientLists, RemoteSession } from './remote-clients.ts'
 
 export const LIVE_QUERIES = ['sessions', 'watches', 'ephemerals', 'top', 'expiries'] as const

@@ -4,7 +4,7 @@ import type { Clock } from '../../../lib/base/ports.ts'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { type MissingMember, NO_ADMIN_SERVER, WATCH_KINDS } from '../../../lib/wire/live.ts'
 import { NEEDS_LOGIN, UNKNOWN_USER } from '../../../lib/wire/top.ts'
-import type { KindOfWatch } from '../../admin/watch-kinds.ts'
+import type { KindOfWatch } from '../../admin/view.ts'
 
 export interface RemoteSession {
   readonly sessionId: SessionId

@@ -1,4 +1,4 @@
-/** The dashboard says nothing false, not even for a moment, and its lists lead to what users seek. */
+/** The dashboard says nothing false, not even for a moment, and its lists can be searched. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -269,8 +269,11 @@ void test('a leader that drops new connections is shown with a warning', { skip 
   const pages: Recorded[] = []
   await site.machineOf(site.leader).drop(['iifname != "lo" tcp flags & (syn | ack) == syn'])
   for (const { ports } of [site.other, site.observer]) {
-    pages.push(await record(t))
-    await pages.at(-1)!.page.goto(`http://127.0.0.1:${ports.admin}/dashboard/`)
+    const recorded = await record(t)
+    // The page would look for another member when its own stops.
+    site.cleanups.defer(() => recorded.page.close())
+    pages.push(recorded)
+    await recorded.page.goto(`http://127.0.0.1:${ports.admin}/dashboard/`)
   }
   for (const { page } of pages) {
     const warning = `Member ${site.leader.id} is running, but accepts no new connections.`
