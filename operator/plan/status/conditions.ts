@@ -535,8 +535,11 @@ function withHealth(own: ConditionFinding, health: readonly HealthFinding[]): Co
   const first = own.message.slice(0, Math.max(0, MESSAGE_MAX - told.length - 2))
   if (isSaid) return { ...(problem ?? own), message: told }
   // An outage comes first. The reason remains that of the other problem, which may be its cause.
-  const isOutage = health.some(each => each.isOutage === true)
-  return { ...own, message: isOutage ? joined(told, first) : joined(first, told) }
+  // Only a warning about the last copy stays ahead, because an outage tempts people to restart
+  // pods.
+  const isLastCopy = own.reason === 'FilesLost' || own.reason === 'ClaimDeleting'
+  const isOutageFirst = !isLastCopy && health.some(each => each.isOutage === true)
+  return { ...own, message: isOutageFirst ? joined(told, first) : joined(first, told) }
 }
 
 /** A command stays at the end, where it can be copied, unless the addition has its own. */
