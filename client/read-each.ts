@@ -41,7 +41,7 @@ export function readEach<N extends ReadName, R>(
       operation,
       type,
       write: (writer, index) => write(writer, { path: fullPaths[index]!, watch: false }),
-      take: (reader, index) => convert(read(reader) as ResultOf<N>, index),
+      take: (reader, index) => convert(read(reader), index),
       results,
       end: error => {
         failure ??= error

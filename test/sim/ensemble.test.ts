@@ -25,7 +25,10 @@ test('ensembles keep all promises under random faults', async () => {
   assert.ok([...checks.values()].some(count => count > 0))
 })
 
-test('they do so with many seeds, which check every promise', { tags: ['slow'] }, async () => {
+// These seeds take four minutes of CPU time, and share the cores with other tests.
+const LONG = { tags: ['slow'], timeout: 25 * 60_000 }
+
+test('they do so with many seeds, which check every promise', LONG, async () => {
   const all = seeds(SEEDS)
   for (const [name, count] of await playAll(all)) {
     assert.ok(count > all.length, `${name} was checked ${count} times`)

@@ -50,7 +50,10 @@ test('another leader is a split soon with another identity, and otherwise after 
   pass(late, 16, { ...following(4n, OURS), ...SERVED })
   assert.deepEqual([foreign.rivals, late.rivals], [[3], []])
   pass(late, 2, { ...following(4n, OURS), ...SERVED })
-  assert.match(late.description?.text ?? '', /Member 1 leads here, and member 4 leads the other one/)
+  assert.match(
+    late.description?.text ?? '',
+    /Member 1 leads here, and member 4 leads the other one/,
+  )
 })
 
 test('a member of this ensemble that lags behind is no split, however long it takes', () => {
