@@ -83,13 +83,12 @@ test('an unreachable AdminServer is not reported as a missing leader', async () 
   await using hangsUp = createServer(request => request.destroy()).listen(0, '127.0.0.1')
   await new Promise(resolve => hangsUp.once('listening', resolve))
   const mute = `127.0.0.1:${(hangsUp.address() as AddressInfo).port}`
-  const request = { to: undefined, auth: '', print, hintIfUnreached: 'a hint' }
+  const request = { to: undefined, auth: '', print }
   equal(await handOver({ ...request, admins: [mute] }), 1)
   const { admins } = await ensemble(1, -1, 0)
   equal(await handOver({ ...request, admins }), 1)
   deepEqual(printed, [
     `no AdminServer answers at ${mute}`,
-    'a hint',
     `no member leads, according to ${admins[0]}`,
   ])
 })
