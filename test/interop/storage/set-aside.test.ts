@@ -41,6 +41,9 @@ void test('a history that was set aside can be opened as a data directory', asyn
     past.remember(zxid(written.lastZxid))
     await past.sync()
     await setAside(recovery, 'a test')
+    // A member of an ensemble has no `lastLogged`, and lowers its last commit before it truncates.
+    rmSync(join(recovery.dirs.snapshots, 'lastLogged'))
+    await past.cutTo(zxid(2n))
     // /disk exists and has no children.
     const cut = await truncateHistory(recovery, zxid(2n))
     assert.ok(cut.database.tree.find('/disk') > 0)
