@@ -167,7 +167,7 @@ function fromZk(top: string): Convert {
 
 /**
  * A set of paths that hashes them only as far as a search needs. In an export, the parents come
- * long before the leaves, and nobody searches for a leaf.
+ * long before the leaves, and the import never searches for a leaf.
  */
 class EarlierPaths {
   readonly #hashed = new Set<string>()

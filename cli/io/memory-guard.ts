@@ -24,7 +24,7 @@ function currentLimits(): readonly MemoryLimit[] {
   return [...new ControlGroup().limits(), machine]
 }
 
-/** Whether so much is free that a heap with several times the live data harms nobody. */
+/** Whether so much is free that a heap of several times the live data harms no member. */
 export function hasPlentyOfMemory(): boolean {
   return currentLimits().every(({ freeBytes }) => freeBytes() >= PLENTY_BYTES)
 }

@@ -103,7 +103,7 @@ export class CliSession {
    * Called after a message was printed between two commands. The user may be typing at that moment.
    */
   onNote: () => void = () => {}
-  /** Asks the user to confirm an action. Returns undefined in a script, where nobody can answer. */
+  /** Asks the user to confirm an action. Returns undefined in a script, which has no terminal. */
   confirm: (question: string, signal: AbortSignal) => Promise<boolean | undefined> = async () =>
     undefined
 

@@ -78,7 +78,7 @@ export function isSameMember(known: MemberMarks, stated: MemberMarks): boolean |
   return comparable.some(kind => known[kind].some(port => stated[kind].includes(port)))
 }
 
-/** For observers without a `server.N` line, whose own ports nobody else knows. */
+/** For observers without a `server.N` line, whose ports no other member knows. */
 export function haveNoVoterInCommon(a: Membership | undefined, b: Membership | undefined): boolean {
   if (a === undefined || b === undefined) return false
   return !a.members.some(member => {
