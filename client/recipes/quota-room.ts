@@ -1,5 +1,5 @@
 /**
- * Finds out how much a hard quota still allows. Servers compare each operation of a transaction
+ * Finds out how much a hard quota still allows. Apache compares each operation of a transaction
  * with the usage before that transaction, so a transaction with many creates can exceed the quota.
  */
 import { parentOf } from '../../lib/wire/paths.ts'

@@ -25,7 +25,7 @@ export interface QuotaExcess {
 }
 
 /** The number of znodes in a subtree, its top included, and the bytes of their values. */
-interface Size {
+export interface Size {
   count: number
   bytes: number
 }
@@ -145,25 +145,30 @@ export class Quotas {
 
   /**
    * Returns the quota limit that a change would exceed, or undefined if the change stays within the
-   * limits. The subtree's usage is taken from the committed transactions only. Calls
-   * `onMalformed` with the path of each of the quota's znodes whose text is malformed.
+   * limits. `pending` is what earlier writes will add to the usage once they are applied. A change
+   * that frees room is always within the limits. Calls `onMalformed` with the path of each of the
+   * quota's znodes whose text is malformed.
    */
   excess(
     subject: string,
     countDifference: number,
     bytesDifference: number,
+    pending: Readonly<Size> = { count: 0, bytes: 0 },
     onMalformed?: (path: string) => void,
   ): QuotaExcess | undefined {
     const limits = this.#read(`${QUOTA_PATH}${subject}/${QUOTA_LIMITS_NAME}`, onMalformed)?.numbers
     const stats = this.#read(`${QUOTA_PATH}${subject}/${QUOTA_STATS_NAME}`, onMalformed)
     if (limits === undefined || stats === undefined || stats.isMalformed) return undefined
-    const usage = stats.numbers
+    const usage = {
+      count: stats.numbers.count + pending.count,
+      bytes: stats.numbers.bytes + pending.bytes,
+    }
     const { countHardLimit, byteHardLimit } = limits
     const count =
       countDifference === 0
         ? undefined
         : over(subject, 'count', countHardLimit, limits.count, usage.count + countDifference)
-    if (count?.hard === true || bytesDifference === 0) return count
+    if (count?.hard === true || bytesDifference <= 0) return count
     const bytes = over(subject, 'bytes', byteHardLimit, limits.bytes, usage.bytes + bytesDifference)
     // A change can exceed both the soft limit for the znode count and the hard limit for bytes.
     // Only one limit is returned, so prefer the hard one.

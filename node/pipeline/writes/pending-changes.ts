@@ -30,6 +30,7 @@ import {
   PZXID,
   STAT_WORDS,
 } from './pending-nodes.ts'
+import { PendingUsage } from './pending-usage.ts'
 
 const INT_MAX = 2 ** 31 - 1
 const SLASH = 0x2f
@@ -47,6 +48,7 @@ const NO_STAT = new Int32Array(STAT_WORDS)
  * at a time: call `begin`, make any number of changes, then call `keep` or `undo`.
  */
 export class PendingChanges {
+  readonly usage: PendingUsage = new PendingUsage()
   readonly #tree: DataTree
   readonly #nodes = new PendingTable()
   readonly #inOrder = new RingQueue<PendingNode>()
@@ -145,6 +147,7 @@ export class PendingChanges {
       if (this.kindOf(node) === OwnerKind.ephemeral) this.#enter(node)
     }
     this.#forgetTouched()
+    this.usage.keep()
   }
 
   /** Reverts all changes of the current transaction. */
@@ -155,6 +158,7 @@ export class PendingChanges {
       else this.#nodes.set(before)
     }
     this.#forgetTouched()
+    this.usage.undo()
     this.#growthBytes = 0
     this.#digest.copyFrom(this.#digestBefore)
   }
@@ -167,6 +171,7 @@ export class PendingChanges {
       this.#nodes.delete(node)
       if (this.kindOf(node) === OwnerKind.ephemeral) this.#leave(node)
     }
+    this.usage.applied(zxid)
     if (this.#nodes.size === 0 && this.#tree.options.digestEnabled) {
       const same = this.#digest.equals(this.#tree.digests.sum)
       invariant(same, 'the digest promised is the digest of the tree', () => ({ zxid }))
@@ -246,6 +251,7 @@ export class PendingChanges {
     node.setValue(txn.znode)
     node.acl = txn.acl
     this.#grow(node, znodeBytes(length, node.dataLength) + this.#tree.acls.addedBytes(txn.acl))
+    this.#charge(node, 1, this.dataLength(node))
     this.#stamp(node, CZXID)
     this.#stamp(node, MZXID)
     this.#stamp(node, PZXID)
@@ -260,15 +266,18 @@ export class PendingChanges {
     const gone = this.#change(node)
     gone.exists = false
     this.#grow(gone, -znodeBytes(gone.length, this.dataLength(gone)))
+    this.#charge(gone, -1, -this.dataLength(gone))
     this.#redigest(gone)
   }
 
   /** Gives the node the value and the version from the transaction `set`. */
   setData(node: PendingNode, set: SetDataRecord): void {
     const changed = this.#change(node)
-    const formerBytes = blockBytes(this.dataLength(changed))
+    const formerLength = this.dataLength(changed)
     changed.setValue(set.znode)
-    this.#grow(changed, blockBytes(this.dataLength(changed)) - formerBytes)
+    const length = this.dataLength(changed)
+    this.#grow(changed, blockBytes(length) - blockBytes(formerLength))
+    this.#charge(changed, 0, length - formerLength)
     changed.version = set.version
     this.#stamp(changed, MZXID)
     this.#setLong(changed, MTIME, this.#timeHigh, this.#timeLow)
@@ -294,6 +303,12 @@ export class PendingChanges {
   #grow(node: PendingNode, bytes: number): void {
     node.growthBytes += bytes
     this.#growthBytes += bytes
+  }
+
+  #charge(node: PendingNode, count: number, bytes: number): void {
+    const { quotas } = this.#tree
+    const subject = quotas.isEmpty ? undefined : quotas.subjectOf(node.path)
+    if (subject !== undefined) this.usage.charge({ zxid: this.#zxid, subject, count, bytes })
   }
 
   /**

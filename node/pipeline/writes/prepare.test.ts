@@ -102,6 +102,61 @@ for (const enforceQuota of [true, false]) {
   })
 }
 
+function withQuota(limits: string): TestClient {
+  const client = new TestMember({ config: { enforceQuota: true } }).connect()
+  client.create('/a')
+  client.create(`${QUOTA_PATH}/a`)
+  client.create(`${QUOTA_PATH}/a/zookeeper_limits`, utf8Bytes(`count=-1,bytes=-1=;${limits}`))
+  client.create(`${QUOTA_PATH}/a/zookeeper_stats`, new Uint8Array(0))
+  client.member.settle()
+  return client
+}
+
+test('a hard quota counts the writes that are still in flight', () => {
+  const client = withQuota('byteHardLimit=10;countHardLimit=3')
+  const { ok, quotaExceeded } = ErrorCode
+  const remove = (path: string) =>
+    client.ask(OpCode.delete, requestOf('delete', { path, version: -1 }).write)
+  const expected = [
+    [client.create('/a/1', new Uint8Array(4)), ok],
+    [client.create('/a/2', new Uint8Array(7)), quotaExceeded],
+    [client.create('/a/2', new Uint8Array(1)), ok],
+    [client.create('/a/3', new Uint8Array(0)), quotaExceeded],
+    [client.setData('/a/2', new Uint8Array(6)), ok],
+    [client.setData('/a/1', new Uint8Array(5)), quotaExceeded],
+    [remove('/a/2'), ok],
+    [client.create('/a/3', new Uint8Array(6)), ok],
+  ] as const
+  assert.deepEqual(
+    expected.map(([xid]) => errorOf(client, xid)),
+    expected.map(([, err]) => err),
+  )
+  assert.equal(errorOf(client, client.setData('/a/1', new Uint8Array(4))), ok)
+  assert.equal(errorOf(client, client.setData('/a/1', new Uint8Array(5))), quotaExceeded)
+})
+
+test('a multi cannot exceed a hard quota, and a failed one uses up nothing', () => {
+  const client = withQuota('countHardLimit=3')
+  const createAll = (...names: string[]) => {
+    const ops = names.map(name =>
+      requestOf('create', { path: `/a/${name}`, data: null, acl: ACL, flags: 0 }),
+    )
+    errorOf(client, client.ask(OpCode.multi, requestOf('multi', { ops }).write))
+    return client.member.database.tree.quotas.usage('/a')!.count
+  }
+  assert.equal(createAll('1', '2', '3'), 1)
+  assert.equal(createAll('1', '2'), 3)
+})
+
+test('a value may shrink while its subtree is above a hard quota', () => {
+  const client = withQuota('byteHardLimit=100')
+  client.setData('/a', new Uint8Array(50))
+  const lowered = utf8Bytes('count=-1,bytes=-1=;byteHardLimit=10')
+  errorOf(client, client.setData(`${QUOTA_PATH}/a/zookeeper_limits`, lowered))
+  assert.equal(errorOf(client, client.setData('/a', new Uint8Array(40))), ErrorCode.ok)
+  assert.equal(errorOf(client, client.setData('/a', new Uint8Array(41))), ErrorCode.quotaExceeded)
+})
+
 test('the growth that a write announces is that of the tree', () => {
   const member = new TestMember()
   const client = member.connect()

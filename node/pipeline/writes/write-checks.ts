@@ -139,14 +139,15 @@ export class WriteChecks {
   }
 
   /**
-   * Checks whether a write would exceed a quota, counting only the usage that is already committed.
+   * Checks whether a write would exceed a quota, counting the writes before it that are pending.
    * Only a hard limit causes the write to be refused.
    */
   checkQuota(path: string, countDifference: number, bytesDifference: number): ErrorCode {
     const { quotas } = this.tree
     const subject = quotas.subjectOf(path)
     if (subject === undefined) return ErrorCode.ok
-    const excess = quotas.excess(subject, countDifference, bytesDifference, malformed =>
+    const pending = this.changes.usage.of(subject)
+    const excess = quotas.excess(subject, countDifference, bytesDifference, pending, malformed =>
       this.#traffic.quotaMalformed(malformed),
     )
     if (excess === undefined) return ErrorCode.ok

@@ -50,13 +50,12 @@ suite('enforced quotas', { cfg: { enforceQuota: true } }, item => {
     assert.equal(await stats(client, root), 'count=2,bytes=0')
   })
 
-  item('113: the quota check of a multi ignores its own operations', async ({ connect, root }) => {
+  item('113: a multi can exceed a hard limit only in Apache', async ({ connect, root, kind }) => {
     const client = await connect()
     ok(await client.create(root))
     await setQuota(client, root, hard(-1, 2))
-    const creates = ['a', 'b', 'c'].map(name => op.create(`${root}/${name}`))
-    assert.equal(ok(await client.multi(creates)).filter(result => 'err' in result).length, 0)
-    fails(await client.create(`${root}/d`), ErrorCode.quotaExceeded)
+    ok(await client.multi(['a', 'b', 'c'].map(name => op.create(`${root}/${name}`))))
+    assert.equal(await stats(client, root), `count=${kind === 'apache' ? 4 : 1},bytes=0`)
   })
 
   item('195: limits and usage are stored as text', async ({ connect, root }) => {
