@@ -542,7 +542,10 @@ export class Server {
         this.#housekeeping.space.abandonWrites()
         this.#housekeeping.decideOnWrites()
       },
-      putBackFiles,
+      putBackFiles: async () => {
+        await putBackFiles?.()
+        await this.#passwords.putBack()
+      },
       onFatal,
     })
   }

@@ -123,6 +123,15 @@ export class SessionPasswords implements PasswordPort {
     return this.#work ?? Promise.resolve()
   }
 
+  /** Writes the file again after `dataDir` may have been deleted. */
+  async putBack(): Promise<void> {
+    if (this.#rule === PUBLIC_RULE) return
+    await this.#ports.disk.makeDir(this.#dataDir)
+    await this.#work
+    this.#stored = ''
+    await this.settle()
+  }
+
   /** Resolves when the member no longer writes the file. */
   async stop(): Promise<void> {
     this.#holders = undefined

@@ -42,8 +42,8 @@ interface LostFilesOptions extends ExpectedHistory {
   readonly rollLog: () => void
   /** Called when `problem` has been set or cleared. */
   readonly onChange: () => void
-  /** See `ServerPorts`. */
-  readonly putBackFiles: (() => Promise<void>) | undefined
+  /** Writes the small files again that the next start needs beside the data. */
+  readonly putBackFiles: () => Promise<void>
   readonly onFatal: (error: StorageError) => void
 }
 
@@ -174,7 +174,7 @@ export class LostFiles {
     const { recovery, snapshots, writer, database, putBackFiles, onChange } = this.#options
     if (await this.needed.check()) return database().lastZxid
     await this.#halted
-    await putBackFiles?.()
+    await putBackFiles()
     const snapshot = await writer().rewrite()
     const { lastZxid } = database()
     await this.needed.startFrom(snapshot)

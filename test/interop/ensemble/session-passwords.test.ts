@@ -2,7 +2,7 @@
  * Secret session passwords on real processes, with the way back to Apache and the previous release.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { connect } from '../../../client/io/index.ts'
@@ -11,6 +11,7 @@ import { sessionPassword } from '../../../node/sessions/ids.ts'
 import { RawClient } from '../harness/raw-client.ts'
 import { until } from '../harness/wait.ts'
 import { earlierRelease, PREVIOUS_RELEASE } from '../procedures/earlier-release.ts'
+import { command, withServer } from '../storage/remedies.ts'
 import { Ensemble, type Member, OURS } from './ensemble.ts'
 
 const SESSION_MS = 10_000
@@ -18,7 +19,7 @@ const WAIT_MS = 60_000
 const REFUSED = /a member is refused.*cannot check secret session passwords/
 
 /** Whether a stranger who knows only the id gets the session. */
-async function isStolen(member: Member, id: bigint): Promise<boolean> {
+async function isStolen(member: Pick<Member, 'port'>, id: bigint): Promise<boolean> {
   const knobs = { sessionId: id, passwd: sessionPassword(sessionId(id)), timeOut: SESSION_MS }
   const thief = await RawClient.open(member.port)
   const handshake = await thief.handshake(knobs)
@@ -39,7 +40,7 @@ function reaches(members: readonly Member[], stage: string): Promise<void> {
 }
 
 /** A client with a lock, which `assertHolds` finds in the same session. */
-async function holderOf({ members }: Ensemble) {
+async function holderOf({ members }: { members: readonly Pick<Member, 'port'>[] }) {
   const servers = members.map(({ port }) => `127.0.0.1:${port}`).join()
   const zk = await connect(servers, { sessionTimeoutMs: SESSION_MS })
   await zk.create('/lock', null, { mode: 'ephemeral' })
@@ -153,5 +154,19 @@ void test('a standalone server keeps its secret, and switches back with its sess
       await assertHolds()
     }
     assert.equal(await isStolen(member, id), true)
+  })
+})
+
+void test('the command save puts back the secret of a deleted dataDir', async t => {
+  await withServer({ cfg: { 'session.passwords': 'secret' } }, async server => {
+    const { zk, id, assertHolds } = await holderOf({ members: [server] })
+    t.after(() => zk.close())
+    rmSync(server.dataDir, { recursive: true, maxRetries: 5 })
+    await until('the loss is noticed', () => server.log.includes('data files are lost'))
+    assert.equal((await command(server, 'save')).status, 200)
+    await server.kill()
+    await server.start()
+    assert.equal(await isStolen(server, id), false)
+    await assertHolds()
   })
 })
