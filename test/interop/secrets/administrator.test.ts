@@ -9,6 +9,8 @@ import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { http } from '../harness/http.ts'
 import { type Server, startServer } from '../harness/server.ts'
 import { poll, until } from '../harness/wait.ts'
+import { Calls, FailingCalls, NEEDS_LINUX } from '../storage/failing-calls.ts'
+import { withServer } from '../storage/remedies.ts'
 
 const ZK = join(import.meta.dirname, '../../../cli/io/zk.ts')
 let server: Server
@@ -17,17 +19,32 @@ before(async () => {
   const cfg = { 'admin.enableServer': true, 'admin.serverAddress': '127.0.0.1' }
   server = await startServer('ours', { cfg })
   await until('the secret is written', () => server.log.includes("administrator's secret"))
-  const auth = [{ scheme: 'digest', auth: 'ann:password' }]
-  await using zk = await connect(server.connectString, { auth })
-  await zk.create('/protected', 'the last copy', { acl: CREATOR_ONLY })
+  await protect(server)
 })
 after(() => server?.stop())
+
+async function protect({ connectString }: Server): Promise<void> {
+  const auth = [{ scheme: 'digest', auth: 'ann:password' }]
+  await using zk = await connect(connectString, { auth })
+  await zk.create('/protected', 'the last copy', { acl: CREATOR_ONLY })
+}
 
 function run(program: string, args: readonly string[], variables = {}): Promise<string> {
   const options = { cwd: server.folder, env: { ...process.env, ...variables } }
   return new Promise(resolve => {
     execFile(program, args, options, (_, out, problems) => resolve(out + problems))
   })
+}
+
+async function assertDownloads({ adminPort }: Server): Promise<void> {
+  const [download = ''] = commandBlocks(
+    'troubleshooting/deleted-files.md',
+    "If the disk can't be written",
+  )
+  const file = join(server.folder, 'zk.snapshot')
+  rmSync(file, { force: true })
+  assert.match(await run('sh', ['-c', download.replaceAll('8080', String(adminPort))]), /last_zxid/)
+  assert.match(readFileSync(file, 'latin1'), /the last copy/)
 }
 
 void test('zk uses the secret by itself, and otherwise says what it could not see', async () => {
@@ -51,15 +68,7 @@ void test("the guide's command downloads a protected last copy after dataDir was
   })
   const headers = { Authorization: 'digest anybody:anybody' }
   assert.equal((await http(server.adminPort, '/commands/snapshot', { headers })).status, 403)
-  const [download = ''] = commandBlocks(
-    'troubleshooting/deleted-files.md',
-    "If the disk can't be written",
-  )
-  assert.match(
-    await run('sh', ['-c', download.replaceAll('8080', String(server.adminPort))]),
-    /last_zxid/,
-  )
-  assert.match(readFileSync(join(server.folder, 'zk.snapshot'), 'latin1'), /the last copy/)
+  await assertDownloads(server)
 
   const saved = await http(server.adminPort, '/commands/save', { method: 'POST', headers })
   assert.equal(saved.status, 200)
@@ -69,3 +78,21 @@ void test("the guide's command downloads a protected last copy after dataDir was
   await zk.create('/after-the-remedy')
   await assert.rejects(zk.getData('/protected'), { code: 'noAuth' })
 })
+
+for (const [state, code, kinds] of [
+  ['full', 'ENOSPC', Calls.growth],
+  ['read-only', 'EROFS', Calls.changes],
+] as const) {
+  const name = `the guide's command works while the deleted dataDir is ${state}`
+  void test(name, { skip: NEEDS_LINUX }, async t => {
+    const calls = await FailingCalls.during(t)
+    await withServer({ prefix: calls.prefix }, async failing => {
+      await protect(failing)
+      calls.fail(code, kinds, failing.dataDir)
+      rmSync(failing.dataDir, { recursive: true, maxRetries: 5 })
+      await until('the loss is noticed', () => failing.log.includes('data files are lost'))
+      await assertDownloads(failing)
+      await failing.kill()
+    })
+  })
+}
