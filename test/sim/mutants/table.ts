@@ -7,6 +7,7 @@ import { LEASES } from './leases.ts'
 import { LIVENESS } from './liveness.ts'
 import type { Mutant } from './mutant.ts'
 import { SERVICE } from './service.ts'
+import { SESSION_PASSWORDS } from './session-passwords.ts'
 import { STORAGE } from './storage.ts'
 
 export const MUTANTS: readonly Mutant[] = [
@@ -16,5 +17,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORAGE,
   ...SERVICE,
   ...LEASES,
+  ...SESSION_PASSWORDS,
   ...LIVENESS,
 ]

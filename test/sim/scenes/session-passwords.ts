@@ -116,6 +116,20 @@ async function thereAndBack(ensemble: Ensemble): Promise<void> {
   }
 }
 
+/** Without a fault, only the switch itself makes the clients fetch their new passwords. */
+async function undisturbed(ensemble: Ensemble): Promise<void> {
+  const { clients, machines } = ensemble
+  const sessions = clients.map(({ session }) => session)
+  for (const machine of machines) {
+    machine.sessionPasswords = 'secret'
+    await restart(ensemble, machine)
+  }
+  const isDone = (): boolean => machines.every(each => stageOf(each) === 'secret')
+  await within(ensemble, SWITCH_MS, 'the passwords are secret', isDone)
+  await ensemble.run(500)
+  await expectSessions(ensemble, sessions)
+}
+
 async function newEnsemble(ensemble: Ensemble): Promise<void> {
   const sessions = ensemble.clients.map(({ session }) => session)
   const isSecret = ensemble.machines.every(each => stageOf(each) === 'secret')
@@ -133,6 +147,10 @@ export const SESSION_PASSWORDS: readonly Scene[] = [
     size: size(3, 2),
     settings: [...SETTINGS, ...MASTERS],
     seeds: 1,
+  }),
+  scene('session passwords become secret without a fault', undisturbed, {
+    size: size(3, 0),
+    settings: SETTINGS,
   }),
   scene('a new ensemble has secret session passwords at once', newEnsemble, {
     size: size(3, 0),
