@@ -77,11 +77,21 @@ void test('a fresh installation is set up, upgraded and removed', async t => {
     for (const [i, pid] of (await machines.onAll(MAIN_PID)).entries())
       assert.notEqual(pid, before[i])
   })
+  const reinstall = `${INSTALL.trim().replace('apt install', 'apt install --reinstall')} 2>&1`
+  await t.test('an upgrade leaves a member running whose settings it would refuse', async () => {
+    const before = await zk1(MAIN_PID)
+    const said = await zk1(`dpkg --verify zkcluster
+      echo client.tlsrequired=true >> /etc/zkcluster/zoo.cfg; ${reinstall}`)
+    assert.match(said, /client.tlsRequired.*still runs the earlier release/s)
+    assert.equal(await zk1(MAIN_PID), before)
+    assert.equal(await zk1('dpkg --audit; sed -i /tlsrequired/d /etc/zkcluster/zoo.cfg'), '')
+  })
   await t.test('a restart that fails during an upgrade is reported, and apt works on', async () => {
-    const said = await zk1(`dpkg --verify zkcluster; echo tickTime=x >> /etc/zkcluster/zoo.cfg
-      ${INSTALL.trim().replace('apt install', 'apt install --reinstall')} 2>&1`)
+    const folder = '/etc/systemd/system/zkcluster.service.d'
+    const said = await zk1(`mkdir -p ${folder}
+      printf '%s\\n' [Service] ExecStartPre=/bin/false > ${folder}/fail.conf; ${reinstall}`)
     assert.match(said, /its restart failed/)
-    assert.equal(await zk1('dpkg --audit; sed -i /^tickTime=x/d /etc/zkcluster/zoo.cfg'), '')
+    assert.equal(await zk1(`dpkg --audit; rm ${folder}/fail.conf; systemctl daemon-reload`), '')
     await zk1('systemctl start zkcluster')
   })
   await t.test('a purge stops the services, and keeps the data', async () => {
