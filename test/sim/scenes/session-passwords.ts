@@ -70,6 +70,8 @@ async function expectSessions(ensemble: Ensemble, sessions: readonly bigint[]): 
   stopAll(ensemble, true)
   start(...ensemble.machines)
   await serve(ensemble, ...ensemble.machines)
+  // A power loss closes no connection, so an idle client needs this long to notice it.
+  await ensemble.run(TIMEOUT_MS)
   await connected(ensemble)
   const areKept = ensemble.clients.every(({ session }, i) => session === sessions[i])
   expect(areKept, 'a session has expired')
