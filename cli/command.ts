@@ -64,6 +64,8 @@ export interface CommandContext extends WritingJob {
 export interface CommandResult {
   /** The text to print, without its final newline. If it is undefined, nothing is printed. */
   readonly text?: string | undefined
+  /** Printed instead of `text`, if the whole text might not fit into memory. */
+  readonly lines?: Iterable<string>
   /**
    * The raw bytes of the znode data that `text` shows, for output to a file or another program. If
    * `isExact` is true, the user has asked for these bytes with nothing added.

@@ -14,12 +14,11 @@ import { flagOption, valueOption } from './options.ts'
 import { atRate, RATE_OPTION, RATE_USAGE } from './rate-option.ts'
 
 /** Draws a tree as lines. It doesn't recurse, because a tree may have thousands of levels. */
-function drawn(top: SubtreeBranch): readonly string[] {
-  const lines: string[] = []
+function* drawn(top: SubtreeBranch): Generator<string> {
   const open = [{ branch: top, line: escapeName(top.path), indent: '' }]
   for (let next = open.pop(); next !== undefined; next = open.pop()) {
     const { branch, line, indent } = next
-    lines.push(line)
+    yield line
     for (const [i, child] of branch.children.toReversed().entries()) {
       const [twig, below] = i === 0 ? ['└── ', '    '] : ['├── ', '│   ']
       open.push({
@@ -29,7 +28,6 @@ function drawn(top: SubtreeBranch): readonly string[] {
       })
     }
   }
-  return lines
 }
 
 /**
@@ -131,8 +129,7 @@ export const SUBTREE_COMMANDS: Readonly<Record<string, Command>> = {
       const levels = values.get('depth')
       const depth = levels === undefined ? undefined : parseIntegerArgument('--depth', levels, 1)
       const top = await readSubtree(world, path, { depth })
-      const text = drawn(top).join('\n')
-      return { text, json: { path, paths: subtreePaths(top) } }
+      return { lines: drawn(top), json: { path, paths: subtreePaths(top) } }
     },
   },
   find: {

@@ -157,11 +157,12 @@ export async function verifyChain(
   store: ObjectStore,
   window: RestorableWindow,
   copy: FullCopy,
+  scope: TreeScope = WHOLE_TREE,
 ): Promise<void> {
   const next = window.copies[window.copies.indexOf(copy) + 1]
   const target: RestoreTarget =
     next === undefined ? NEWEST_TARGET : { kind: 'zxid', zxid: next.zxid }
-  const { database } = await replayChain(store, chainFromCopy(window, copy), target)
+  const { database } = await replayChain(store, chainFromCopy(window, copy), target, scope)
   // Compare the restored tree with the digest in the manifest of the next full copy. If that
   // manifest is damaged, skip the comparison instead of failing. The chain that is being verified
   // can be restored without that manifest.

@@ -190,7 +190,7 @@ export class CliSession {
   }
 
   #print(
-    { text, json, value, isPrinted }: CommandResult,
+    { text, lines, json, value, isPrinted }: CommandResult,
     isJson: boolean,
     skipped: string[],
   ): void {
@@ -202,6 +202,7 @@ export class CliSession {
       )
     } else if (value !== undefined) terminal.printValue(text ?? '', value, !this.isShell)
     else if (text !== undefined) terminal.print(text)
+    else for (const line of lines ?? []) terminal.print(line)
   }
 
   /** Prints the error of a command. Returns its exit code. */

@@ -35,6 +35,7 @@ import { escapeName, escapeText } from '../../../lib/base/escape-text.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
+import { memoryGuardedScope } from '../memory-guard.ts'
 import { historyLocation, parseDurationOption, timelineChoiceOf } from './history-source.ts'
 
 export async function runBackups(given: CommandArgs): Promise<CommandResult> {
@@ -196,7 +197,9 @@ async function problemsOf(
   }
   if (header === undefined) await readHeader(store, { kind: 'header', timeline: name }).catch(note)
   for (const window of verifies ? windows : []) {
-    for (const copy of window.copies) await verifyChain(store, window, copy).catch(note)
+    for (const copy of window.copies) {
+      await verifyChain(store, window, copy, memoryGuardedScope()).catch(note)
+    }
   }
   return [...problems]
 }

@@ -397,6 +397,20 @@ test('a large past comes in batches, until the container is short of memory', t 
   throws(read, /do not fit into memory/)
 })
 
+test('backups --verify stops before the memory runs out, and calls that no damage', async t => {
+  const ledger = new Ledger(
+    Array.from({ length: 9 }, (_, i) => create(`/${i}${'n'.repeat(400_000)}`)),
+  )
+  const { location } = await backUp(new FolderStore(fresh()), ledger)
+  let freeMib = 300
+  t.mock.method(ControlGroup.prototype, 'limits', () => [
+    { bytes: 2 ** 34, freeBytes: () => freeMib << 20 },
+  ])
+  match(await run(`backups --verify ${location}`), /right digests/)
+  freeMib = 200
+  await refused(`backups --verify ${location}`, /^(?!.*DAMAGED).*do not fit into memory/s)
+})
+
 test('blame reads each audit log, and get and export take each form of a moment', async () => {
   const [empty, audit, file] = [join(root, 'empty'), join(root, 'audit'), join(root, 'export')]
   writeFileSync(empty, '')
