@@ -1,10 +1,13 @@
 /** What every application goes through, on an ensemble of three members. */
 
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok } from 'node:assert/strict'
+import { appendFileSync, existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import { type Ensemble, OURS, type Settings, withEnsemble } from '../interop/ensemble/ensemble.ts'
 import { KNOWS_SUPER } from '../interop/ensemble/super-user.ts'
 import { jaasFile } from '../interop/harness/jaas.ts'
+import { until } from '../interop/harness/wait.ts'
 import { whileWriting } from '../interop/harness/writer.ts'
 import { Administrator } from './administrator.ts'
 import { type Jvm, Jvms, STEP_MS } from './jvm.ts'
@@ -108,7 +111,9 @@ async function goThrough(
   await step('the start', async () => {})
 
   const processes = jvms.running
-  await step('a rolling restart', () => restartMembers(ensemble))
+  await step('a rolling restart that makes session passwords secret', () =>
+    protectSessions(ensemble),
+  )
   await step('a killed leader', () => killLeader(ensemble))
   for (const { name, isRunning, log } of processes) {
     ok(isRunning, `${name} has ended`)
@@ -129,6 +134,18 @@ async function goThrough(
     deepEqual(await administrator.followDoctor(), [])
     await application.restart()
   })
+}
+
+/** Does what `zk doctor` recommends to an existing ensemble, and waits for the last stage. */
+async function protectSessions(ensemble: Ensemble): Promise<void> {
+  const { members } = ensemble
+  for (const { server } of members)
+    appendFileSync(server.configFile, '\nsession.passwords=secret\n')
+  await restartMembers(ensemble)
+  const files = members.map(({ dataDir }) => join(dataDir, 'sessionSecret'))
+  const isSecret = (file: string): boolean =>
+    existsSync(file) && readFileSync(file, 'utf8').split(' ')[1] === 'secret'
+  await until('the session passwords are secret', () => files.every(isSecret), STEP_MS, 200)
 }
 
 async function restartMembers(ensemble: Ensemble): Promise<void> {
