@@ -76,7 +76,7 @@ export async function testApplication(t: TestContext, plan: Plan): Promise<void>
     jvms.flags.push(`-Djava.security.auth.login.config=${jaas}`, '-Dzookeeper.fips-mode=false')
   }
   const cfg = { ...CFG, ...(user !== undefined && LOGINS), ...plan.cfg }
-  await withEnsemble([OURS, OURS, OURS], { cfg, jvm }, async ensemble => {
+  await withEnsemble([OURS, OURS, OURS], { cfg, jvm, keepConfig: true }, async ensemble => {
     const administrator = new Administrator(ensemble)
     const scene = { jvms, ensemble, servers: administrator.servers, administrator }
     let hasFailed = true
