@@ -1,16 +1,20 @@
 /** The checks of `zk doctor` that need only the client protocol. */
 
 import type { ZkClient } from '../../client/client.ts'
-import { hasErrorCode } from '../../client/retry.ts'
+import { hasErrorCode, ignoreErrorCode } from '../../client/retry.ts'
 import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { quotasWithin } from '../../client/subtree/read.ts'
+import { ignoreDeletedZnode } from '../../client/subtree/requests.ts'
 import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
 import { walkSubtree } from '../../client/walk.ts'
+import { grantsToEveryone } from '../../client/znodes.ts'
 import { DAY_MS, formatCount, formatRoughTime } from '../../lib/base/amounts.ts'
 import { LargestItems } from '../../lib/base/largest.ts'
 import { levelForTimeLeft } from '../../lib/verdicts/findings/capacity.ts'
 import type { CheckName, Diagnosis, Finding } from '../../lib/verdicts/findings/finding.ts'
 import { hex } from '../../lib/wire/ids.ts'
+import { Perms } from '../../lib/wire/opcodes.ts'
+import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { isQuotaEnforced } from '../quotas.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import { type SeenZnode, serverSurvey, utf8Length } from '../subtree-survey.ts'
@@ -259,6 +263,13 @@ export async function checkQuotas(
       'Compare each limit with the usage that listquota shows, and raise those that are too low. Then set enforceQuota=true on all members, which makes writes above a limit fail.',
     )
   }
+  const removable = isEnforced === false ? [] : await removableByAnyone(zk, hard)
+  if (removable.length > 0) {
+    add(
+      `${subjectsOf(removable)} hard limits that every client may raise or remove.`,
+      `As the super user, run \`zk setAcl -R ${QUOTA_PATH} world:anyone:r\`. From then on, only the super user can change quotas.`,
+    )
+  }
   for (const [path, { countHardLimit, byteHardLimit }] of isEnforced === false ? [] : hard) {
     const { usage } = (await zk.getQuota(path)) ?? {}
     for (const [used, limit, unit] of [
@@ -278,6 +289,27 @@ export async function checkQuotas(
       ? ['whether quotas are enforced: you may not change /zookeeper/quota.']
       : []
   return { findings, unchecked }
+}
+
+/** While every client may change the ACL of `/`, the check of the root says that already. */
+async function removableByAnyone<Quota extends readonly [string, unknown]>(
+  zk: ZkClient,
+  quotas: readonly Quota[],
+): Promise<readonly Quota[]> {
+  const root = zk.withChroot('')
+  const isOpen = async (path: string, perm: number): Promise<boolean> => {
+    const found = await ignoreErrorCode('noAuth', ignoreDeletedZnode(root.getAcl(path)))
+    return found !== undefined && grantsToEveryone(found.acl, perm)
+  }
+  if (quotas.length === 0 || (await isOpen('/', Perms.admin))) return []
+  const removable: Quota[] = []
+  for (const quota of quotas) {
+    const top = `${QUOTA_PATH}${zk.chroot}${quota[0] === '/' ? '' : quota[0]}`
+    const mayRemove = await isOpen(top, Perms.delete)
+    if (mayRemove || (await isOpen(`${top}/${QUOTA_LIMITS_NAME}`, Perms.write)))
+      removable.push(quota)
+  }
+  return removable
 }
 
 /** Starts a sentence about quotas, such as `/a has` or `/a, /b and 3 others have`. */

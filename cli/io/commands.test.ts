@@ -516,6 +516,25 @@ test('doctor warns of soft quotas, and of bytes that are nearly used up', async 
   )
 })
 
+test('once the root is closed, the doctor names a hard quota that anyone may remove', async t => {
+  const own = await startServer()
+  t.after(() => own.stop())
+  await using ada = await connect(own.connectString, ADA.options)
+  await ada.create('/app')
+  await ada.setQuota('/app', { countHardLimit: 100 })
+  const servers = { enforcesQuota: true, maxBufferBytes: 1, areOurs: true }
+  const check = async () =>
+    (await checkQuotas(ada, { ...servers, maxBufferSource: 'members' })).findings
+  deepEqual(await check(), [])
+  await ada.setAcl('/', [...PRIVATE, { scheme: 'world', id: 'anyone', perms: 1 }])
+  const [finding] = await check()
+  match(finding!.text, /^\/app has hard limits that every client may raise or remove/)
+  const anyone = commandsAt(own.connectString)
+  await anyone.run(/`zk (.*)`/.exec(finding!.remedy)![1]!)
+  deepEqual(await check(), [])
+  await anyone.refused('delquota /app', /permission/)
+})
+
 /** Brings these znodes back, of which the first is the top. Returns the plan and the summary. */
 async function undone(
   znodes: Readonly<Record<string, Partial<ExportedZnode>>>,
