@@ -32,6 +32,8 @@ interface Gathered {
 
 /** Prefix of the properties for the key and trust store of a whole Java process. */
 const JAVA_STORES = 'javax.net.ssl.'
+/** Many guides for Kafka recommend this key, and their readers believe that it requires a login. */
+const GUIDES_KEY = 'requireClientAuthScheme'
 
 /**
  * Merges zoo.cfg and the system properties. If both set a key, zoo.cfg wins. An unknown key causes
@@ -56,6 +58,13 @@ export function mergeConfigSources(
     const key = findKey(name)
     if (key === undefined || key.source === 'property') {
       properties.set(PROPERTY_PREFIX + name, value)
+    }
+    if (name === GUIDES_KEY) {
+      findings.warn(
+        `${name} has no effect, here or in Apache; to refuse clients without a login, ` +
+          'set sessionRequireClientSASLAuth=true',
+      )
+      continue
     }
     if (key === undefined && !resemblesAKey(name, unread)) {
       strays.add(name)

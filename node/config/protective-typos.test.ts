@@ -115,3 +115,20 @@ test('each protective key exists, and no other key is taken for one', () => {
     equal(protectiveKeyLike(name.toUpperCase())?.name, expected, name)
   }
 })
+
+test('a setting that only seems to require a login gets a warning with the real one', () => {
+  for (const [line, expected] of [
+    ['requireClientAuthScheme=sasl', /no effect.*sessionRequireClientSASLAuth=true/],
+    ['enforce.auth.schemes=digest', /no effect without enforce.auth.enabled=true/],
+    ['enforce.auth.schemes=digest\nenforce.auth.enabled=true', /^(?!.*no effect)/s],
+  ] as const) {
+    const text = `dataDir=/data\nclientPort=2181\n${line}`
+    const sources = {
+      text,
+      path: '/zoo.cfg',
+      systemProperties: new Map(),
+      readFile: () => undefined,
+    }
+    match(parseZooCfg(sources).warnings.join('\n'), expected)
+  }
+})

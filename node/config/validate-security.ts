@@ -116,6 +116,9 @@ function availableSchemes(config: Config): ReadonlySet<string> {
 
 function enforcedSchemes(config: Config, read: ParsedSettings, findings: ConfigFindings): void {
   const { enabled, schemes } = config.auth.enforce
+  if (!enabled && schemes.length > 0) {
+    findings.warn('enforce.auth.schemes has no effect without enforce.auth.enabled=true')
+  }
   if (!enabled) return
   if (schemes.length === 0) {
     findings.problem('enforce.auth.enabled=true: expected enforce.auth.schemes')

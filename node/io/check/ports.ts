@@ -101,9 +101,9 @@ export async function describePorts(
     const state = open === undefined ? '' : open.length > 0 ? 'open now' : 'closed now'
     if (purpose === ADMIN && state !== 'open now' && !isLoopback(host)) {
       findings.warn(
-        `The AdminServer would open port ${port} to the network. It shows paths, sessions and ` +
-          'settings without a login. Restrict it with a firewall or admin.serverAddress, or set ' +
-          'admin.enableServer=false.',
+        `The AdminServer would open port ${port} to the network. It shows figures without a ` +
+          'login, and also paths, sessions and settings as long as no data is protected. Restrict ' +
+          'it with a firewall or admin.serverAddress, or set admin.enableServer=false.',
       )
     }
     return `${String(port).padEnd(5)}  ${purpose.padEnd(26)}  ${where.padEnd(27)}  ${state}`.trimEnd()

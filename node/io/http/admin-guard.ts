@@ -47,8 +47,8 @@ export interface AdminGuardOptions {
 }
 
 const UNPROVEN =
-  "Not authorized: from another machine this needs the super user, the administrator's secret, " +
-  'a certificate, or a digest user whom the ACL of / names'
+  'Not authorized: from another machine this needs the super user of superDigest, a certificate, ' +
+  "or a digest user whom the ACL of / names. On the member's own machine, root needs no login"
 
 const REFUSALS: Readonly<Record<Authorization, HttpRefusal | undefined>> = {
   authorized: undefined,
