@@ -83,12 +83,12 @@ test('lost disks are named first and once, without the conditions that follow fr
   const lost = 'zk-0 and zk-1 lost their disks'
   const choice = `${lost}, which leaves no quorum; to keep the data of zk-2: kubectl patch`
   const conditions = [
-    condition('Ready', 'False', choice),
-    condition('QuorumAvailable', 'False', `${choice}; there is no leader`),
+    { ...condition('Ready', 'False', choice), reason: 'QuorumLost' },
+    { ...condition('QuorumAvailable', 'False', `${choice}; no leader`), reason: 'QuorumLost' },
     { ...condition('FaultTolerant', 'Unknown', 'it is unknown'), reason: 'NoLeader' },
     { ...condition('ScaleAllowed', 'False', 'nothing is settled'), reason: 'NotSettled' },
-    condition('DataAtRisk', 'True', lost),
-    condition('Degraded', 'True', choice),
+    { ...condition('DataAtRisk', 'True', 'two disks are gone'), reason: 'DiskLost' },
+    { ...condition('Degraded', 'True', choice), reason: 'QuorumLost' },
   ]
   const members = REPORT.members.map(each => ({ ...each, role: 'unreachable', ready: false }))
   for (const answers of [new Map(), new Map([['zk-2', words(undefined, '0x7')]])]) {
@@ -97,4 +97,24 @@ test('lost disks are named first and once, without the conditions that follow fr
     assert.match(problems[0]!, /lost their disks.*kubectl patch/)
     assert.equal(problems.filter(line => line.includes(' since 2026')).length, 1)
   }
+})
+
+test('the reasons decide which conditions repeat each other, and not the messages', () => {
+  const shown = (...rows: readonly string[]) => {
+    const conditions = rows.map(row => {
+      const [type = '', status = '', reason = ''] = row.split(' ')
+      return { ...condition(type, status, 'the same words'), reason }
+    })
+    return formatClusterStatus(clusterStatus({ conditions }, new Map(), null)).match(/^\w+: \w+/gm)
+  }
+  assert.deepEqual(shown('MembersAligned False Growing', 'StorageHealthy False Growing'), [
+    'Problem: MembersAligned',
+    'Problem: StorageHealthy',
+  ])
+  assert.deepEqual(shown('StorageHealthy False CannotWrite', 'Degraded True CannotWrite'), [
+    'Problem: Degraded',
+  ])
+  assert.deepEqual(shown('QuorumAvailable Unknown Stopped', 'Stopped True Stopped'), [
+    'Warning: Stopped',
+  ])
 })

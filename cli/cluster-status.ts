@@ -158,7 +158,6 @@ function isGood({ type, status }: ClusterCondition): boolean {
 
 /** The members' own answers say the same as these conditions, and are newer. */
 const REPEATING = /^(QuorumAvailable|FaultTolerant|MemoryShort|MemberSlow|DataSetAside)$/
-const RESTATING = /^(Degraded|QuorumAvailable)$/
 const INTENDED = /^(UpgradeInProgress|Paused|Stopped)$/
 
 /** The ZkCluster's members in the form that `zk` has for servers. */
@@ -213,13 +212,10 @@ export function conditionFindings(
     known.length > 0 && members.some(({ isAsked }) => isAsked) && REPEATING.test(type)
   const bad = conditions.filter(each => !isGood(each) && !isRepeated(each))
   const telling = bad.filter(each => !isConsequence(each))
-  const shown = (telling.length > 0 || known.length > 0 ? telling : bad).filter(
-    (each, i, all) => !all.some((other, k) => saysMore(other, each, k < i)),
-  )
+  const all = telling.length > 0 || known.length > 0 ? telling : bad
+  const shown = all.filter(each => each === mostTelling(all, kindOf(each)))
   const risk = bad.find(({ type }) => type === 'DataAtRisk')
-  // If the risk isn't shown itself, a condition that also has its remedy has taken its place.
-  const isCause = ({ type }: ClusterCondition): boolean =>
-    risk !== undefined && (shown.includes(risk) ? type === risk.type : RESTATING.test(type))
+  const isCause = (each: ClusterCondition): boolean => kindOf(each) === (risk && kindOf(risk))
   return {
     causes: shown.filter(isCause).map(asFinding),
     others: shown.filter(each => !isCause(each)).map(asFinding),
@@ -231,8 +227,17 @@ function isConsequence({ type, reason }: ClusterCondition): boolean {
   return type === 'Ready' || (type !== 'QuorumAvailable' && /^(NoLeader|NotSettled)$/.test(reason))
 }
 
-function saysMore(a: ClusterCondition, b: ClusterCondition, winsTie: boolean): boolean {
-  return a.message === b.message ? winsTie : b.message !== '' && a.message.includes(b.message)
+/** Conditions with the same reason describe one problem, apart from these two cases. */
+function kindOf({ type, reason }: ClusterCondition): string {
+  // Both the voters and their volumes can grow.
+  if (reason === 'Growing') return type
+  return reason === 'DiskLost' ? 'QuorumLost' : reason
+}
+
+/** Degraded has the remedy, and `Stopped` says best why the other conditions are unknown. */
+function mostTelling(all: readonly ClusterCondition[], kind: string): ClusterCondition | undefined {
+  const alike = all.filter(each => kindOf(each) === kind)
+  return alike.find(({ type }) => type === 'Degraded' || type === kind) ?? alike[0]
 }
 
 function asFinding({
