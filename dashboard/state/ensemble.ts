@@ -9,7 +9,7 @@ import {
   mergedFindings,
   shouldHaveClients,
 } from '../../lib/wire/slow-members.ts'
-import { headlineOf, liveFindings, memberNameOf } from './findings.ts'
+import { headlineOf, isChangingRole, liveFindings, memberNameOf } from './findings.ts'
 import type { LiveEnsembleState } from './live.ts'
 import { countQuorum } from './quorum.ts'
 
@@ -72,12 +72,17 @@ export function mostUrgentAdvice(live: LiveEnsembleState): EnsembleAdvice {
     return advice(isOutage ? 'bad' : 'warn', escapeText(text), escapeText(action) || undefined)
   }
   return (
-    electing(members) ?? unseen(members) ?? behind(members) ?? withImbalance(healthy(live), members)
+    electing(live) ?? unseen(members) ?? behind(members) ?? withImbalance(healthy(live), members)
   )
 }
 
-function electing(members: readonly Member[]): EnsembleAdvice | undefined {
-  if (findLeader(members) !== undefined) return undefined
+function electing(live: LiveEnsembleState): EnsembleAdvice | undefined {
+  const { members } = live
+  if (findLeader(members) !== undefined) {
+    if (!members.some(member => isChangingRole(member, live))) return undefined
+    const action = 'This usually takes less than a second.'
+    return advice('busy', 'Some members are looking for a leader.', action)
+  }
   const down = members.filter(({ isVoter, role }) => isVoter && role === 'down')
   const who = down.length === 0 ? 'The members' : `${subject(down)} down. The others`
   return advice(

@@ -32,7 +32,10 @@ export function liveFindings(live: LiveEnsembleState): LiveFindings {
   const witness = members.find(({ split }) => split !== undefined)
   const hasQuorum = quorum === 'present'
   const present = diagnose({
-    members: members.map(member => signsOf(member, live.samples)),
+    members: members.map(member => {
+      const signs = signsOf(member, live.samples)
+      return hasQuorum && isChangingRole(member, live) ? { ...signs, state: 'unknown' } : signs
+    }),
     hasQuorum,
     margin: verdicts.margin,
     isComplete: true,
@@ -71,6 +74,16 @@ function quorumOf(live: LiveEnsembleState): 'present' | 'lost' | 'electing' {
   // A member reports a problem with joining only if that has lasted.
   const isExplained = members.every(each => each.role !== 'looking' || hasReason(each))
   return leaderless.length === ELECTION_SAMPLES || isExplained ? 'lost' : 'electing'
+}
+
+/**
+ * Whether a member has only just lost its role, and gives no reason. Members report at different
+ * moments, so its leader may be gone although the page still shows that leader.
+ */
+export function isChangingRole(member: Member, { samples }: LiveEnsembleState): boolean {
+  if (member.role !== 'looking' || hasReason(member) || member.refusal !== null) return false
+  const earlier = samples.slice(-ELECTION_SAMPLES).flatMap(({ members }) => members)
+  return earlier.some(each => each.id === member.id && stateOf(each) === 'serving')
 }
 
 function hasReason({ joinTrouble, diskTrouble }: Member): boolean {

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from 'node:assert/strict'
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { formatDuration } from '../../lib/base/amounts.ts'
 import { healthyChecks } from '../../lib/verdicts/ok-to-stop/testing/checks.ts'
@@ -296,4 +296,30 @@ test('the advice names a large imbalance of clients', () => {
   equal(isNamed(THREE), false)
   equal(isNamed([...THREE, member(4, 'observing', { connections: 0 })]), true)
   equal(isNamed([...THREE, member(4, 'observing', { connections: null })]), false)
+})
+
+test('the survivors of a leader are not blamed, in whichever order the reports arrive', () => {
+  const dead = member(1, 'down')
+  const [second, third] = [member(2, 'looking'), member(3, 'looking')]
+  const [leads, follows] = [member(2, 'leading'), member(3, 'following')]
+  for (const reports of [
+    [second, third, dead, leads, follows],
+    [third, dead, second, leads, follows],
+    [second, leads, third, follows, dead],
+  ]) {
+    let live = addChartSample(liveOf(THREE), 0)
+    for (const report of reports) {
+      live = applyLiveMessage(live, { type: 'members', members: [report] })
+      doesNotMatch(mostUrgentAdvice(live).text, /members? [23]/i)
+    }
+    equal(mostUrgentAdvice(live).text, 'Member 1 is down.')
+  }
+})
+
+test('a follower that stays out is named after a few seconds', () => {
+  let live = addChartSample(liveOf(THREE), 0)
+  live = applyLiveMessage(live, { type: 'members', members: [member(3, 'looking')] })
+  equal(mostUrgentAdvice(live).tone, 'busy')
+  for (const atMs of [1, 2, 3, 4, 5]) live = addChartSample(live, atMs)
+  equal(mostUrgentAdvice(live).text, 'Member 3 does not serve.')
 })

@@ -220,7 +220,7 @@ void test('failed leaders do not count against a member that has never failed', 
   await failed.server.kill()
   await card(page, failed).getByText('Down').waitFor()
   equal(await crashes.count(), 1)
-  doesNotMatch(said(), /dropping out|accepts no new connections/)
+  doesNotMatch(said(), /dropping out|accepts no new connections|do(es)? not serve|is behind/)
 })
 
 void test('the last report is marked as outdated when all members are dead', async t => {
