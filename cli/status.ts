@@ -11,7 +11,6 @@ import type { LinkFailure } from '../lib/wire/failure-kinds.ts'
 import type { MemberIdentity } from '../lib/wire/member-identity.ts'
 import { type DelayFinding, mergedFindings } from '../lib/wire/slow-members.ts'
 import {
-  type Probe,
   saysNotAllowed,
   saysNotServing,
   srvrField,
@@ -98,8 +97,6 @@ export interface MemberReplies extends MemberReports, AdminPlace {
   readonly failureKind?: LinkFailure | undefined
   /** Who the server says it is, and which voters it counts. */
   readonly identity?: MemberIdentity | undefined
-  /** The probes that the member would refuse, and count as a client's mistake. */
-  readonly refuses?: readonly Probe[] | undefined
   /** The port of its AdminServer, if the member has told it. */
   readonly adminPort?: number | undefined
 }

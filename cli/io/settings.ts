@@ -4,6 +4,7 @@
  */
 import type { ConnectOptions, KerberosOptions, TlsOptions } from '../../client/io/index.ts'
 import type { LoginRules } from '../../lib/base/io/login-route.ts'
+import { PROBE_TLS } from '../../lib/wire/refusals.ts'
 import { ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY, SaslSections } from '../../node/config/sasl-users.ts'
@@ -71,7 +72,7 @@ export async function readConnectionSettings(
   return {
     server: values.get('server') ?? env['ZK_SERVER'] ?? DEFAULT_SERVER,
     isNamed: values.has('server'),
-    httpsOptions: () => (https ??= httpsStoresOf(properties)),
+    httpsOptions: () => (https ??= httpsStoresOf(properties).then(stores => ({ ...stores, ...PROBE_TLS }))),
     loginRules: loginRulesOf(properties, env),
     options: {
       sessionTimeoutMs: timeoutMs,

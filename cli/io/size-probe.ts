@@ -182,8 +182,9 @@ class SizeProbe {
 }
 
 async function isAccepted(client: ZkClient, bytes: number): Promise<boolean> {
-  // An earlier probe may have broken the connection, so wait until the client is back.
-  await ignoreErrorCode('noAuth', client.exists('/'))
+  // An earlier probe may have broken the connection, so wait until the client is back. After
+  // a request for an ACL, the member doesn't take a NoAuth for an application's mistake.
+  await ignoreErrorCode('noAuth', client.getAcl('/'))
   // Give up at the first lost connection, because the client would send a read again.
   const lost = new AbortController()
   const off = client.on('state', () => lost.abort())

@@ -50,6 +50,13 @@ export const SERIES_PAUSE_MS = 70_000
 /** `zk` reads this path, padded to the size in question, to find out `jute.maxbuffer`. */
 export const SIZE_PROBE_PATH = '/zk-is-testing-jute.maxbuffer'
 
+/** `zk` offers this protocol in the TLS handshakes of its probes, which mark them as such. */
+export const PROBE_PROTOCOL = 'zkcluster-probe'
+/** A proxy that speaks ALPN would refuse a list without a protocol that it knows. */
+export const PROBE_TLS: { readonly ALPNProtocols: string[] } = {
+  ALPNProtocols: [PROBE_PROTOCOL, 'http/1.1'],
+}
+
 /** How many addresses a series has besides the latest one. */
 export const EARLIER_SOURCES_MAX = 3
 
@@ -63,6 +70,7 @@ export interface RefusalSource {
 /** The latest series of refusals of one kind. */
 export interface RefusalSeries {
   readonly kind: RefusalKind
+  /** It is 0 for a probe of `zk`, which is reported only so that `zk` can learn the reason. */
   readonly count: number
   /** The time between its first and its latest refusal. */
   readonly forMs: number
@@ -76,8 +84,8 @@ export interface RefusalSeries {
   readonly earlier?: readonly RefusalSource[]
 }
 
-/** Tells the record of a refusal. */
-export type OnRefusal = (kind: RefusalKind, address: string, detail?: string) => void
+/** Tells the record of a refusal. A probe of `zk` is no application, and isn't counted. */
+export type OnRefusal = (kind: RefusalKind, address: string, detail?: string, isProbe?: boolean) => void
 
 export type RefusalSeriesFields = {
   readonly kind: RefusalKind

@@ -12,11 +12,8 @@ export const ADMIN_PORT_FIELD = 'Admin port'
 export const ADMIN_HTTPS_LINE = 'Admin scheme: https\n'
 /** A random name of the process. Its AdminServer states the same one, which proves whose it is. */
 export const INSTANCE_FIELD = 'Instance'
-/** Lists the `PROBES` that the member refuses, so that a tool needn't try them. */
-export const REFUSES_FIELD = 'Refuses'
-/** Requests without a login, requests without TLS, and the word `mntr`. */
-export const PROBES = ['anonymous', 'plaintext', 'mntr'] as const
-export type Probe = (typeof PROBES)[number]
+/** A line that tells `zk` not to send `mntr`, which the member would count as a refusal. */
+export const NO_MNTR_LINE = 'Refuses: mntr\n'
 
 const MODES = ['leader', 'follower', 'observer', 'standalone', 'read-only'] as const
 export type SrvrMode = (typeof MODES)[number]

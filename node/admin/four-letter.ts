@@ -14,8 +14,7 @@ import {
   ADMIN_PORT_FIELD,
   ADMIN_PORT_WORD,
   INSTANCE_FIELD,
-  PROBES,
-  REFUSES_FIELD,
+  NO_MNTR_LINE,
 } from '../../lib/wire/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
@@ -119,22 +118,16 @@ export function handleFourLetterWord(
 }
 
 function selfDescription(view: AdminView, whitelist: Whitelist): string {
-  const { instance, clientsNeed } = view
+  const { instance } = view
   const adminPort = view.adminPort ?? (view.isAdminStarting === true ? 'starting' : 'none')
   const id = view.configuration().serverId
   const list = view.selfChecks.evidence().lists?.get(id)
-  const isRefused = {
-    anonymous: clientsNeed?.login,
-    plaintext: clientsNeed?.tls,
-    mntr: !whitelist.has('mntr'),
-  }
-  const refused = PROBES.filter(probe => isRefused[probe] === true)
   return [
     `${ADMIN_PORT_FIELD}: ${adminPort}\n`,
     view.isAdminHttpsOnly === true ? ADMIN_HTTPS_LINE : '',
     list === undefined ? '' : identityLine({ id, list }),
     instance === undefined ? '' : `${INSTANCE_FIELD}: ${instance}\n`,
-    refused.length === 0 ? '' : `${REFUSES_FIELD}: ${refused.join()}\n`,
+    whitelist.has('mntr') ? '' : NO_MNTR_LINE,
   ].join('')
 }
 

@@ -183,13 +183,6 @@ export class MemberView implements AdminView {
     return this.#lostFiles.problem
   }
 
-  get clientsNeed(): { readonly login: boolean; readonly tls: boolean } {
-    const { auth, client } = this.#config
-    const { enabled, schemes } = auth.enforce
-    // Every client has an id of the scheme ip.
-    return { login: enabled && !schemes.includes('ip'), tls: client.tlsRequired }
-  }
-
   get isAdminStarting(): boolean {
     return this.#config.admin.enabled && this.instance === undefined
   }

@@ -47,8 +47,6 @@ export interface AdminView {
   readonly adminPort?: number | undefined
   /** A random name of this run, by which tools tell its AdminServer from a neighbour's. */
   readonly instance?: string | undefined
-  /** What the member demands of every client. */
-  readonly clientsNeed?: { readonly login: boolean; readonly tls: boolean }
   /** The client port opens before the AdminServer's, which may then turn out to be taken. */
   readonly isAdminStarting?: boolean
   readonly isAdminHttpsOnly?: boolean

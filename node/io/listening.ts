@@ -249,8 +249,8 @@ function adminAddress({ config, security, server }: OpenMember, port: number): G
 /** Records the failed handshakes of a port with HTTPS. */
 function reportingRefusals(port: TlsPort | undefined, { view }: Server): TlsPort | undefined {
   // Tools try both HTTP and HTTPS, so plain text is no sign of trouble here.
-  const onRefusal: OnRefusal = (kind, address, reason) => {
-    if (kind === 'certificate' || kind === 'tlsHandshake')
+  const onRefusal: OnRefusal = (kind, address, reason, isProbe) => {
+    if ((kind === 'certificate' || kind === 'tlsHandshake') && isProbe !== true)
       view.refusals.note('httpTls', address, reason)
   }
   return port && (handlers => port({ ...handlers, onRefusal }))

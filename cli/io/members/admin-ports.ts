@@ -2,7 +2,7 @@
  * Finds the members' AdminServers. `zk` believes no answer and sends no login until the AdminServer
  * has shown that it belongs to the member, because another ensemble may share the machine.
  */
-import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import type { TlsOptions } from '../../../client/io/sockets.ts'
 import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
 import { LOOPBACK_ROUTES } from '../../../lib/base/io/loopback-routes.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
@@ -20,15 +20,14 @@ import {
   ADMIN_PORT_FIELD,
   ADMIN_PORT_WORD,
   INSTANCE_FIELD,
-  PROBES,
-  type Probe,
-  REFUSES_FIELD,
+  NO_MNTR_LINE,
   saysNotServing,
   srvrField,
 } from '../../../lib/wire/srvr.ts'
 import type { AdminPlace, MissedAdmin } from '../../status.ts'
 import { resolveToOwnAddresses } from '../report/local-machine.ts'
 import type { MemberAddress } from './member-address.ts'
+import { askWord } from './probes.ts'
 
 export const ADMIN_PORT = 8080
 
@@ -39,7 +38,7 @@ export interface SelfDescription {
   readonly adminPort?: number | undefined
   readonly hasNoAdmin?: boolean
   readonly instance?: string | undefined
-  readonly refuses?: readonly Probe[]
+  readonly refusesMntr?: boolean
   readonly identity?: MemberIdentity | undefined
 }
 
@@ -55,16 +54,11 @@ export async function askAboutItself(
   const name = printHostPort(place)
   const knowsWord = srvr.includes('-zkcluster-')
   if (!knowsWord && (!saysNotServing(srvr) || withoutWord.has(name))) return {}
-  const { text } = await askFourLetterWord(
-    { ...place, address: place.host, name },
-    ADMIN_PORT_WORD,
-    tls,
-  )
+  const { text } = await askWord(place, ADMIN_PORT_WORD, tls)
   if (text === '') withoutWord.add(name)
   const told = srvrField(text, ADMIN_PORT_FIELD)
   const port = Number(told)
-  const refused = srvrField(text, REFUSES_FIELD)?.split(',') ?? []
-  const said = { identity: readIdentity(text), refuses: PROBES.filter(at => refused.includes(at)) }
+  const said = { identity: readIdentity(text), refusesMntr: text.includes(NO_MNTR_LINE) }
   if (!Number.isInteger(port) || port <= 0 || port > 0xffff)
     return { ...said, hasNoAdmin: told === 'none' }
   // Trying plain HTTP first would make the member log a warning.

@@ -3,16 +3,15 @@
  * machine have different ports, so the answer at a guessed address may come from another member.
  */
 import { parseAddresses } from '../../../client/addresses.ts'
-import { connect } from '../../../client/io/index.ts'
 import { probeServer } from '../../../client/io/sockets.ts'
 import { isSameMember } from '../../../lib/wire/admin-identity.ts'
 import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import { identityAt, portForMember } from './admin-ports.ts'
 import type { MemberAddress } from './member-address.ts'
+import { openProbe, tlsOptionsOf } from './probes.ts'
 
 const ADMIN_MS = 500
-const CONNECT_MS = 3000
 /** A session id contains only the lowest 8 bits of the id of the member that created it. */
 const ID_MASK = 0xff
 
@@ -113,10 +112,10 @@ async function identifyAll(
  */
 async function identify(place: HostPort, { options }: ConnectionSettings): Promise<Candidate> {
   const name = printHostPort(place)
-  const tls = typeof options.tls === 'object' ? options.tls : undefined
+  const tls = tlsOptionsOf(options)
   const { isServing, mode } = await probeServer({ ...place, address: place.host, name }, tls)
   if (!isServing || mode === 'standalone' || mode === 'read-only') return { place, isServing }
-  const zk = await connect(name, { ...options, connectTimeoutMs: CONNECT_MS }).catch(
+  const zk = await openProbe(name, options).catch(
     () => undefined,
   )
   const session = zk?.session

@@ -2,18 +2,19 @@
  * Collects what zkcluster members report about their disk, their memory and a split brain. Apache
  * ZooKeeper servers report none of this.
  */
-import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
+import type { TlsOptions } from '../../../client/io/sockets.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
 import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
 import { type AdminAnswer, monitorMode, readZabState } from '../../../lib/wire/admin-answers.ts'
-import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
+import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
 import type { MemberReplies, MemberReports, MissedAdmin } from '../../status.ts'
 import { askWithLogin } from './admin-login.ts'
-import type { FoundAdmin } from './admin-ports.ts'
+import type { FoundAdmin, SelfDescription } from './admin-ports.ts'
 import { latestWarning } from './latest-warning.ts'
+import { askWord } from './probes.ts'
 
 const UNCHECKED = 'disk, memory and refused clients'
 
@@ -26,7 +27,7 @@ const UNCHECKED = 'disk, memory and refused clients'
 export async function collectProblemReports(
   place: HostPort,
   { admin, stated, missedAdmin }: FoundAdmin,
-  { srvr, refuses, adminPort }: Pick<MemberReplies, 'srvr' | 'refuses' | 'adminPort'>,
+  { srvr, refusesMntr, adminPort }: SelfDescription & { readonly srvr: string },
   tls: TlsOptions | undefined,
   auth?: string,
 ): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
@@ -34,7 +35,7 @@ export async function collectProblemReports(
   const open = admin === undefined ? undefined : await askAdminServer(admin, 'zabstate')
   if (admin === undefined || open === undefined) {
     const missed = missedAdmin ?? { admin: admin ?? '', cause: 'silent' }
-    if (isOurs(srvr) && !refuses?.includes('mntr')) return await reportsOfMntr(place, missed, tls)
+    if (isOurs(srvr) && refusesMntr !== true) return await reportsOfMntr(place, missed, tls)
     // A member that is out hides its version, but only zkcluster tells about its AdminServer.
     const isKnown = isOurs(srvr) || adminPort !== undefined || missed.cause === 'off'
     return isKnown ? { unchecked: { ...missed, what: UNCHECKED } } : {}
@@ -108,12 +109,7 @@ async function reportsOfMntr(
   missed: MissedAdmin,
   tls: TlsOptions | undefined,
 ): Promise<MemberReports> {
-  const server = printHostPort(place)
-  const { text } = await askFourLetterWord(
-    { ...place, address: place.host, name: server },
-    'mntr',
-    tls,
-  )
+  const { text } = await askWord(place, 'mntr', tls)
   const used = Number(/^zk_memory_used_bytes\t(\d+)/m.exec(text)?.[1])
   const max = Number(/^zk_memory_refusal_bytes\t(\d+)/m.exec(text)?.[1])
   const what = max > 0 ? 'disk, memory for clients, and refused clients' : UNCHECKED

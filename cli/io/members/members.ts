@@ -3,13 +3,7 @@
 import { lookup } from 'node:dns/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
-import {
-  type ConnectOptions,
-  connect,
-  type TlsOptions,
-  type ZkError,
-} from '../../../client/io/index.ts'
-import { askFourLetterWord } from '../../../client/io/sockets.ts'
+import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
 import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
 import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
@@ -18,14 +12,12 @@ import {
   addMembershipLine,
   completeMembership,
   emptyMembershipDraft,
-  type HostPort,
   isAnyHost,
   type Membership,
   parseMembership,
   printHostPort,
   votersOf,
 } from '../../../lib/wire/config-string.ts'
-import type { LinkFailure } from '../../../lib/wire/failure-kinds.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
@@ -55,7 +47,7 @@ import { comparedStatus, type Listing, type SessionAnswer } from './comparison.t
 import { findClientAddresses, idOfSession } from './locate.ts'
 import type { MemberAddress } from './member-address.ts'
 import { collectProblemReports, isOurs } from './member-reports.ts'
-import { announceSurvey, CONNECT_MS } from './same-ensemble.ts'
+import { askWord, openProbe, tlsOptionsOf } from './probes.ts'
 
 /**
  * A short timeout for Apache's servers, which report no problems anyway. A firewall in front of the
@@ -137,7 +129,7 @@ async function listByServers(
   if (limited !== undefined) return { ...limited, named, hasNoSessions: true }
   let source: SessionAnswer
   try {
-    source = await askAnyOf(sources, options)
+    source = await askInSession(sources.map(each => each.server).join(), options)
   } catch (error) {
     // A leader with leaderServes=no opens no sessions, and it serves a moment before its followers.
     if (mayRepeat && (await hasBegunToServe(first, options)))
@@ -200,7 +192,7 @@ async function hasBegunToServe(
   const waiting = earlier.flatMap(({ server, srvr }) =>
     saysNotServing(srvr) ? namedIn(server) : [],
   )
-  const now = await Promise.all(waiting.map(({ place }) => askSrvr(place, tlsOptionsOf(options))))
+  const now = await Promise.all(waiting.map(({ place }) => askWord(place, 'srvr', tlsOptionsOf(options))))
   return now.some(({ text }) => isServing({ srvr: text }))
 }
 
@@ -252,8 +244,7 @@ async function listByFile(
   )
   const byFile = { answers, context: { hasGroups } }
   if (source === undefined || filed.split !== undefined) return byFile
-  const asked = answers.filter(({ server }) => server === source.server)
-  const said = await askAnyOf(asked, options).catch(() => undefined)
+  const said = await askInSession(source.server, options).catch(() => undefined)
   if (said === undefined) return { ...byFile, hasNoSessions: true }
   const stated = said.membership
   if (stated.members.length === 0) return byFile
@@ -340,7 +331,7 @@ export async function findEnsemble(
     const named = memberAddressesOf({ members }, given[0]?.place.port, usesTls({ options }))
     const [only] = given.length === 1 && named.length > 0 ? given : []
     const isAlone =
-      only !== undefined && isStandalone((await askSrvr(only.place, tlsOptionsOf(options))).text)
+      only !== undefined && isStandalone((await askWord(only.place, 'srvr', tlsOptionsOf(options))).text)
     return named.length === 0 || isAlone
       ? unnamed
       : { ...unnamed, members: named, hasGroups: groups.length > 0 }
@@ -352,39 +343,14 @@ export async function findEnsemble(
 const NOT_ALL = 'other members may have one: name them with -server, or all with a zoo.cfg'
 const OUTSIDE = 'the addresses that members have for clients cannot be reached from here'
 
-export function tlsOptionsOf({ tls }: ConnectOptions): TlsOptions | undefined {
-  return typeof tls === 'object' ? tls : undefined
-}
-
 function usesTls({ options }: Pick<ConnectionSettings, 'options'>): boolean {
   return tlsOptionsOf(options) !== undefined
 }
 
-/** Opens no session that a member would refuse, and then report as an application's mistake. */
-async function askAnyOf(
-  servers: readonly MemberReplies[],
-  options: ConnectOptions,
-): Promise<SessionAnswer> {
-  const { auth = [], sasl, kerberos = false } = options
-  const hasLogin =
-    usesTls({ options }) || auth.length > 0 || sasl !== undefined || kerberos !== false
-  const lack = ({ refuses = [] }: MemberReplies): string | undefined => {
-    if (refuses.includes('anonymous') && !hasLogin) return 'a login, and zk has none'
-    // The super user needs no TLS.
-    return refuses.includes('plaintext') && !hasLogin
-      ? 'TLS, and zk has no TLS settings'
-      : undefined
-  }
-  const open = servers.filter(server => lack(server) === undefined)
-  if (open.length === 0) throw new Error(`the members require ${lack(servers[0]!)}`)
-  return await askInSession(open.map(({ server }) => server).join(','), options)
-}
-
 /** Asks any one of the servers who it is, and for its own list of members. */
 async function askInSession(addresses: string, options: ConnectOptions): Promise<SessionAnswer> {
-  const zk = await connect(addresses, { ...options, connectTimeoutMs: CONNECT_MS })
+  const zk = await openProbe(addresses, options)
   try {
-    announceSurvey(zk)
     const { text } = await zk.getConfig()
     const place = parseAddresses(zk.server ?? addresses).servers[0]!
     const membership = withOwnHost(parseMembership(text, true), place.host)
@@ -465,15 +431,6 @@ function fromFile(path: string, isSecure: boolean = false): MemberList {
   }
 }
 
-/** Sends `srvr`. If the member can't be reached, the answer is '' and comes with the reason. */
-export async function askSrvr(
-  place: HostPort,
-  tls: TlsOptions | undefined,
-): Promise<{ readonly text: string; readonly reason: string; readonly kind: LinkFailure }> {
-  const server = { ...place, address: place.host, name: printHostPort(place) }
-  return await askFourLetterWord(server, 'srvr', tls)
-}
-
 export type MemberWithAdmin = MemberAddress & AdminPlace & { readonly server: string }
 
 /** Finds the AdminServers of members whose state isn't needed. */
@@ -485,7 +442,7 @@ export async function withAdmins(
   const tls = tlsOptionsOf(options)
   const told = members.map(async ({ id, place, isUnlocated }): Promise<SelfDescription> => {
     if (isUnlocated === true) return {}
-    const asked = askSrvr(place, tls).then(({ text }) => askAboutItself(place, tls, text))
+    const asked = askWord(place, 'srvr', tls).then(({ text }) => askAboutItself(place, tls, text))
     const said = await Promise.race([asked, pause(TELL_MS, undefined, { ref: false })])
     // Another member may answer at a guessed client port.
     return said !== undefined && (id ?? said.identity?.id) === (said.identity?.id ?? id) ? said : {}
@@ -554,7 +511,7 @@ async function askAll(
         const { failure, failureKind, missedAdmin } = silent
         return { ...row, failure, failureKind, missedAdmin }
       }
-      const { text, reason, kind } = await askSrvr(place, tls)
+      const { text, reason, kind } = await askWord(place, 'srvr', tls)
       if (text !== '') return { ...row, srvr: text }
       return { ...row, failure: reason.replace(`${server}: `, ''), failureKind: kind }
     },
@@ -585,7 +542,6 @@ async function askAll(
         ...(reports.srvr !== undefined && { failure: undefined, failureKind: undefined }),
         adminPort: adminPorts.given === undefined ? said.adminPort : undefined,
         identity: said.identity,
-        refuses: said.refuses,
         ...place,
         ...reports,
       }

@@ -11,7 +11,8 @@ import { PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { CommandError } from '../../errors.ts'
 import type { ToolContext } from '../tool.ts'
-import { tlsOptionsOf, withAdmins } from './members.ts'
+import { withAdmins } from './members.ts'
+import { tlsOptionsOf } from './probes.ts'
 
 const DEFAULTS = {
   voters: 3,

@@ -41,14 +41,8 @@ import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import type { MemberAddress } from './member-address.ts'
 import { adminAuth } from './member-commands.ts'
-import {
-  adminsOf,
-  askSrvr,
-  findEnsemble,
-  type MemberWithAdmin,
-  tlsOptionsOf,
-  withAdmins,
-} from './members.ts'
+import { adminsOf, findEnsemble, type MemberWithAdmin, withAdmins } from './members.ts'
+import { askWord, tlsOptionsOf } from './probes.ts'
 
 const ANSWER_MS = 3000
 /** The timeout for a recovery, which waits for the member's disk writes. */
@@ -229,7 +223,7 @@ async function askClientPort(
   { id, place }: MemberAddress,
   { settings }: ToolContext,
 ): Promise<ServerWithoutReport | undefined> {
-  const { text } = await askSrvr(place, tlsOptionsOf(settings.options))
+  const { text } = await askWord(place, 'srvr', tlsOptionsOf(settings.options))
   return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
 }
 

@@ -6,21 +6,15 @@
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import type { ZkClient } from '../../../client/client.ts'
-import { type ConnectOptions, connect, type ZkError } from '../../../client/io/index.ts'
-import { askFourLetterWord } from '../../../client/io/sockets.ts'
-import { printHostPort } from '../../../lib/wire/config-string.ts'
+import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
 import { srvrMode } from '../../../lib/wire/srvr.ts'
 import { type MemberReplies, zxidFromReplies } from '../../status.ts'
+import { askWord, openProbe, tlsOptionsOf } from './probes.ts'
 
-export const CONNECT_MS = 3000
+const READ_MS = 3000
 const COUNTER_MASK = 0xffff_ffffn
 
 type ZxidReader = () => Promise<bigint>
-
-/** A member doesn't report the NoAuth of a session that has asked for an ACL, as tools do. */
-export function announceSurvey(zk: ZkClient): void {
-  zk.getAcl('/').catch(() => undefined)
-}
 
 /** Returns undefined if one of the servers won't say. */
 export async function isSameEnsemble(
@@ -32,9 +26,8 @@ export async function isSameEnsemble(
   if (alone === 1) return false
   const sessions: ZkClient[] = []
   const open = async (server: string): Promise<ZkClient> => {
-    const zk = await connect(server, { ...options, readOnly: false, connectTimeoutMs: CONNECT_MS })
+    const zk = await openProbe(server, { ...options, readOnly: false })
     sessions.push(zk)
-    announceSurvey(zk)
     return zk
   }
   // A standalone server is never behind, so `srvr` is enough, and that needs no login.
@@ -68,7 +61,7 @@ async function areInOrder(...readers: readonly ZxidReader[]): Promise<boolean> {
 
 function readerOfSession(zk: ZkClient): ZxidReader {
   return async () => {
-    const limit = { signal: AbortSignal.timeout(CONNECT_MS) }
+    const limit = { signal: AbortSignal.timeout(READ_MS) }
     await zk.sync('/', limit)
     // The answer has the zxid even if the ACL forbids the read.
     await zk.exists('/', limit).catch((error: ZkError) => {
@@ -80,14 +73,9 @@ function readerOfSession(zk: ZkClient): ZxidReader {
   }
 }
 
-async function zxidOfSrvr(server: string, { tls }: ConnectOptions): Promise<bigint> {
+async function zxidOfSrvr(server: string, options: ConnectOptions): Promise<bigint> {
   const place = parseAddresses(server).servers[0]!
-  const target = { ...place, address: place.host, name: printHostPort(place) }
-  const { text } = await askFourLetterWord(
-    target,
-    'srvr',
-    typeof tls === 'object' ? tls : undefined,
-  )
+  const { text } = await askWord(place, 'srvr', tlsOptionsOf(options))
   const zxid = zxidFromReplies({ srvr: text })
   if (zxid === undefined) throw new Error('the server tells no zxid')
   return zxid

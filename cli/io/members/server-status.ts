@@ -8,7 +8,7 @@ import { ownPorts } from '../../../node/io/process/own-ports.ts'
 import { CommandError } from '../../errors.ts'
 import { tlsOfVariables } from '../settings.ts'
 import type { Terminal } from '../terminal.ts'
-import { askSrvr } from './members.ts'
+import { askWord } from './probes.ts'
 
 /** Runs the command, and returns its exit code. Rejects with CommandError. */
 export async function serverStatus(
@@ -38,7 +38,7 @@ async function modeOf(zooCfg: string | undefined, terminal: Terminal): Promise<s
   const isSecure = plain === undefined
   terminal.print(`Client port found: ${port}. Client address: ${host}. Client SSL: ${isSecure}.`)
   const tls = isSecure ? (await tlsOfVariables(process.env)) || {} : undefined
-  const { text } = await askSrvr({ host, port }, tls)
+  const { text } = await askWord({ host, port }, 'srvr', tls)
   const mode = srvrMode(text)
   if (mode !== undefined) return `Mode: ${mode}`
   throw new CommandError(

@@ -8,7 +8,7 @@ import { askFourLetterWord } from '../../../client/io/sockets.ts'
 import { tlsFile } from '../../../test/interop/harness/tls-files.ts'
 import { Authority, type Certificate, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { readConnectionSettings } from '../settings.ts'
-import { tlsOptionsOf } from './members.ts'
+import { tlsOptionsOf } from './probes.ts'
 
 const NAME = 'authority'
 const PLACE = { host: 'localhost', address: '127.0.0.1', name: 'server' }

@@ -18,15 +18,8 @@ import { askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'
 import { findClientAddresses } from './locate.ts'
 import { adminAuth } from './member-commands.ts'
-import {
-  adminsOf,
-  askSrvr,
-  findEnsemble,
-  locateConfiguredMembers,
-  type MemberWithAdmin,
-  tlsOptionsOf,
-  withAdmins,
-} from './members.ts'
+import { adminsOf, findEnsemble, locateConfiguredMembers, type MemberWithAdmin, withAdmins } from './members.ts'
+import { askWord, tlsOptionsOf } from './probes.ts'
 import { askState, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
 
 export interface TopSource {
@@ -122,10 +115,10 @@ function sampled(sample: () => Promise<readonly MemberSample[]>): TopSource['loa
 
 async function queryMember(
   { id, place, isUnlocated, admin }: MemberWithAdmin,
-  tls: Parameters<typeof askSrvr>[1],
+  tls: Parameters<typeof askWord>[2],
 ): Promise<MemberSample> {
   const [{ text, reason }, words] = await Promise.all([
-    isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askSrvr(place, tls),
+    isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askWord(place, 'srvr', tls),
     askState(admin),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)

@@ -11,14 +11,8 @@ import { adminGapText, diagnoseStatus } from '../../status-findings.ts'
 import { quorumText, statusTable, statusText } from '../../status-text.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
 import { adminAuth } from '../members/member-commands.ts'
-import {
-  askSrvr,
-  ensembleStatus,
-  findEnsemble,
-  memberAddressesOf,
-  PATIENT_MS,
-  tlsOptionsOf,
-} from '../members/members.ts'
+import { ensembleStatus, findEnsemble, memberAddressesOf, PATIENT_MS } from '../members/members.ts'
+import { askWord, tlsOptionsOf } from '../members/probes.ts'
 import { examinedStatus } from '../members/status-command.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import type { ToolContext } from '../tool.ts'
@@ -141,7 +135,7 @@ async function zooCfgOfSilent(settings: ConnectionSettings): Promise<string | un
   if (addresses.length === 0) return undefined
   const pid = findListeningProcess(addresses, only.port)
   const isPaused = pid !== undefined && /^t$/i.test(threadWait(pid).state)
-  if (!isPaused && (await askSrvr(only, tlsOptionsOf(settings.options))).text !== '')
+  if (!isPaused && (await askWord(only, 'srvr', tlsOptionsOf(settings.options))).text !== '')
     return undefined
   const own = pid === undefined ? undefined : configFileOf(pid)
   for (const path of own === undefined ? USUAL_CONFIGS : [own]) {

@@ -174,7 +174,8 @@ export function refusalFindings(ensemble: EnsembleSigns): readonly Finding[] {
       // A member that ends the tool's connections has only shown the refusals of the tool itself.
       .filter(member => member.state !== 'closing' && rule.isSaid?.(member, ensemble) !== true)
       .flatMap(({ name, refusals = [] }) => refusals.map(each => ({ ...each, name })))
-      .filter(each => each.kind === kind && each.agoMs <= (rule.pauseMs ?? SERIES_PAUSE_MS))
+      .filter(each => each.kind === kind && each.count > 0)
+      .filter(each => each.agoMs <= (rule.pauseMs ?? SERIES_PAUSE_MS))
     return findingOf(rule, series) ?? []
   })
 }
@@ -249,7 +250,7 @@ export function remedyForTool({ kind }: RefusalSeries): string | undefined {
 /** Describes a series for a list of past events. It need not have caused a finding. */
 export function describeRefusals(name: string, series: RefusalSeries): string | undefined {
   const { kind, count } = series
-  const whom = RULES[kind]?.whom
+  const whom = count === 0 ? undefined : RULES[kind]?.whom
   const times = count === 1 ? 'once' : `${formatCount(count)} times`
   return whom && `${capitalize(name)} refused ${whom} ${times}. The latest ${sourceText(series)}.`
 }

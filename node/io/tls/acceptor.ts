@@ -14,7 +14,7 @@ import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import type { Log } from '../../../lib/base/ports.ts'
 import { explainTlsError } from '../../../lib/base/tls-failure.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import type { OnRefusal } from '../../../lib/wire/refusals.ts'
+import { type OnRefusal, PROBE_PROTOCOL } from '../../../lib/wire/refusals.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { TlsConfig } from '../../config/config.ts'
 import { systemClock } from '../clock.ts'
@@ -104,6 +104,8 @@ class Acceptor {
   readonly #rules: PeerRules
   readonly #handlers: ConnectionHandlers
   readonly #warnings: WarningLimiter
+  /** The TCP sockets on which `zk` has begun a handshake for one of its probes. */
+  readonly #probes = new WeakSet<Socket>()
   /** A TLS server that never listens on a port. It gets its sockets from `take`. */
   readonly #server: Server
   /** The TLS options from which `#context` and `#olderContext` were built. */
@@ -147,8 +149,7 @@ class Acceptor {
         return
       }
       // A closed TLS socket no longer has an address, but its underlying TCP socket does.
-      const { _parent: below } = socket as TLSSocket & { readonly _parent?: Socket | null }
-      this.#refuse(below ?? socket, this.#failureOf(error))
+      this.#refuse(tcpSocketOf(socket), this.#failureOf(error))
     })
   }
 
@@ -214,6 +215,7 @@ class Acceptor {
     // if the server lists SHA-1 as acceptable, and OpenSSL doesn't list it with TLS 1.3.
     const isOlder = config.allowWeakCertificates && alsoOffersTls12(hello)
     Object.assign(this.#server, { _sharedCreds: isOlder ? this.#olderContext : this.#context })
+    if (hello.includes(PROBE_PROTOCOL)) this.#probes.add(socket)
     this.#server.emit('connection', socket)
   }
 
@@ -268,7 +270,12 @@ class Acceptor {
   #refuse(socket: Socket, { kind, ...facts }: TlsRefusal): void {
     const address = socket.remoteAddress
     this.#warnings.warn('a connection was refused', { address, ...omitUndefined(facts) })
-    this.#handlers.onRefusal?.(kind, javaAddress(address ?? ''), facts.reason)
+    const isProbe = this.#probes.has(tcpSocketOf(socket))
+    this.#handlers.onRefusal?.(kind, javaAddress(address ?? ''), facts.reason, isProbe)
     socket.destroy()
   }
+}
+
+function tcpSocketOf(socket: Socket): Socket {
+  return (socket as Socket & { readonly _parent?: Socket | null })._parent ?? socket
 }

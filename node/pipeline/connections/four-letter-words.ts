@@ -4,7 +4,7 @@
  */
 import { InvariantError } from '../../../lib/base/invariant.ts'
 import type { TextPieces } from '../../../lib/base/time-slicer.ts'
-import { SIZE_PROBE_PATH } from '../../../lib/wire/refusals.ts'
+import { PROBE_PROTOCOL, SIZE_PROBE_PATH } from '../../../lib/wire/refusals.ts'
 import { ADMIN_PORT_WORD } from '../../../lib/wire/srvr.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../../lib/wire/utf8.ts'
 import { hasTooMuchUnreadOutput } from '../limits/unread-replies.ts'
@@ -63,6 +63,12 @@ export function onBadFrameLength(
   connection.stats.received++
   pipeline.stats.packetsReceived++
   if (answer === undefined) {
+    if (isTls(bytes) && decodeUtf8(bytes, 0, bytes.length).includes(PROBE_PROTOCOL)) {
+      const reason = refusalReason(pipeline, length, bytes)
+      pipeline.refusals.note('unexpectedTls', connection.remote.address, reason, true)
+      connection.close(reason)
+      return false
+    }
     // Browsers, probes and scanners send text. If we reported their text as a frame that is too
     // long, administrators would wrongly conclude that they should raise a limit.
     const isText = /^[ -~]+$/.test(word)

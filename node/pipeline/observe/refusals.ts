@@ -24,6 +24,8 @@ import { pathsInRequest } from './request-paths.ts'
 
 /** A series is reported for this long after its end, which is what `zk report` looks back on. */
 const REPORTED_MS: number = 15 * 60_000
+/** `zk` asks at once why its probe was refused. */
+const PROBE_REPORTED_MS = 5000
 
 const PATH_MAX_BYTES = 200
 const OPERATION_NAMES: ReadonlyMap<number, string> = new Map(
@@ -54,6 +56,7 @@ export class RefusalRecord {
   readonly #lastZxid: () => bigint
   readonly #entries = new Map<RefusalKind, Entry>()
   readonly #surveyors = new WeakSet<RefusedClient>()
+  #probe: (Source & { readonly kind: RefusalKind }) | undefined = undefined
   /** The highest zxid that a client in the current series of `newerZxid` has seen. */
   #awaitedZxid = -1n
   #expiredSession: SessionId | undefined = undefined
@@ -64,8 +67,12 @@ export class RefusalRecord {
   }
 
   /** `detail` must not contain the name of a login, which may be a mistyped password. */
-  readonly note: OnRefusal = (kind, address, detail) => {
+  readonly note: OnRefusal = (kind, address, detail, isProbe) => {
     const nowMs = this.#clock.monotonicMs()
+    if (isProbe === true) {
+      this.#probe = { kind, lastMs: nowMs, address, detail }
+      return
+    }
     let entry = this.#entries.get(kind)
     if (entry === undefined) {
       entry = { total: 0, count: 0, firstMs: nowMs, lastMs: nowMs, address, detail, earlier: [] }
@@ -158,7 +165,7 @@ export class RefusalRecord {
 
   recent(): readonly RefusalSeries[] {
     const nowMs = this.#clock.monotonicMs()
-    return [...this.#entries]
+    const series = [...this.#entries]
       .filter(([kind, { lastMs }]) => nowMs - lastMs < REPORTED_MS && !this.#isCaughtUp(kind))
       .map(([kind, { count, firstMs, lastMs, address, detail, earlier }]) => ({
         kind,
@@ -171,6 +178,9 @@ export class RefusalRecord {
           earlier: earlier.length === 0 ? undefined : earlier.map(each => sourceOf(each, nowMs)),
         }),
       }))
+    const probe = this.#probe
+    if (probe === undefined || nowMs - probe.lastMs >= PROBE_REPORTED_MS) return series
+    return [...series, { kind: probe.kind, count: 0, forMs: 0, ...sourceOf(probe, nowMs) }]
   }
 
   /**

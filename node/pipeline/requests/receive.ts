@@ -84,7 +84,7 @@ function admit(pipeline: Pipeline, connection: Connection, xid: number, type: nu
   const missing = missingAuth(pipeline, connection)
   if (missing !== undefined) {
     if (connection.session?.isLocal === true) pipeline.sessions.local.remove(connection.session.id)
-    refuseWithoutAuth(pipeline, connection, xid, missing)
+    refuseWithoutAuth(pipeline, connection, xid, type, missing)
     return false
   }
   const { session } = connection

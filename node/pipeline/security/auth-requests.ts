@@ -3,6 +3,7 @@
  * to complete (client.md "Authentication and ACLs" and "SASL").
  */
 import { TOKEN_MAX_BYTES } from '../../../lib/kerberos/sasl-gssapi.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import type { Failure } from '../../../lib/wire/failure-kinds.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
@@ -50,11 +51,13 @@ export function refuseWithoutAuth(
   pipeline: Pipeline,
   connection: Connection,
   xid: number,
+  type: number,
   { kind, text }: MissingAuth,
 ): void {
   const schemes = pipeline.config.auth.enforce.schemes.join(' or ')
   const detail = kind === 'plaintext' ? text : `a login with ${schemes} is required`
-  pipeline.refusals.note(kind, connection.remote.address, detail)
+  // The tools begin their sessions by asking for an ACL, which applications don't do.
+  pipeline.refusals.note(kind, connection.remote.address, detail, type === OpCode.getAcl)
   sendHeader(pipeline, connection, xid, 0n, ErrorCode.sessionClosedRequireSaslAuth)
   connection.endAfterFlush(text)
 }

@@ -9,9 +9,11 @@ import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
 import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { readZabState } from '../../../lib/wire/admin-answers.ts'
+import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { APACHE, Ensemble, OURS } from '../ensemble/ensemble.ts'
 import { Server } from '../harness/server.ts'
+import { AUTHORITY, pemStores } from '../harness/tls-files.ts'
 import { until } from '../harness/wait.ts'
 
 const ADMIN = { 'admin.enableServer': true }
@@ -38,7 +40,7 @@ async function standalone(cfg: Record<string, string | boolean>) {
   await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
   const refused = async () => {
     const state = readZabState((await askAdminServer(`127.0.0.1:${adminPort}`, 'zabstate'))!)
-    return (state.troubles.refusals ?? []).map(({ kind }) => kind)
+    return (state.troubles.refusals ?? []).filter(({ count }) => count > 0).map(({ kind }) => kind)
   }
   return { server, refused }
 }
@@ -109,15 +111,35 @@ test('a restart that loses the client port gets no yes, and the loss is named', 
   doesNotMatch(text, /firewall|is down/)
 })
 
-test('zk status without a login is not reported as a refused application', async () => {
+test('the tools without a login are not reported as a refused application', async () => {
   const { server, refused } = await standalone({
     'enforce.auth.enabled': true,
     'enforce.auth.schemes': 'digest',
   })
-  await typed(server.connectString, ['status', 'status'])
+  await typed(server.connectString, ['status', 'hand-over', 'top --once'])
+  match((await typed(server.connectString, ['doctor'])).out, /The znodes cannot be read/)
   deepEqual(await refused(), [])
   await typed(server.connectString, ['get /'])
   deepEqual(await refused(), ['loginRequired'])
+})
+
+test('the tools with wrong TLS settings learn why, and are not reported either', async () => {
+  const stores = pemStores('ssl.', 'server', AUTHORITY.issue({ name: 'server', ...LOCALHOST }))
+  const secure = await standalone({ 'client.portUnification': true, ...stores })
+  const { key, certificate: cert } = new Authority('another CA').issue({ name: 'admin' })
+  const options = { tls: { key, cert, ca: AUTHORITY.certificate }, connectTimeoutMs: 500 }
+  for (const [{ server, refused }, kind, remedy] of [
+    [secure, 'certificate', /Give that client a valid certificate/],
+    [await standalone({}), 'unexpectedTls', /turn TLS off/],
+  ] as const) {
+    for (const command of ['status', 'doctor']) {
+      const line = `${command} --admin-port ${server.adminPort}`
+      match((await typed(server.connectString, [line], { options })).out, remedy)
+    }
+    deepEqual(await refused(), [])
+    await typed(server.connectString, ['get /'], { options })
+    deepEqual(await refused(), [kind])
+  }
 })
 
 test('zk doctor without an AdminServer is not reported as a refused application', async () => {
