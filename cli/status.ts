@@ -1,5 +1,6 @@
 /** The result of `zk status`, computed from the answers of the members. */
 
+import type { AdminServer } from '../lib/base/admin-server.ts'
 import { omitUndefined } from '../lib/base/omit-undefined.ts'
 import { type NamedEnsemble, separateText } from '../lib/verdicts/findings/comparison.ts'
 import { reportedSplitText, standaloneText } from '../lib/verdicts/findings/diagnose.ts'
@@ -51,8 +52,8 @@ export interface MissedAdmin {
 
 /** Where a member's AdminServer is. Commands use no other address. */
 export interface AdminPlace {
-  /** The `host:port` of the AdminServer, which has shown that it belongs to this member. */
-  readonly admin?: string | undefined
+  /** The AdminServer, which has shown that it belongs to this member. */
+  readonly admin?: AdminServer | undefined
   readonly missedAdmin?: MissedAdmin | undefined
 }
 

@@ -261,7 +261,7 @@ void describe('the command line', () => {
         asked.push(`${request.url} ${request.headers.authorization}`)
         leader = 2
       }
-      response.end(JSON.stringify({ leader_id: leader }))
+      response.end(JSON.stringify({ server_id: 1, leader_id: leader }))
     })
     await new Promise<void>(done => admin.listen(0, '127.0.0.1', done))
     const { port } = admin.address() as AddressInfo

@@ -12,7 +12,6 @@ import {
   type ZkClient,
 } from '../../client/io/index.ts'
 import { escapedJson, escapeName } from '../../lib/base/escape-text.ts'
-import { HTTPS_FALLBACK } from '../../lib/base/io/https-fallback.ts'
 import { readText } from '../../node/io/disk/text-file.ts'
 import { readChoiceOption } from '../argument-values.ts'
 import type { CommandContext, CommandResult } from '../command.ts'
@@ -235,8 +234,6 @@ export class CliSession {
       const given = parseCommand(name, tool, words, this.#here)
       const wantsJson = given.isJson || this.#options.isJson
       const { settings: started } = this.#options
-      HTTPS_FALLBACK.settings = started.httpsOptions
-      HTTPS_FALLBACK.loginRules = started.loginRules
       const isNamed = started.isNamed === true || this.#server !== started.server
       const settings = { ...started, server: this.#server, isNamed }
       const opened: Opened[] = []

@@ -3,7 +3,7 @@
  * reads.
  */
 import type { ConnectOptions, KerberosOptions, TlsOptions } from '../../client/io/index.ts'
-import type { LoginRules } from '../../lib/base/io/login-route.ts'
+import type { HttpsSettings } from '../../lib/base/io/admin-client.ts'
 import { PROBE_TLS } from '../../lib/wire/refusals.ts'
 import { ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
@@ -36,17 +36,14 @@ export const START_OPTIONS: CommandOptions = {
   version: flagOption('prints the version'),
 }
 
-export interface ConnectionSettings {
+/** HTTPS uses the same key store and trust store as sessions, even if those use no TLS. */
+export interface ConnectionSettings extends HttpsSettings {
   readonly server: string
   /**
    * True if the user named `server` in this call, rather than relying on the default or ZK_SERVER.
    */
   readonly isNamed?: boolean
   readonly options: ConnectOptions
-  /** Loads the same key store and trust store for HTTPS, even if sessions use no TLS. */
-  readonly httpsOptions?: () => Promise<TlsOptions>
-  /** Set if the user has TLS settings, which then also bind the logins to AdminServers. */
-  readonly loginRules?: LoginRules | undefined
 }
 
 type Environment = Readonly<Record<string, string | undefined>>

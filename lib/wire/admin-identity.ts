@@ -2,6 +2,7 @@
  * Finds out whose AdminServer answers at an address. Ensembles that share machines usually have the
  * same ids, so the id alone proves nothing. `zk` and the dashboard both decide by this file.
  */
+import type { AdminServer } from '../base/admin-server.ts'
 import { type AdminAnswer, asList, asNumber, asText } from './admin-answers.ts'
 import {
   findMember,
@@ -28,11 +29,12 @@ export interface AdminIdentity extends MemberMarks {
   readonly lacksClientPort: boolean
 }
 
-/** Runs a command of one AdminServer, and gives undefined if no answer comes. */
-type Ask = (command: string) => Promise<AdminAnswer | undefined>
-
 /** Returns undefined if nothing answers. None of these commands needs a login. */
-export async function askIdentity(ask: Ask): Promise<AdminIdentity | undefined> {
+export async function askIdentity(
+  admin: Pick<AdminServer, 'ask'>,
+  limitMs?: number,
+): Promise<AdminIdentity | undefined> {
+  const ask = (command: string): Promise<AdminAnswer | undefined> => admin.ask(command, limitMs)
   const [disk, zabState] = await Promise.all([ask('disk'), ask('zabstate')])
   if (disk === undefined && zabState === undefined) return undefined
   if (disk?.['instance'] !== undefined) return readAdminIdentity(disk)
@@ -85,4 +87,36 @@ export function haveNoVoterInCommon(a: Membership | undefined, b: Membership | u
     const other = findMember(b, member.id)
     return other && electionPortsOf(other).some(port => electionPortsOf(member).includes(port))
   })
+}
+
+/** An AdminServer that a user has named, and what it says about its member. */
+export interface NamedAdmin extends AdminIdentity {
+  readonly admin: AdminServer
+}
+
+/** Leaves out the servers that don't state a server id, because they may be any program. */
+export async function identifyAll(admins: readonly AdminServer[]): Promise<readonly NamedAdmin[]> {
+  const all = await Promise.all(admins.map(async admin => [admin, await askIdentity(admin)] as const))
+  return all.flatMap(([admin, stated]) => (stated?.id === undefined ? [] : [{ ...stated, admin }]))
+}
+
+/** Whether the server lines prove that a server is not a member of that ensemble. */
+export function isOutside(stated: AdminIdentity, ensemble: Membership | undefined): boolean {
+  if (stated.membership !== undefined) return haveNoVoterInCommon(stated.membership, ensemble)
+  const line = ensemble && findMember(ensemble, stated.id ?? -1)
+  const electionPorts = line === undefined ? [] : electionPortsOf(line)
+  return isSameMember({ clientPorts: [], electionPorts }, stated) === false
+}
+
+/** Returns the reason why these can't be the AdminServers of one ensemble, if there is one. */
+export function mixedEnsemblesText(all: readonly NamedAdmin[]): string | undefined {
+  for (const a of all.filter(({ membership }) => membership !== undefined)) {
+    for (const b of all) {
+      const both = `${a.admin.address} and ${b.admin.address}`
+      if (isOutside(b, a.membership)) return `${both} belong to different ensembles`
+      if (a.id === b.id && a.instance && b.instance && a.instance !== b.instance)
+        return `${both} are two servers that both say that they are member ${a.id}`
+    }
+  }
+  return undefined
 }

@@ -2,7 +2,6 @@
 import { randomUUID } from 'node:crypto'
 import type { RequestListener } from 'node:http'
 import { createServer } from 'node:net'
-import { HTTPS_FALLBACK } from '../../lib/base/io/https-fallback.ts'
 import type { Log } from '../../lib/base/ports.ts'
 import { type HostPort, isLoopback } from '../../lib/wire/config-string.ts'
 import type { OnRefusal } from '../../lib/wire/refusals.ts'
@@ -261,9 +260,7 @@ async function gatewayOf({ server, security, log }: OpenMember): Promise<Gateway
   if (dashboard === undefined) return undefined
   const { Gateway } = await import('./gateway/gateway.ts')
   // The dashboard queries the other members' AdminServers, which have the same CA as ours.
-  const { adminClient } = security
-  if (adminClient !== undefined) HTTPS_FALLBACK.settings = () => Promise.resolve(adminClient())
-  return new Gateway(server, dashboard, security.adminSubject, log)
+  return new Gateway(server, dashboard, security.adminSubject, log, security.adminClient)
 }
 
 /**

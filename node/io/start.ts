@@ -79,23 +79,25 @@ if (values.check) {
 } else if (values.prepare) {
   prepareFiles()
 } else if (values['hand-over'] !== undefined) {
-  const { DEFAULT_AUTH, handOver } = await import('./process/hand-over-command.ts')
-  const { HTTPS_FALLBACK } = await import('../../lib/base/io/https-fallback.ts')
+  const { handOver } = await import('./process/hand-over-command.ts')
+  const { AdminClient } = await import('../../lib/base/io/admin-client.ts')
+  const { DEFAULT_AUTH } = await import('../../lib/base/io/query-member.ts')
   const { clientFlags, httpsStoresOf, loginRulesOf } = await import('./tls/client-key-stores.ts')
   const { LOCAL_SECRETS } = await import('../../lib/base/io/admin-secret.ts')
   LOCAL_SECRETS.useUnlessOverridden(process.env)
   const flags = clientFlags(process.env)
+  let settings = {}
   try {
-    HTTPS_FALLBACK.loginRules = loginRulesOf(flags, process.env)
+    const loginRules = loginRulesOf(flags, process.env)
     // Without this, a store that can't be read would look like a member that doesn't answer.
     const stores = await httpsStoresOf(flags)
-    HTTPS_FALLBACK.settings = () => Promise.resolve(stores)
+    settings = { loginRules, httpsOptions: () => stores }
   } catch (error) {
     process.stderr.write(`${(error as Error).message}\n`)
     process.exit(EXIT_INVALID)
   }
   process.exitCode = await handOver({
-    admins: values['hand-over'].split(','),
+    admins: values['hand-over'].split(',').map(address => new AdminClient(address, settings)),
     to: values.to,
     auth: process.env['ZK_ADMIN_AUTH'] ?? DEFAULT_AUTH,
     print: line => void process.stdout.write(`${line}\n`),

@@ -1,7 +1,16 @@
-/** Reads the details that an AdminServer shows only to a caller who may read every znode. */
+/** The login that `zk` sends to an AdminServer, and the details for which it needs one. */
+import type { AdminServer, HttpAnswer } from '../../../lib/base/admin-server.ts'
 import { LoginWithheld, withheldLines } from '../../../lib/base/io/login-route.ts'
-import { askHttp, askHttpAs, commandUrl } from '../../../lib/base/io/query-member.ts'
+import { DEFAULT_AUTH } from '../../../lib/base/io/query-member.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
+import type { ConnectionSettings } from '../settings.ts'
+
+/** Builds the Authorization header, with a space between the scheme and the credentials. */
+export function adminAuth({ options }: Pick<ConnectionSettings, 'options'>): string {
+  const [first] = options.auth ?? []
+  const given = first && `${first.scheme} ${String(first.auth)}`
+  return process.env['ZK_ADMIN_AUTH'] ?? given ?? DEFAULT_AUTH
+}
 
 /** The logins that the running command has not sent. It continues without the details. */
 const withheld = new Map<string, LoginWithheld>()
@@ -19,24 +28,24 @@ export function takeWithheldLogins(): readonly string[] {
  * `needs_login`. Rejects if no AdminServer answers.
  */
 export async function askWithLogin(
-  admin: string,
+  admin: AdminServer,
   command: string,
   limitMs: number,
   auth: string | undefined,
 ): Promise<AdminAnswer> {
-  const url = commandUrl(admin, command)
-  const read = ({ status, text }: { status: number; text: string }): AdminAnswer => {
+  const read = ({ status, text }: HttpAnswer): AdminAnswer => {
     if (status === 401 || status === 403) return { error: 'a login is needed', needs_login: true }
     if (status === 200 && text.startsWith('{')) return JSON.parse(text) as AdminAnswer
-    throw new Error(`${admin} answers with the HTTP status ${status}`)
+    throw new Error(`${admin.address} answers with the HTTP status ${status}`)
   }
-  const answer = read(await askHttp(url, limitMs))
+  const answer = read(await admin.send(command, limitMs))
   if (answer['needs_login'] !== true || auth === undefined) return answer
   try {
-    return read(await askHttpAs(url, limitMs, auth))
+    const whole = read(await admin.send(command, limitMs, { auth }))
+    return whole['needs_login'] === true ? answer : whole
   } catch (error) {
     if (!(error instanceof LoginWithheld)) throw error
-    withheld.set(admin, error)
+    withheld.set(admin.address, error)
     return { ...answer, login_withheld: true }
   }
 }

@@ -2,10 +2,9 @@
  * Finds the members' AdminServers. `zk` believes no answer and sends no login until the AdminServer
  * has shown that it belongs to the member, because another ensemble may share the machine.
  */
+import { isIP } from 'node:net'
 import type { TlsOptions } from '../../../client/io/sockets.ts'
-import { HTTPS_FALLBACK } from '../../../lib/base/io/https-fallback.ts'
-import { LOOPBACK_ROUTES } from '../../../lib/base/io/loopback-routes.ts'
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { AdminClient, type AdminRoute, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import {
   type AdminIdentity,
@@ -24,7 +23,7 @@ import {
   saysNotServing,
   srvrField,
 } from '../../../lib/wire/srvr.ts'
-import type { AdminPlace, MissedAdmin } from '../../status.ts'
+import type { AdminPlace } from '../../status.ts'
 import { resolveToOwnAddresses } from '../report/local-machine.ts'
 import type { MemberAddress } from './member-address.ts'
 import { askWord } from './probes.ts'
@@ -36,6 +35,7 @@ const withoutWord = new Set<string>()
 
 export interface SelfDescription {
   readonly adminPort?: number | undefined
+  readonly isHttps?: boolean
   readonly hasNoAdmin?: boolean
   readonly instance?: string | undefined
   readonly refusesMntr?: boolean
@@ -61,9 +61,8 @@ export async function askAboutItself(
   const said = { identity: readIdentity(text), refusesMntr: text.includes(NO_MNTR_LINE) }
   if (!Number.isInteger(port) || port <= 0 || port > 0xffff)
     return { ...said, hasNoAdmin: told === 'none' }
-  // Trying plain HTTP first would make the member log a warning.
-  if (text.includes(ADMIN_HTTPS_LINE)) HTTPS_FALLBACK.expectHttps(printHostPort({ ...place, port }))
-  return { ...said, adminPort: port, instance: srvrField(text, INSTANCE_FIELD) }
+  const isHttps = text.includes(ADMIN_HTTPS_LINE)
+  return { ...said, adminPort: port, isHttps, instance: srvrField(text, INSTANCE_FIELD) }
 }
 
 /** Where to look for the AdminServer of one member. */
@@ -77,6 +76,7 @@ export interface AdminSearch {
   /** The port that all other members have told, which a silent member probably has too. */
   readonly common?: () => Promise<number | undefined>
   readonly limitMs?: number | undefined
+  readonly https: HttpsSettings
 }
 
 export interface FoundAdmin extends AdminPlace {
@@ -91,7 +91,8 @@ export async function findAdmin(
     isVouchedFor = false,
     usual = ADMIN_PORT,
     common,
-    limitMs = ADMIN_TIMEOUT_MS,
+    limitMs,
+    https,
   }: AdminSearch,
 ): Promise<FoundAdmin> {
   const { place } = member
@@ -108,17 +109,30 @@ export async function findAdmin(
     if (member.isGuessed === true && isSameMember(line, stated) === false) return false
     return isSameMember(known, stated) === true
   }
-  const tryPort = (at: number): Promise<FoundAdmin> =>
-    check(printHostPort({ ...place, port: at }), isOwn, limitMs)
+  const tryPort = async (at: number, via?: AdminRoute['via']): Promise<FoundAdmin> => {
+    const route = { via, isHttps: at === told.adminPort && told.isHttps }
+    const admin = new AdminClient(printHostPort({ ...place, port: at }), https, route)
+    const stated = await askIdentity(admin, via ? undefined : limitMs)
+    if (stated !== undefined && isOwn(stated)) return { admin, stated }
+    const cause = stated === undefined ? 'silent' : 'stranger'
+    const failure = omitUndefined({ httpsFailure: admin.httpsFailure })
+    return { missedAdmin: { admin: admin.address, cause, ...failure } }
+  }
   const first = await tryPort(port)
   if (first.admin !== undefined) return first
   if (told.hasNoAdmin === true) return off
-  if (port === told.adminPort) return (await onLoopback(place.host, address, isOwn)) ?? first
+  if (port === told.adminPort) {
+    for (const via of await loopbackRoutes(place.host)) {
+      const local = await tryPort(port, via)
+      if (local.admin !== undefined) return local
+    }
+    return first
+  }
   // The members of different servers' lists needn't be in the order of the user's ports.
   const further =
     given === undefined ? [await common?.()] : first.missedAdmin?.cause === 'stranger' ? others : []
   const ports = [...new Set(further)].flatMap(at => (at === undefined || at === port ? [] : [at]))
-  const found = await Promise.all(ports.map(tryPort))
+  const found = await Promise.all(ports.map(at => tryPort(at)))
   return found.find(({ admin }) => admin !== undefined) ?? (given ? first : (found[0] ?? first))
 }
 
@@ -131,46 +145,14 @@ function marksOf(
   return { id: identity?.id ?? id, instance, clientPorts, electionPorts }
 }
 
-export function identityAt(admin: string, limitMs: number): Promise<AdminIdentity | undefined> {
-  return askIdentity(command => askAdminServer(admin, command, limitMs))
-}
-
-async function check(
-  admin: string,
-  isOwn: (stated: AdminIdentity) => boolean,
-  limitMs: number,
-): Promise<FoundAdmin> {
-  const stated = await identityAt(admin, limitMs)
-  if (stated !== undefined && isOwn(stated)) return { admin, stated }
-  const missedAdmin: MissedAdmin =
-    stated === undefined
-      ? {
-          admin,
-          cause: 'silent',
-          ...omitUndefined({ httpsFailure: HTTPS_FALLBACK.failureAt(admin) }),
-        }
-      : { admin, cause: 'stranger' }
-  return { missedAdmin }
-}
-
 /**
- * Looks on loopback for an AdminServer that isn't at `admin`, if the member runs on this machine.
- * If it is there, later requests to `admin` go that way.
+ * The ways to an AdminServer that listens only on loopback, if `host` is this machine. Its
+ * certificate is still checked against the member's name.
  */
-async function onLoopback(
-  host: string,
-  admin: string,
-  isOwn: (stated: AdminIdentity) => boolean,
-): Promise<FoundAdmin | undefined> {
-  if (LOOPBACK_ROUTES.has(admin) || (await resolveToOwnAddresses(host)).length === 0)
-    return undefined
-  for (const loopback of ['127.0.0.1', '::1'].filter(each => each !== host)) {
-    LOOPBACK_ROUTES.set(admin, loopback)
-    const found = await check(admin, isOwn, ADMIN_TIMEOUT_MS)
-    if (found.admin !== undefined) return found
-    LOOPBACK_ROUTES.delete(admin)
-  }
-  return undefined
+async function loopbackRoutes(host: string): Promise<readonly AdminRoute['via'][]> {
+  if ((await resolveToOwnAddresses(host)).length === 0) return []
+  const name = isIP(host) === 0 ? { servername: host } : {}
+  return ['127.0.0.1', '::1'].flatMap(hostname => (hostname === host ? [] : [{ hostname, ...name }]))
 }
 
 /**

@@ -4,7 +4,6 @@
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import type { ConnectOptions } from '../../../client/io/index.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import type { NamedEnsemble } from '../../../lib/verdicts/findings/comparison.ts'
 import { listsInUse } from '../../../lib/verdicts/lists.ts'
@@ -273,8 +272,8 @@ function hostOf({ server }: MemberReplies): string {
 async function askStops(row: MemberReplies, age?: 'fresh'): Promise<AdminAnswer | undefined> {
   if (row.admin === undefined || (row.source?.id ?? row.id) !== row.id) return undefined
   return age === 'fresh'
-    ? await askAdminServer(row.admin, 'ok_to_stop', EXAMINATION_MS)
-    : await askAdminServer(row.admin, 'ok_to_stop?cached=true')
+    ? await row.admin.ask('ok_to_stop', EXAMINATION_MS)
+    : await row.admin.ask('ok_to_stop?cached=true')
 }
 
 function inUse(answer: AdminAnswer | undefined): Membership | undefined {

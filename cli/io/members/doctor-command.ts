@@ -45,8 +45,7 @@ import type { EnsembleStatus, MemberStatus } from '../../status.ts'
 import { diagnoseStatus } from '../../status-findings.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
-import { askWithLogin } from './admin-login.ts'
-import { adminAuth } from './member-commands.ts'
+import { adminAuth, askWithLogin } from './admin-login.ts'
 import { ensembleStatus, PATIENT_MS, tlsOptionsOf } from './members.ts'
 import { examinedStatus } from './status-command.ts'
 
@@ -60,7 +59,7 @@ export async function runDoctor(
     zooCfg,
     adminPorts,
   )
-  const status = await examinedStatus(listed, adminPorts, 'patient')
+  const status = await examinedStatus(listed, world.settings, adminPorts, 'patient')
   const found = { listed, status, zooCfg }
   const deeper = await examineEnsemble(world, found, flags.has('quick') ? 'of --quick' : undefined)
   const report = mergeDiagnoses([diagnoseStatus(status), deeper])
@@ -223,7 +222,7 @@ async function examine(
   const isPurging = outlook === undefined ? isPurgingIn(text) : outlook['purging'] === true
   return {
     status,
-    admin: admin ?? status.missedAdmin?.admin ?? status.server,
+    admin: admin?.address ?? status.missedAdmin?.admin ?? status.server,
     monitor,
     properties,
     outlook,

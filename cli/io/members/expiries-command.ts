@@ -1,13 +1,13 @@
 /** `zk expiries`: asks every member which sessions it has expired while it was the leader. */
-import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { expiriesText } from '../../expiries.ts'
 import type { ToolContext } from '../tool.ts'
-import { askWithLogin } from './admin-login.ts'
-import { adminAuth } from './member-commands.ts'
+import { adminAuth, askWithLogin } from './admin-login.ts'
 import { adminsOf, ensembleStatus } from './members.ts'
 
 const ROWS = '20'
@@ -19,15 +19,16 @@ export async function runExpiries(
 ): Promise<CommandResult> {
   const count = parseIntegerArgument('--rows', values.get('rows') ?? ROWS, 1)
   const { members, gap } = await ensembleStatus(settings, zooCfg, adminPorts)
-  const admins = adminsOf(members)
+  const found = adminsOf(members)
+  const admins = found.map(({ address }) => address)
   const missed = members
     .filter(({ admin }) => admin === undefined)
     .map(({ missedAdmin, server }) =>
       missedAdmin?.cause === 'silent' ? missedAdmin.admin : server,
     )
-  const ask = (admin: string): Promise<AdminAnswer | undefined> =>
+  const ask = (admin: AdminServer): Promise<AdminAnswer | undefined> =>
     askWithLogin(admin, 'expiries', ADMIN_TIMEOUT_MS, adminAuth(settings)).catch(() => undefined)
-  const answers = await Promise.all(admins.map(ask))
+  const answers = await Promise.all(found.map(ask))
   const known = answers
     .filter(answer => answer?.['error'] === null)
     .filter(each => each !== undefined)

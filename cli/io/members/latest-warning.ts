@@ -1,6 +1,7 @@
 /** Quotes the log of a member that doesn't serve, for the causes that no finding knows. */
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { formatDuration } from '../../../lib/base/amounts.ts'
-import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import { askWithLogin } from './admin-login.ts'
 
@@ -12,7 +13,7 @@ const IRRELEVANT: ReadonlySet<unknown> = new Set(['configuration', 'cannot join 
 
 /** Returns undefined if there is no recent warning, or if the user may not read the log. */
 export async function latestWarning(
-  admin: string,
+  admin: AdminServer,
   auth: string | undefined,
 ): Promise<string | undefined> {
   const answer = await askWithLogin(admin, 'recent_log', ADMIN_TIMEOUT_MS, auth).catch(

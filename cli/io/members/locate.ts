@@ -4,10 +4,11 @@
  */
 import { parseAddresses } from '../../../client/addresses.ts'
 import { probeServer } from '../../../client/io/sockets.ts'
-import { isSameMember } from '../../../lib/wire/admin-identity.ts'
+import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
+import { askIdentity, isSameMember } from '../../../lib/wire/admin-identity.ts'
 import { type HostPort, isSameHostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { ConnectionSettings } from '../settings.ts'
-import { identityAt, portForMember } from './admin-ports.ts'
+import { portForMember } from './admin-ports.ts'
 import type { MemberAddress } from './member-address.ts'
 import { openProbe, tlsOptionsOf } from './probes.ts'
 
@@ -49,7 +50,7 @@ export async function findClientAddresses(
   if (misplaced.length === 0) return members
   const reported = await Promise.all(
     misplaced.map(each =>
-      reportedPlace(each, portForMember(adminPorts ?? [], members.indexOf(each))),
+      reportedPlace(each, portForMember(adminPorts ?? [], members.indexOf(each)), settings),
     ),
   )
   const further = [...reported.flat(), ...parseAddresses(settings.server).servers].filter(
@@ -91,8 +92,9 @@ function isOf(candidate: Candidate, { id = 0 }: MemberAddress): boolean {
 async function reportedPlace(
   { id, place: { host }, electionPorts = [] }: MemberAddress,
   port: number,
+  https: HttpsSettings,
 ): Promise<HostPort[]> {
-  const stated = await identityAt(printHostPort({ host, port }), ADMIN_MS)
+  const stated = await askIdentity(new AdminClient(printHostPort({ host, port }), https), ADMIN_MS)
   if (stated === undefined || !isSameMember({ id, clientPorts: [], electionPorts }, stated))
     return []
   return stated.clientPorts.slice(0, 1).map(at => ({ host, port: at }))

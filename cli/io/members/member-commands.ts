@@ -10,8 +10,8 @@ import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
-import { adminAuth } from './admin-auth.ts'
-import { adminsOf, findEnsemble, namedMembers, withAdmins } from './members.ts'
+import { adminAuth } from './admin-login.ts'
+import { adminsOf, findEnsemble, namedAdmins, namedMembers, withAdmins } from './members.ts'
 
 /**
  * Runs `zk health`. It checks the member of a given zoo.cfg, or else the servers that the user
@@ -40,7 +40,7 @@ function healthResult(reason: string | undefined, members: number): CommandResul
 }
 
 export async function handOverCommand(
-  { words: [admins], values }: CommandArgs,
+  { words: [list], values }: CommandArgs,
   { settings }: ToolContext,
   adminPorts: readonly number[] | undefined,
 ): Promise<CommandResult> {
@@ -49,14 +49,14 @@ export async function handOverCommand(
   const lines: string[] = []
   const print = (line: string): void => void lines.push(line)
   const members =
-    admins === undefined
+    list === undefined
       ? await withAdmins(await findEnsemble(settings, undefined), settings, adminPorts)
       : []
-  const found = admins?.split(',') ?? adminsOf(members)
-  if (found.length === 0)
+  const found = list === undefined ? { admins: adminsOf(members) } : await namedAdmins(list, settings)
+  if (found.admins.length === 0)
     print('Nothing was changed, because no AdminServer of these members was found.')
   const exitCode =
-    found.length === 0 ? 1 : await handOver({ admins: found, to, auth: adminAuth(settings), print })
+    found.admins.length === 0 ? 1 : await handOver({ ...found, to, auth: adminAuth(settings), print })
   const gap = adminGapText(members)
   if (exitCode !== 0 && gap !== '') print(gap)
   return {
@@ -65,5 +65,3 @@ export async function handOverCommand(
     exitCode,
   }
 }
-
-export { adminAuth }

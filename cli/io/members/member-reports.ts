@@ -3,8 +3,9 @@
  * ZooKeeper servers report none of this.
  */
 import type { TlsOptions } from '../../../client/io/sockets.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { formatBytes } from '../../../lib/base/amounts.ts'
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
 import { type AdminAnswer, monitorMode, readZabState } from '../../../lib/wire/admin-answers.ts'
@@ -32,18 +33,17 @@ export async function collectProblemReports(
   auth?: string,
 ): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
   const isOut = saysNotServing(srvr)
-  const open = admin === undefined ? undefined : await askAdminServer(admin, 'zabstate')
-  if (admin === undefined || open === undefined) {
-    const missed = missedAdmin ?? { admin: admin ?? '', cause: 'silent' }
+  const answer = admin && (await askWithLogin(admin, 'zabstate', ADMIN_TIMEOUT_MS, auth).catch(() => undefined))
+  if (admin === undefined || answer === undefined) {
+    const missed = missedAdmin ?? { admin: admin?.address ?? '', cause: 'silent' }
     if (isOurs(srvr) && refusesMntr !== true) return await reportsOfMntr(place, missed, tls)
     // A member that is out hides its version, but only zkcluster tells about its AdminServer.
     const isKnown = isOurs(srvr) || adminPort !== undefined || missed.cause === 'off'
     return isKnown ? { unchecked: { ...missed, what: UNCHECKED } } : {}
   }
-  const answer = await withAddresses(open, admin, auth)
   const state = readZabState(answer)
   // A standalone server has no id of its own.
-  const source = { admin, id: state.id ?? (stated?.membership && stated.id) }
+  const source = { admin: admin.address, id: state.id ?? (stated?.membership && stated.id) }
   const { troubles } = state
   const leading = answer['only_leads'] === true && (await srvrOverHttp(admin, place.port, 'leader'))
   if (leading) return { source, troubles, srvr: leading }
@@ -67,24 +67,13 @@ export function isOurs(srvr: string): boolean {
   return srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
 }
 
-/** Asks again with a login if the member has left out the addresses of refused clients. */
-async function withAddresses(
-  answer: AdminAnswer,
-  admin: string,
-  auth: string | undefined,
-): Promise<AdminAnswer> {
-  if (answer['needs_login'] !== true || auth === undefined) return answer
-  const whole = await askWithLogin(admin, 'zabstate', ADMIN_TIMEOUT_MS, auth).catch(() => undefined)
-  return whole?.['zabstate'] === undefined ? answer : whole
-}
-
 /** Returns undefined unless the AdminServer belongs to a serving member with this client port. */
 async function srvrOverHttp(
-  admin: string,
+  admin: AdminServer,
   clientPort: number,
   knownMode?: string,
 ): Promise<string | undefined> {
-  const answer = (await askAdminServer(admin, 'diagnostics')) ?? {}
+  const answer = (await admin.ask('diagnostics')) ?? {}
   const metrics = Object(answer['metrics']) as AdminAnswer
   const mode = knownMode ?? monitorMode(metrics)
   const isOwn = [answer['client_port'], answer['secure_client_port']].includes(clientPort)

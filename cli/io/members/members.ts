@@ -5,9 +5,10 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
 import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
 import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
-import { electionPortsOf } from '../../../lib/wire/admin-identity.ts'
+import { electionPortsOf, identifyAll, isOutside, mixedEnsemblesText } from '../../../lib/wire/admin-identity.ts'
 import {
   addMembershipLine,
   completeMembership,
@@ -34,7 +35,7 @@ import {
   UNKNOWN_PORT_TEXT,
 } from '../../status.ts'
 import type { ConnectionSettings } from '../settings.ts'
-import { adminAuth } from './admin-auth.ts'
+import { adminAuth } from './admin-login.ts'
 import {
   ADMIN_PORT,
   type AdminSearch,
@@ -208,7 +209,7 @@ async function askKnown(
   const source = named.find(({ admin, srvr }) => admin !== undefined && srvr !== '')
   if (source?.admin === undefined) return undefined
   const place = parseAddresses(source.server).servers[0]!
-  const answer = await askAdminServer(source.admin, 'diagnostics')
+  const answer = await source.admin.ask('diagnostics')
   const text = asText(answer?.['membership'])
   if (text === undefined) return undefined
   const membership = withOwnHost(parseMembership(text, true), place.host)
@@ -436,10 +437,10 @@ export type MemberWithAdmin = MemberAddress & AdminPlace & { readonly server: st
 /** Finds the AdminServers of members whose state isn't needed. */
 export async function withAdmins(
   { members, adminPort: usual }: MemberList,
-  { options }: Pick<ConnectionSettings, 'options'>,
+  settings: ConnectionSettings,
   given: readonly number[] | undefined,
 ): Promise<readonly MemberWithAdmin[]> {
-  const tls = tlsOptionsOf(options)
+  const tls = tlsOptionsOf(settings.options)
   const told = members.map(async ({ id, place, isUnlocated }): Promise<SelfDescription> => {
     if (isUnlocated === true) return {}
     const asked = askWord(place, 'srvr', tls).then(({ text }) => askAboutItself(place, tls, text))
@@ -449,16 +450,42 @@ export async function withAdmins(
   })
   return await Promise.all(
     members.map(async (member, i) => {
-      const search = { ...searchOf({ given, usual }, members, i, told), limitMs: SEARCH_MS }
+      const search = { ...searchOf({ given, usual }, members, i, told), limitMs: SEARCH_MS, https: settings }
       const { admin, missedAdmin } = await findAdmin(member, await told[i]!, search)
       return { ...member, server: printHostPort(member.place), admin, missedAdmin }
     }),
   )
 }
 
-/** The addresses of the AdminServers that were found. One server may have several names. */
-export function adminsOf(members: readonly AdminPlace[]): readonly string[] {
-  return [...new Set(members.flatMap(({ admin }) => admin ?? []))]
+/** The AdminServers that were found. One server may have several names. */
+export function adminsOf(members: readonly AdminPlace[]): readonly AdminServer[] {
+  const all = members.flatMap(({ admin }) => admin ?? [])
+  return [...new Map(all.map(admin => [admin.address, admin])).values()]
+}
+
+/**
+ * Returns the AdminServers in the user's list, and as `witnesses` those of the members that
+ * `-server` names. Throws if these aren't all of one ensemble.
+ */
+export async function namedAdmins(
+  list: string,
+  settings: ConnectionSettings,
+): Promise<Readonly<Record<'admins' | 'witnesses', readonly AdminServer[]>>> {
+  const { server, options, isNamed = false } = settings
+  const admins = list.split(',').map(address => new AdminClient(address, settings))
+  const named = { members: isNamed ? namedIn(server) : [], hasGroups: false, adminPort: ADMIN_PORT }
+  const witnesses = adminsOf(await withAdmins(named, settings, undefined))
+  const all = await identifyAll([...admins, ...witnesses])
+  // A member without an AdminServer tells its server lines only in a session.
+  const needsSession = isNamed && witnesses.length === 0
+  const said = needsSession ? await askInSession(server, options).catch(() => undefined) : undefined
+  const lines = said?.membership.members.length ? said.membership : undefined
+  const stranger = all.find(each => isOutside(each, lines))
+  const objection = stranger
+    ? `${stranger.admin.address} does not belong to the ensemble of ${server}`
+    : mixedEnsemblesText(all)
+  if (objection === undefined) return { admins, witnesses }
+  throw new CommandError(`Nothing was changed: ${objection}`, 'name only AdminServers of one ensemble')
 }
 
 function searchOf(
@@ -466,7 +493,7 @@ function searchOf(
   members: readonly MemberAddress[],
   index: number,
   told: readonly Promise<SelfDescription>[],
-): AdminSearch {
+): Omit<AdminSearch, 'https'> {
   const common = async (): Promise<number | undefined> => {
     const ports = (await Promise.all(told)).flatMap(({ adminPort }) => adminPort ?? [])
     return ports.length > 1 && new Set(ports).size === 1 ? ports[0] : undefined
@@ -495,10 +522,11 @@ interface AdminPorts {
  */
 async function askAll(
   members: readonly MemberAddress[],
-  { options, adminMs }: Pick<SearchSettings, 'options' | 'adminMs'>,
+  settings: Omit<SearchSettings, 'server'>,
   adminPorts: AdminPorts | undefined,
   earlier: readonly MemberReplies[] = [],
 ): Promise<readonly MemberReplies[]> {
+  const { options, adminMs } = settings
   const tls = tlsOptionsOf(options)
   const replies = members.map(
     async ({ id, place, isVoter, isUnlocated }): Promise<MemberReplies> => {
@@ -530,6 +558,7 @@ async function askAll(
       const found = await findAdmin(member, said, {
         ...searchOf(adminPorts, members, i, told),
         limitMs,
+        https: settings,
       })
       const place = { admin: found.admin, missedAdmin: found.missedAdmin }
       const lacksPort = found.stated?.lacksClientPort === true

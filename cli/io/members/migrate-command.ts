@@ -28,19 +28,20 @@ const ONLY_IN_SHADOW = 'whether old members and pods reach each other, which the
 
 export async function checkMigration(
   { flags }: CommandArgs,
-  { settings: { server, options } }: ToolContext,
+  { settings }: ToolContext,
   givenPort: number | undefined,
 ): Promise<CommandResult> {
   if (!flags.has('check')) {
     throw new CommandError('expected --check', 'spec.migrateFrom of a ZkCluster does the migration')
   }
+  const { server, options } = settings
   const named = parseAddresses(server).servers
   const hasTls = tlsOptionsOf(options) !== undefined
   const adminPort = givenPort ?? PORTS.admin
   const queries = oldMemberQueries(options, async place => {
     const members = [{ id: undefined, place, isVoter: true }]
     const given = givenPort === undefined ? undefined : [givenPort]
-    const [found] = await withAdmins({ members, hasGroups: false, adminPort }, { options }, given)
+    const [found] = await withAdmins({ members, hasGroups: false, adminPort }, settings, given)
     return found?.admin
   })
   const old = await surveyOldEnsemble(queries, { named, hasTls, adminPort })

@@ -19,6 +19,7 @@ import { text } from 'node:stream/consumers'
 import { after, beforeEach, test } from 'node:test'
 import { parseAddresses } from '../../../client/addresses.ts'
 import { connect } from '../../../client/io/index.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { parseMembership } from '../../../lib/wire/config-string.ts'
 import { printDiskReport } from '../../../lib/wire/disk-report.ts'
@@ -29,7 +30,7 @@ import { judgeEnsembleStatus } from '../../status.ts'
 import { Terminal } from '../terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from '../testing/run.ts'
 import { findClientAddresses } from './locate.ts'
-import { adminAuth } from './member-commands.ts'
+import { adminAuth } from './admin-login.ts'
 import { collectProblemReports } from './member-reports.ts'
 import { findEnsemble, withOwnHost } from './members.ts'
 import { serverStatus } from './server-status.ts'
@@ -287,12 +288,12 @@ test('status, top and rebalance find an observer without a server line', async (
       server: ensemble.members[i]!.connectString,
       isVoter: true,
       srvr: `Mode: ${mode}\nZxid: 0x9\n`,
-      admin: `127.0.0.1:${ports[i]}`,
+      admin: new AdminClient(`127.0.0.1:${ports[i]}`),
     })),
   )
   // These searches don't wait long, so a busy machine may need another attempt.
   const found = await poll('status finds it', async () => {
-    const { members } = await withUnlistedObservers(listed, all)
+    const { members } = await withUnlistedObservers(listed, {}, all)
     return members[3]?.unlisted?.admin ? members : undefined
   })
   partialDeepStrictEqual(found, [
@@ -330,7 +331,7 @@ test('a member reports through the port that still answers', async () => {
     await until(`it reports ${expected}`, async () => {
       const { troubles, refusal, unchecked } = await collectProblemReports(
         place,
-        { admin: `127.0.0.1:${port}` },
+        { admin: new AdminClient(`127.0.0.1:${port}`) },
         { srvr },
         undefined,
       )

@@ -1,7 +1,8 @@
 /** `zk rebalance`: finds the members and calls their AdminServers for `cli/rebalance.ts`. */
 import { setTimeout as pause } from 'node:timers/promises'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
-import { askAdminServer, askToShedClients } from '../../../lib/base/io/query-member.ts'
+import { SHED_MS, shedCountOf } from '../../../lib/base/io/query-member.ts'
 import {
   EXEMPT_SESSIONS_TEXT,
   type MemberClients,
@@ -19,7 +20,7 @@ import { type RebalancePorts, rebalance } from '../../rebalance.ts'
 import type { MemberStatus } from '../../status.ts'
 import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
-import { adminAuth } from './member-commands.ts'
+import { adminAuth } from './admin-login.ts'
 import { adminsOf, ensembleStatus, PATIENT_MS } from './members.ts'
 import { findUnlistedObservers } from './unlisted-observers.ts'
 
@@ -51,7 +52,7 @@ export async function rebalanceClients(
     const advice = `the members are ${[...admins.keys()].join(', ')}`
     throw new CommandError(`--members: there is no member ${unknown}`, advice)
   }
-  const adminOf = (id: number): string => {
+  const adminOf = (id: number): AdminServer => {
     const member = admins.get(id)!
     if (member.admin !== undefined) return member.admin
     const { cause, admin, httpsFailure } = member.missedAdmin ?? {}
@@ -66,8 +67,9 @@ export async function rebalanceClients(
     count: () => Promise.all(ids.map(async id => countClients(id, adminOf(id), exemptsOwners))),
     shed: async ({ id, percentage }) => {
       signal.throwIfAborted()
-      const body = shedRequestBody({ percentage, exemptsOwners })
-      const answer = await askToShedClients(adminOf(id), adminAuth(settings), body)
+      const json = shedRequestBody({ percentage, exemptsOwners })
+      const request = { auth: adminAuth(settings), method: 'POST', json } as const
+      const answer = await shedCountOf(adminOf(id).send('shed_connections', SHED_MS, request))
       if (typeof answer === 'number') return answer
       const message = `shed_connections fails on member ${id}: ${escapeName(answer)}`
       throw new CommandError(message, adviceFor(answer))
@@ -110,7 +112,7 @@ async function findAdmins(
     const advice = 'run zk on the machine or in the pod of a member'
     throw new CommandError(`The members were not found: ${escapeName(gap)}`, advice)
   }
-  const observers = await findUnlistedObservers(adminsOf(members), members, given, PATIENT_MS)
+  const observers = await findUnlistedObservers(adminsOf(members), members, settings, given, PATIENT_MS)
   for (const { id, host, admin } of observers) {
     if (admin !== undefined) admins.set(id, { id, server: host, admin })
     else {
@@ -135,15 +137,15 @@ function ephemeralOwners(id: number, monitor: AdminAnswer): number {
 
 async function countClients(
   id: number,
-  admin: string,
+  admin: AdminServer,
   exemptsOwners: boolean,
 ): Promise<MemberClients> {
   const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command, PATIENT_MS)),
+    ['monitor', 'zabstate'].map(command => admin.ask(command, PATIENT_MS)),
   )
   const state = readZabState(zabState ?? {})
   if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
-    const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin)}`
+    const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin.address)}`
     throw new CommandError(message, UNREACHED_ADVICE)
   }
   const slow = state.troubles.slow?.find(finding => !shouldHaveClients(id, [finding]))
@@ -151,7 +153,7 @@ async function countClients(
     const message = `Member ${id} should not get more clients. ${delayFindingSummary(slow).slice(0, -1)}`
     throw new CommandError(message, 'repair that first, because clients choose members at random')
   }
-  const known = { id, isVoter: state.isVoting, address: null, admin }
+  const known = { id, isVoter: state.isVoting, address: null, admin: null }
   const member = liveMemberOf(known, { monitor, zabState }, undefined, undefined)
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble

@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
-import { askAdminServer, askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { type DisksAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseDiskReport } from '../../../lib/wire/disk-report.ts'
@@ -40,8 +40,8 @@ import { CommandError } from '../../errors.ts'
 import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import type { MemberAddress } from './member-address.ts'
-import { adminAuth } from './member-commands.ts'
-import { adminsOf, findEnsemble, type MemberWithAdmin, withAdmins } from './members.ts'
+import { adminAuth } from './admin-login.ts'
+import { adminsOf, findEnsemble, type MemberWithAdmin, namedAdmins, withAdmins } from './members.ts'
 import { askWord, tlsOptionsOf } from './probes.ts'
 
 const ANSWER_MS = 3000
@@ -62,7 +62,7 @@ const RERUN_ADVICE = 'run `zk recover` to see the present state'
 
 /** The answer of one member to `/commands/disks`. */
 interface Answer {
-  readonly url: string
+  readonly admin: AdminServer
   readonly own: ReportedDisk
   readonly heard: readonly ReportedDisk[]
   readonly voters: readonly PeerId[]
@@ -88,9 +88,10 @@ export async function runRecover(
   const { member, named } = choiceOf(given)
   const [where] = given.words
   const ensemble = isList(where) ? undefined : await findEnsemble(world.settings, where)
+  const list = ensemble ? [] : (await namedAdmins(where!, world.settings)).admins
   const readView = async (): Promise<View> => {
     const members = ensemble && (await withAdmins(ensemble, world.settings, adminPorts))
-    return await viewOf(members ? adminsOf(members) : where!.split(','), members, world)
+    return await viewOf(members ? adminsOf(members) : list, members, world)
   }
   const view = await readView()
   const { answers, disks, servers } = view
@@ -195,23 +196,23 @@ function isList(where: string | undefined): boolean {
  * the AdminServers are known.
  */
 async function viewOf(
-  admins: readonly string[],
+  admins: readonly AdminServer[],
   members: readonly MemberWithAdmin[] | undefined,
   world: ToolContext,
 ): Promise<View> {
-  const urls = admins.map(admin => (admin.includes('://') ? admin : `http://${admin}`))
   const [reported, running] = await Promise.all([
-    Promise.all(urls.map(ask)),
-    Promise.all(members?.map(member => askClientPort(member, world)) ?? urls.map(askMode)),
+    Promise.all(admins.map(ask)),
+    Promise.all(members?.map(member => askClientPort(member, world)) ?? admins.map(askMode)),
   ])
   const answers = reported.filter(answer => answer !== undefined)
   const servers = running
     .filter(server => server !== undefined)
     .filter(
-      ({ id, address }) => !answers.some(({ own, url }) => own.member === id || url === address),
+      ({ id, address }) => !answers.some(({ own, admin }) => own.member === id || admin.address === address),
     )
   if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
-  const places = admins.length === 0 ? '' : ` at ${admins.join(', ')} within ${ANSWER_MS / 1000} s`
+  const addresses = admins.map(({ address }) => address).join(', ')
+  const places = admins.length === 0 ? '' : ` at ${addresses} within ${ANSWER_MS / 1000} s`
   const gap = adminGapText(members ?? []).replace(/\.$/, '')
   throw new CommandError(
     `no member of an ensemble shows its disk${places}${gap && `. ${gap}`}`,
@@ -227,10 +228,10 @@ async function askClientPort(
   return text === '' ? undefined : serverOf(id, printHostPort(place), srvrMode(text), text)
 }
 
-async function askMode(url: string): Promise<ServerWithoutReport | undefined> {
-  const { server_stats: stats, version } = (await askAdminServer(url, 'srvr', ANSWER_MS)) ?? {}
+async function askMode(admin: AdminServer): Promise<ServerWithoutReport | undefined> {
+  const { server_stats: stats, version } = (await admin.ask('srvr', ANSWER_MS)) ?? {}
   const { server_state: mode } = Object(stats) as Record<string, unknown>
-  return typeof mode === 'string' ? serverOf(undefined, url, mode, String(version)) : undefined
+  return typeof mode === 'string' ? serverOf(undefined, admin.address, mode, String(version)) : undefined
 }
 
 function serverOf(
@@ -246,8 +247,8 @@ function serverOf(
  * Sends the AdminServer command `disks` to one member. Returns undefined if the answer has no disk
  * report, as with Apache members and standalone servers.
  */
-async function ask(url: string): Promise<Answer | undefined> {
-  const answer = readDisks((await askAdminServer(url, 'disks', ANSWER_MS)) ?? {})
+async function ask(admin: AdminServer): Promise<Answer | undefined> {
+  const answer = readDisks((await admin.ask('disks', ANSWER_MS)) ?? {})
   const [first, ...heard] = answer.disks.flatMap(({ member, report: text }): ReportedDisk[] => {
     const report = parseDiskReport(text)
     return report === undefined ? [] : [{ member, state: 'not reached', report }]
@@ -255,7 +256,7 @@ async function ask(url: string): Promise<Answer | undefined> {
   if (first === undefined) return undefined
   const { split, setAside, voters, token, recoveryRefusal } = answer
   const own = { ...first, state: stateOf(answer), split, setAside }
-  return { url, own, heard, voters, token, recoveryRefusal }
+  return { admin, own, heard, voters, token, recoveryRefusal }
 }
 
 function stateOf({
@@ -361,15 +362,15 @@ function checkRecoveryAllowed(
 }
 
 async function order(
-  { url, token }: Answer,
+  { admin, token }: Answer,
   voters: readonly PeerId[] | undefined,
   { settings }: ToolContext,
 ): Promise<void> {
   const query = new URLSearchParams()
   if (voters !== undefined) query.set('voters', voters.join(','))
   if (token !== undefined) query.set('token', token)
-  const command = commandUrl(url, `recover?${query.toString()}`)
-  const { status, text } = await askHttp(command, RECOVER_MS, adminAuth(settings))
+  const request = { auth: adminAuth(settings), method: 'POST' } as const
+  const { status, text } = await admin.send(`recover?${query.toString()}`, RECOVER_MS, request)
   if (status === 200) return
   const { error } = JSON.parse(text) as { readonly error?: unknown }
   const isAuth = status === 401 || status === 403
@@ -382,14 +383,14 @@ async function order(
  * Waits until the member serves, and returns false if it doesn't in time. Throws if it serves a
  * different history than the chosen one.
  */
-async function serves({ url }: Answer): Promise<boolean> {
+async function serves({ admin }: Answer): Promise<boolean> {
   let identity: bigint | undefined
   for (
     const endMs = performance.now() + SERVE_MS;
     performance.now() < endMs;
     await pause(POLL_MS)
   ) {
-    const own = (await ask(url))?.own
+    const own = (await ask(admin))?.own
     if (own === undefined) continue
     identity ??= own.report.ensembleId
     if (!isServing(own)) continue

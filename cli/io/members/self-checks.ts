@@ -1,5 +1,4 @@
 /** Makes the members examine themselves, and adds the verdicts to the status. */
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
 import { type AdminAnswer, asNumber } from '../../../lib/wire/admin-answers.ts'
 import { readSelfChecks } from '../../../lib/wire/self-check.ts'
 import { readVoterList, type VoterLists } from '../../../lib/wire/voter-list.ts'
@@ -53,7 +52,7 @@ async function examine(member: MemberStatus): Promise<AdminAnswer | undefined> {
   const { admin, version, troubles } = member
   const isSkipped = seenRole(member) === 'silent' || version?.startsWith('Apache') === true
   if (admin === undefined || isSkipped || troubles?.claimedId !== undefined) return undefined
-  const answer = await askAdminServer(admin, 'ok_to_stop', EXAMINATION_MS)
+  const answer = await admin.ask('ok_to_stop', EXAMINATION_MS)
   // A server of Apache that doesn't serve hides its version, and answers with an error.
   return answer?.['myid'] === undefined ? undefined : answer
 }

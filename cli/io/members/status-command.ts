@@ -1,5 +1,6 @@
 /** Runs `zk status` on servers. With `--wait`, it succeeds only when a restart may follow. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import { isRefusedByFault } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
 import { parseZxid } from '../../admin-answers.ts'
 import type { CommandResult } from '../../command.ts'
@@ -23,10 +24,11 @@ const CHANGING_POLLS = 4
 /** Adds the unlisted observers, and has all members examine themselves. */
 export async function examinedStatus(
   listed: EnsembleStatus,
+  https: HttpsSettings,
   given: readonly number[] | undefined,
   pace: 'quick' | 'patient',
 ): Promise<EnsembleStatus> {
-  const all = await withUnlistedObservers(listed, given)
+  const all = await withUnlistedObservers(listed, https, given)
   for (let polls = 1; ; polls++) {
     const status = await withStopVerdicts(all)
     if (pace === 'quick' || polls === CHANGING_POLLS || status.stops?.isChanging !== true)
@@ -49,6 +51,7 @@ export async function runStatus(
     if (allVotersServe(listed) || isLast()) {
       const status = await examinedStatus(
         listed,
+        settings,
         adminPorts,
         waitMs === undefined ? 'quick' : 'patient',
       )

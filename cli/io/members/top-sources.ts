@@ -1,6 +1,7 @@
 /** The data sources of `zk top`: members that it can reach, or a ZkCluster. */
 
-import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { type AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
@@ -14,10 +15,9 @@ import {
   type MemberSample,
 } from '../../top.ts'
 import type { ConnectionSettings } from '../settings.ts'
-import { askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'
 import { findClientAddresses } from './locate.ts'
-import { adminAuth } from './member-commands.ts'
+import { adminAuth, askWithLogin } from './admin-login.ts'
 import { adminsOf, findEnsemble, locateConfiguredMembers, type MemberWithAdmin, withAdmins } from './members.ts'
 import { askWord, tlsOptionsOf } from './probes.ts'
 import { askState, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
@@ -65,7 +65,7 @@ export async function serverSource(
    */
   const unlisted = (): Promise<readonly UnlistedObserver[]> => {
     const voters = adminsOf(ensemble.filter(({ isVoter }) => isVoter))
-    finding ??= findUnlistedObservers(voters, ensemble, adminPorts).finally(() => {
+    finding ??= findUnlistedObservers(voters, ensemble, settings, adminPorts).finally(() => {
       finding = undefined
     })
     return finding
@@ -95,7 +95,7 @@ export async function serverSource(
       const options = { ...settings.options, signal }
       ensemble = await find({ ...settings, options })
       if (feed?.members !== undefined) return
-      feed = await LiveFeed.open(adminsOf(ensemble))
+      feed = await LiveFeed.open(adminsOf(ensemble).map(({ address }) => address))
     },
   }
 }
@@ -140,7 +140,7 @@ async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<Mem
 
 async function askTop(
   id: number,
-  admin: string | undefined,
+  admin: AdminServer | undefined,
   auth?: string,
 ): Promise<readonly [number, AdminAnswer | undefined]> {
   if (admin === undefined) return [id, undefined]

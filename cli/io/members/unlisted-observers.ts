@@ -5,7 +5,8 @@
  * observer's client port, because a TLS certificate there is issued for a host name and wouldn't
  * match the IP address.
  */
-import { ADMIN_TIMEOUT_MS, askAdminServer } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import {
   type AdminAnswers,
   asNumber,
@@ -13,7 +14,7 @@ import {
   readZabState,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
-import { haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
+import { askIdentity, haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseZxid, reportedRole } from '../../admin-answers.ts'
 import {
@@ -22,7 +23,6 @@ import {
   printedReports,
   transactionsBehind,
 } from '../../status.ts'
-import { identityAt } from './admin-ports.ts'
 import { adminsOf } from './members.ts'
 
 /**
@@ -33,11 +33,8 @@ const STATUS_MS = 1000
 export interface UnlistedObserver {
   readonly id: number
   readonly host: string
-  /**
-   * The `host:port` of the observer's AdminServer, or undefined if no AdminServer on its host has
-   * answered with the observer's id.
-   */
-  readonly admin: string | undefined
+  /** Undefined if no AdminServer on its host has answered with the observer's id. */
+  readonly admin: AdminServer | undefined
 }
 
 /**
@@ -45,27 +42,28 @@ export interface UnlistedObserver {
  * AdminServer, the voters' ports and those that the user has `given` are tried.
  */
 export async function findUnlistedObservers(
-  voterAdmins: readonly string[],
+  voterAdmins: readonly AdminServer[],
   listed: readonly { readonly id: number | undefined }[],
+  https: HttpsSettings,
   given: readonly number[] | undefined,
-  limitMs: number = ADMIN_TIMEOUT_MS,
+  limitMs?: number,
 ): Promise<readonly UnlistedObserver[]> {
   // Give up if the id of any listed member is unknown. A listed observer could then be mistaken for
   // an unlisted one, and would appear twice.
   if (listed.some(({ id }) => id === undefined)) return []
   const answers = await Promise.all(
-    voterAdmins.map(each => askAdminServer(each, 'observers', limitMs)),
+    voterAdmins.map(each => each.ask('observers', limitMs)),
   )
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
   const observers = unlistedObservers(connected, listed)
   const witness = voterAdmins.find((_, i) => answers[i] !== undefined)
   if (observers.length === 0 || witness === undefined) return []
-  const ours = await identityAt(witness, limitMs)
-  const ports = new Set(given ?? voterAdmins.map(admin => Number(admin.split(':').at(-1))))
+  const ours = await askIdentity(witness, limitMs)
+  const ports = new Set(given ?? voterAdmins.map(({ address }) => Number(address.split(':').at(-1))))
   return await Promise.all(
     observers.map(async ({ id, host }) => {
-      const admins = [...ports].map(port => printHostPort({ host, port }))
-      const stated = await Promise.all(admins.map(admin => identityAt(admin, limitMs)))
+      const admins = [...ports].map(port => new AdminClient(printHostPort({ host, port }), https))
+      const stated = await Promise.all(admins.map(admin => askIdentity(admin, limitMs)))
       const at = stated.findIndex(
         each => each?.id === id && !haveNoVoterInCommon(each.membership, ours?.membership),
       )
@@ -74,10 +72,10 @@ export async function findUnlistedObservers(
   )
 }
 
-export async function askState(admin: string | undefined): Promise<AdminAnswers | undefined> {
+export async function askState(admin: AdminServer | undefined): Promise<AdminAnswers | undefined> {
   if (admin === undefined) return undefined
   const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => askAdminServer(admin, command)),
+    ['monitor', 'zabstate'].map(command => admin.ask(command)),
   )
   return monitor && zabState && { monitor, zabState }
 }
@@ -85,12 +83,13 @@ export async function askState(admin: string | undefined): Promise<AdminAnswers 
 /** Appends the unlisted observers to the members. They have no effect on the quorum. */
 export async function withUnlistedObservers(
   status: EnsembleStatus,
+  https: HttpsSettings,
   given: readonly number[] | undefined,
 ): Promise<EnsembleStatus> {
   const { members, split } = status
   const admins = adminsOf(members.filter(({ isVoter, isServing }) => isVoter && isServing))
   const leader = split === undefined ? members.find(({ role }) => role === 'leader') : undefined
-  const found = await findUnlistedObservers(admins, members, given, STATUS_MS)
+  const found = await findUnlistedObservers(admins, members, https, given, STATUS_MS)
   const observers = await Promise.all(found.map(each => statusOf(each, parseZxid(leader?.zxid))))
   return { ...status, members: [...members, ...observers] }
 }
@@ -113,8 +112,8 @@ async function statusOf(
     zxid: state.lastZxid,
     behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
     connections: asNumber(answers?.monitor['num_alive_connections']),
-    ...printedReports(isAnswered ? { source: { admin, id }, troubles: state.troubles } : {}, id),
+    ...printedReports(isAnswered ? { source: { admin: admin.address, id }, troubles: state.troubles } : {}, id),
     ...(isAnswered && { admin }),
-    unlisted: { admin: isAnswered ? admin : null },
+    unlisted: { admin: isAnswered ? admin.address : null },
   }
 }

@@ -1,6 +1,6 @@
 /** Collects what a member's AdminServer tells about it. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
@@ -17,13 +17,13 @@ const ADDRESSES_MAX = 50
 /** Only these commands are copied. Others, such as Apache's `system_properties`, show passwords. */
 const COPIED = ['zabstate', 'delays', 'expiries', 'disks', 'watch_summary', 'observers']
 
-export function adminCommandRunner(admin: string, auth: string | undefined): AdminCommandRunner {
+export function adminCommandRunner(admin: AdminServer, auth: string | undefined): AdminCommandRunner {
   return command =>
     askWithLogin(admin, command, ANSWER_TIMEOUT_MS, auth).catch((error: NodeJS.ErrnoException) => {
       if (error.name === 'Error' && error.code === undefined) throw error
       const reason = error.name === 'AbortError' ? 'timed out' : (error.code ?? error.message)
       const advice = error.name === 'AbortError' ? '; try zk report on that machine' : ''
-      throw new Error(`no AdminServer answers at ${admin} (${reason})${advice}`)
+      throw new Error(`no AdminServer answers at ${admin.address} (${reason})${advice}`)
     })
 }
 
@@ -103,12 +103,13 @@ function clientsOf(stats: AdminAnswer): object {
 export async function collectProfiles(
   collection: EvidenceCollector,
   { folder }: ReportSubject,
-  admin: string,
+  admin: AdminServer,
   seconds: number,
   auth: string,
 ): Promise<void> {
-  const url = commandUrl(admin, `profile?seconds=${seconds}`)
-  const { status, text } = await askHttp(url, seconds * 1000 + 2 * ANSWER_TIMEOUT_MS, auth)
+  const limitMs = seconds * 1000 + 2 * ANSWER_TIMEOUT_MS
+  const request = { auth, method: 'POST' } as const
+  const { status, text } = await admin.send(`profile?seconds=${seconds}`, limitMs, request)
   const { cpu_profile: cpu, heap_profile: heap, error } = JSON.parse(text) as AdminAnswer
   if (cpu === undefined) {
     const advice = status === 401 || status === 403 ? '. Set ZK_AUTH, as for zk hand-over' : ''

@@ -10,7 +10,7 @@ import type { MemberStatus } from '../../status.ts'
 import { adminGapText, diagnoseStatus } from '../../status-findings.ts'
 import { quorumText, statusTable, statusText } from '../../status-text.ts'
 import { examineEnsemble } from '../members/doctor-command.ts'
-import { adminAuth } from '../members/member-commands.ts'
+import { adminAuth } from '../members/admin-login.ts'
 import { ensembleStatus, findEnsemble, memberAddressesOf, PATIENT_MS } from '../members/members.ts'
 import { askWord, tlsOptionsOf } from '../members/probes.ts'
 import { examinedStatus } from '../members/status-command.ts'
@@ -53,7 +53,7 @@ export async function collectServers(
     zooCfg,
     adminPorts,
   )
-  const status = await examinedStatus(listed, adminPorts, 'quick')
+  const status = await examinedStatus(listed, world.settings, adminPorts, 'quick')
   const verdict = quorumText(status, diagnoseStatus(status).outage)
   collection.status = status
   collection.overview = [...statusTable(status), '', verdict].join('\n')

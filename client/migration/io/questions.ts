@@ -1,7 +1,8 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
 import { errorMessageOf } from '../../../lib/base/error-message.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../../../lib/wire/paths.ts'
@@ -37,12 +38,12 @@ const NO_VERSION = 0x7fff_fffe
 /** The znode below which pravega's operator stores the size of the ensemble. */
 const PRAVEGA_PATH = '/zookeeper-operator'
 
-/** Returns the `host:port` of a member's AdminServer, or undefined if it has none. */
-type FindAdmin = (place: HostPort, port: number) => Promise<string | undefined>
+/** Returns a member's AdminServer, or undefined if it has none. */
+type FindAdmin = (place: HostPort, port: number) => Promise<AdminServer | undefined>
 
 export function oldMemberQueries(
   options: ConnectOptions,
-  findAdmin: FindAdmin = async ({ host }, port) => printHostPort({ host, port }),
+  findAdmin: FindAdmin = async ({ host }, port) => new AdminClient(printHostPort({ host, port })),
 ): OldMemberQueries {
   const tls = typeof options.tls === 'object' ? options.tls : undefined
   return {
@@ -152,11 +153,11 @@ async function mayWriteConfig(zk: ZkClient, signal: AbortSignal): Promise<boolea
 /**
  * Reads a server's settings from its AdminServer. The result is empty if there is no AdminServer.
  */
-async function askKeys(admin: string | undefined): Promise<OldSettings> {
+async function askKeys(admin: AdminServer | undefined): Promise<OldSettings> {
   if (admin === undefined) return {}
   const [file, properties, configuration] = await Promise.all(
     ['initial_configuration', 'system_properties', 'configuration'].map(command =>
-      askAdminServer(admin, command, ANSWER_MS),
+      admin.ask(command, ANSWER_MS),
     ),
   )
   // Without a login, a zkcluster member that protects its data doesn't show its settings.

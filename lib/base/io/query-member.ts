@@ -6,10 +6,9 @@
 import type { ClientRequest, IncomingMessage } from 'node:http'
 import type { RequestOptions } from 'node:https'
 import { connect, type Socket } from 'node:net'
+import type { AdminRequest, HttpAnswer } from '../admin-server.ts'
 import { LOCAL_SECRETS, PROOF_HEADER } from './admin-secret.ts'
-import { HTTPS_FALLBACK } from './https-fallback.ts'
 import { LoginWithheld } from './login-route.ts'
-import { loopbackRoute } from './loopback-routes.ts'
 
 /**
  * The default credentials. They name no real user, and work only if the root znode's ACL gives all
@@ -17,9 +16,8 @@ import { loopbackRoute } from './loopback-routes.ts'
  */
 export const DEFAULT_AUTH = 'digest anybody:anybody'
 
-export const ADMIN_TIMEOUT_MS = 2000
 const ANSWER_MAX_BYTES = 4 << 20
-const SHED_MS = 10_000
+export const SHED_MS = 10_000
 
 interface Answer {
   readonly text: string
@@ -70,50 +68,26 @@ export function askPlainFourLetterWord(
  * Sends an HTTP request. Commands that change something need `auth`, the value of the Authorization
  * header. With `auth` the request is a POST, and otherwise a GET.
  */
-export async function askHttp(
+export function askHttp(
   url: string,
   limitMs: number,
   auth?: string,
   json?: object,
+  tls?: RequestOptions,
 ): Promise<HttpAnswer> {
-  const type = json && { 'content-type': 'application/json' }
-  const how =
-    auth === undefined ? {} : { method: 'POST', headers: { authorization: auth, ...type } }
-  return await route(url, limitMs, auth, (at, tls) =>
-    sendHttp(at, { ...tls, ...how }, limitMs, json),
-  )
+  return sendHttp(url, limitMs, auth === undefined ? {} : { auth, json, method: 'POST' }, tls)
 }
 
-/** Sends a GET with `auth` as its Authorization header. */
-export async function askHttpAs(url: string, limitMs: number, auth: string): Promise<HttpAnswer> {
-  const headers = { authorization: auth }
-  return await route(url, limitMs, auth, (at, tls) => sendHttp(at, { ...tls, headers }, limitMs))
-}
-
-function route(
+export async function sendHttp(
   url: string,
   limitMs: number,
-  auth: string | undefined,
-  send: (url: string, tls: RequestOptions) => Promise<HttpAnswer>,
+  { auth, method, json }: AdminRequest,
+  options: RequestOptions = {},
 ): Promise<HttpAnswer> {
-  if (auth === undefined || auth === DEFAULT_AUTH) return HTTPS_FALLBACK.request(url, send)
-  return HTTPS_FALLBACK.requestWithLogin(url, send, async (at, options) => {
-    // This command changes nothing, and every AdminServer has it.
-    return (await sendHttp(new URL('ruok', at).href, options, limitMs)).status
-  })
-}
-
-interface HttpAnswer {
-  readonly status: number
-  readonly text: string
-}
-
-async function sendHttp(
-  url: string,
-  options: RequestOptions,
-  limitMs: number,
-  json?: object,
-): Promise<HttpAnswer> {
+  const headers = {
+    ...(auth !== undefined && { authorization: auth }),
+    ...(json && { 'content-type': 'application/json' }),
+  }
   const name = /^https:/i.test(url) ? 'node:https' : 'node:http'
   // Load the module without an import, because an import would also load the fetch client, which
   // takes 16 MB. Fall back to an import only on Node.js before 20.16, which lacks
@@ -123,7 +97,7 @@ async function sendHttp(
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const call = request(
       url,
-      { ...options, ...loopbackRoute(url), signal: AbortSignal.timeout(limitMs) },
+      { ...options, method, headers, signal: AbortSignal.timeout(limitMs) },
       resolve,
     ).on('error', reject)
     sendWithProofs(call, json && JSON.stringify(json))
@@ -150,33 +124,19 @@ function sendWithProofs(call: ClientRequest, body: string | undefined): void {
   })
 }
 
-/** Returns the URL of a command. `admin` is the `host:port` of an AdminServer, or its URL. */
-export function commandUrl(admin: string, command: string): string {
-  return `${admin.includes('://') ? admin : `http://${admin}`}/commands/${command}`
-}
-
-/**
- * Runs an AdminServer command. Returns undefined if there is no AdminServer, or it can't be reached
- * from here.
- */
-export function askAdminServer(
-  admin: string,
-  command: string,
-  limitMs: number = ADMIN_TIMEOUT_MS,
-): ReturnType<typeof askJson> {
-  return askJson(commandUrl(admin, command), limitMs)
-}
-
 /**
  * Fetches the JSON object at `url`. Returns undefined after any failure, including a status other
  * than 200.
  */
-export async function askJson(
-  url: string,
-  limitMs: number,
+export function askJson(url: string, limitMs: number): ReturnType<typeof jsonOf> {
+  return jsonOf(askHttp(url, limitMs))
+}
+
+export async function jsonOf(
+  request: Promise<HttpAnswer>,
 ): Promise<Readonly<Record<string, unknown>> | undefined> {
   try {
-    const { status, text } = await askHttp(url, limitMs)
+    const { status, text } = await request
     const answer: unknown = JSON.parse(text)
     return status === 200 && typeof answer === 'object' && answer ? { ...answer } : undefined
   } catch {
@@ -184,18 +144,24 @@ export async function askJson(
   }
 }
 
-/**
- * Calls `shed_connections` of the AdminServer at `host:port`. Returns the number of closed
- * connections, or the reason of a failure. Rejects only with LoginWithheld.
- */
-export async function askToShedClients(
+/** Calls `shed_connections` of the AdminServer with this `host:port` or URL. */
+export function askToShedClients(
   admin: string,
   auth: string,
   body: Readonly<Record<string, unknown>>,
+  tls?: RequestOptions,
 ): Promise<number | string> {
+  const url = `${admin.includes('://') ? admin : `http://${admin}`}/commands/shed_connections`
+  return shedCountOf(askHttp(url, SHED_MS, auth, body, tls))
+}
+
+/**
+ * Returns the number of connections that `shed_connections` has closed, or the reason of a failure.
+ * Rejects only with LoginWithheld.
+ */
+export async function shedCountOf(request: Promise<HttpAnswer>): Promise<number | string> {
   try {
-    const url = `http://${admin}/commands/shed_connections`
-    const { status, text } = await askHttp(url, SHED_MS, auth, body)
+    const { status, text } = await request
     const answer = (text.startsWith('{') ? JSON.parse(text) : {}) as Record<string, unknown>
     const { connections_shed: count, error } = answer
     if (typeof count === 'number') return count

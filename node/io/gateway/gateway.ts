@@ -8,6 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { createWebSocketStream, type WebSocket, WebSocketServer } from 'ws'
+import type { HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import type { Log } from '../../../lib/base/ports.ts'
 import { PASSWORD_CHANGED, QUERY_MAX_BYTES } from '../../../lib/wire/live.ts'
 import type { Requester } from '../../admin/view.ts'
@@ -93,6 +94,7 @@ export class Gateway {
     dashboard: DashboardConfig,
     subjectOf: (socket: Socket) => string | undefined,
     log: Log,
+    httpsOptions?: HttpsSettings['httpsOptions'],
   ) {
     const { isWritable, isCompressed, hostNames, credentials, port } = dashboard
     this.#member = member
@@ -108,7 +110,7 @@ export class Gateway {
     }
     this.#names = ownHostNames(member.view, hostNames)
     this.#proxyNames = hostNames
-    const probe = new MemberProbe(member.view, member.config.admin)
+    const probe = new MemberProbe(member.view, member.config.admin, { httpsOptions })
     const options = {
       noServer: true,
       clientTracking: true,

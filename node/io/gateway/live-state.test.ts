@@ -4,6 +4,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import type { TestContext } from 'node:test'
 import { test } from 'node:test'
 import type { WebSocket } from 'ws'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import type { Timers } from '../../../lib/base/ports.ts'
 import { TimeSlicer } from '../../../lib/base/time-slicer.ts'
 import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
@@ -62,8 +63,8 @@ function scene(view: Partial<AdminView> = {}, adminUrls = new Map<number, string
       self,
       others: () => {},
       adminUrls: () => adminUrls,
-      isIdentified: async (id: number) => id !== NEIGHBOUR,
-      commandUrl: '/commands',
+      identified: async (id: number) =>
+        id === NEIGHBOUR ? undefined : new AdminClient(adminUrls.get(id)!),
     } as unknown as MemberProbe,
     // Time stands still, so short answers come at once.
     slices: new TimeSlicer({ monotonicMs: () => 0 }, systemTimers),
@@ -226,7 +227,7 @@ test('the clients of another member have exact ids, and are asked for again afte
   })
   let nowMs = 0
   const remote = new RemoteClients({ ...systemClock, monotonicMs: () => nowMs })
-  const clients = await remote.ask(new Map([[2, { url: `${url}/commands`, auth: undefined }]]))
+  const clients = await remote.ask(new Map([[2, { admin: new AdminClient(url), auth: undefined }]]))
   deepEqual(clients, [
     {
       member: 2,

@@ -20,7 +20,6 @@ import { ensembleEvents, eventsBetween, startEvent, unobservedEvents } from './l
 import { answerLiveQuery, type ParsedLiveQuery, parseLiveQuery } from './live-questions.ts'
 import type { MemberProbe } from './member-probe.ts'
 import {
-  askMember,
   type CommandRoute,
   type CommandRoutes,
   type MemberClientLists,
@@ -322,8 +321,8 @@ export class LiveState {
     const own = parse([...runCommand(command, view, new Map(), EVERYTHING)].join(''))
     const others = await Promise.all(
       [...(await this.#routes(auth))].map(async ([member, route]) => {
-        const asked = route && askMember(route, command, TOP_ANSWER_MS)
-        return [member, await asked?.then(parse).catch(() => undefined)] as const
+        const asked = route?.admin.send(command, TOP_ANSWER_MS, { auth: route.auth })
+        return [member, await asked?.then(({ text }) => parse(text)).catch(() => undefined)] as const
       }),
     )
     return [[view.quorum()?.peerId ?? 0, own], ...others]
@@ -338,14 +337,13 @@ export class LiveState {
     const { peerId, members = [] } = view.quorum() ?? {}
     const needed = view.hasRight('readAll', {}) ? undefined : given
     const routes = new Map<number, CommandRoute | undefined>()
-    for (const [id, admin] of probe.adminUrls()) {
+    for (const id of [...probe.adminUrls().keys()].filter(each => each !== peerId)) {
       const state = this.#members.get(id)
       const isGone = state?.role === 'down' || state?.lacksAdminServer === true
-      const isSilent = isGone || (id !== peerId && !(await probe.isIdentified(id)))
+      const admin = isGone ? undefined : await probe.identified(id)
       const auth = members.some(member => member.id === id) ? needed : undefined
-      const base = auth !== undefined && hasTls ? admin.replace(/^http:/i, 'https:') : admin
-      if (id !== peerId)
-        routes.set(id, isSilent ? undefined : { url: base + probe.commandUrl, auth })
+      const isSecret = auth !== undefined && hasTls
+      routes.set(id, admin && { admin: isSecret ? admin.overHttps() : admin, auth })
     }
     return routes
   }

@@ -3,7 +3,8 @@
  * dashboard.
  */
 
-import { askJson, askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
+import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
+import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { standaloneText } from '../../../lib/verdicts/findings/diagnose.ts'
 import {
@@ -56,6 +57,7 @@ const LEAVING_MS = 3000
 export class MemberProbe {
   readonly #view: AdminView
   readonly #config: AdminConfig
+  readonly #https: HttpsSettings
   readonly #urls: ReadonlyMap<number, string>
   readonly #links: ReadonlyMap<number, string>
   readonly #observers = new ObserverReports(systemClock)
@@ -68,13 +70,14 @@ export class MemberProbe {
   readonly #asking = new Map<number, boolean>()
   readonly #latest = new Map<number, Promise<void>>()
   /** The members whose own AdminServer has given the latest answer. */
-  readonly #identified = new Set<number>()
+  readonly #identified = new Map<number, AdminClient>()
   /** The id of a server that runs at a member's address in its place, if there is one. */
   readonly #answeringIds = new Map<number, number | undefined>()
   /** Members whose last query timed out. */
   readonly #late = new Set<number>()
 
-  constructor(view: AdminView, config: AdminConfig) {
+  constructor(view: AdminView, config: AdminConfig, https: HttpsSettings = {}) {
+    this.#https = https
     this.#view = view
     this.#config = config
     this.#urls = urlsById(config.dashboard?.memberUrls)
@@ -114,10 +117,10 @@ export class MemberProbe {
     ])
   }
 
-  /** Whether the AdminServer at a member's URL is its own. It may have to wait for an answer. */
-  async isIdentified(id: number): Promise<boolean> {
+  /** Returns a member's AdminServer, if it has shown whose it is. That may have to be awaited. */
+  async identified(id: number): Promise<AdminClient | undefined> {
     if (!this.#identified.has(id)) await this.#latest.get(id)
-    return this.#identified.has(id)
+    return this.#identified.get(id)
   }
 
   /**
@@ -128,14 +131,6 @@ export class MemberProbe {
   pageUrls(): readonly string[] {
     const members = this.#view.quorum()?.members ?? []
     return members.map(member => this.#links.get(member.id) ?? this.#known(member).admin ?? '')
-  }
-
-  /**
-   * The URL path of this member's AdminServer commands. We assume that all members use the same
-   * path.
-   */
-  get commandUrl(): string {
-    return this.#config.commandUrl
   }
 
   #ownAnswer(command: string): AdminAnswer {
@@ -193,14 +188,14 @@ export class MemberProbe {
    * Returns undefined if no answer comes, or if a different member answers.
    */
   async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
-    const url = `${known.admin}${this.#config.commandUrl}`
+    const admin = this.#identified.get(known.id) ?? this.#connect(known.admin ?? '')
     // Every page gets these answers, so they must show only what anybody may see.
     const state = this.#view.hasRight('readAll', {})
       ? 'zabstate'
       : `zabstate?${DETAILS_PARAMETER}=false`
     const commands = ['monitor', state, 'disk', ...(known.isVoter ? ['observers'] : [])]
     const [monitor, zabState, disk, observers] = await Promise.all(
-      commands.map(command => askJson(`${url}/${command}`, ANSWER_MS)),
+      commands.map(command => admin.ask(command, ANSWER_MS)),
     )
     // Another member, or a member of another ensemble, may be listening at this address.
     const stated = readAdminIdentity({ ...zabState, ...disk })
@@ -211,13 +206,17 @@ export class MemberProbe {
     const isOut = monitorMode(monitor ?? {}) === undefined
     const claimedId = isAlone ? STANDALONE_ID : isOut ? otherId : undefined
     this.#answeringIds.set(known.id, isNeighbour ? undefined : claimedId)
-    if (isAlone || isNeighbour || otherId !== undefined) {
-      this.#identified.delete(known.id)
-      return undefined
-    }
-    if (stated.id !== undefined) this.#identified.add(known.id)
+    this.#identified.delete(known.id)
+    if (isAlone || isNeighbour || otherId !== undefined) return undefined
+    if (stated.id !== undefined) this.#identified.set(known.id, admin)
     if (observers !== undefined) this.#observers.set(known.id, readObservers(observers))
     return monitor && zabState && disk && { monitor, zabState, disk }
+  }
+
+  /** While HTTPS is being turned on, another member may already accept nothing else. */
+  #connect(url: string): AdminClient {
+    const route = { commandPath: this.#config.commandUrl }
+    return new AdminClient(url.replace(/^http:\/\//i, ''), this.#https, route)
   }
 
   /** The ports tell, unless the user has named the URL, behind which a proxy may renumber them. */

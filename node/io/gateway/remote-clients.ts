@@ -1,5 +1,5 @@
 /** Fetches the sessions and watches of the other members from their AdminServers. */
-import { askHttp, askHttpAs } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import type { SessionId } from '../../../lib/wire/ids.ts'
 import { type MissingMember, NO_ADMIN_SERVER, WATCH_KINDS } from '../../../lib/wire/live.ts'
@@ -29,24 +29,14 @@ export interface MemberClientLists {
   readonly watches: RemoteWatches | MissingMember
 }
 
-/** The URL of a member's commands, and the login to send there. */
+/** A member's AdminServer, and the login to send there. */
 export interface CommandRoute {
-  readonly url: string
+  readonly admin: AdminServer
   readonly auth: string | undefined
 }
 
 /** A member has no route if its AdminServer is known not to answer. */
 export type CommandRoutes = ReadonlyMap<number, CommandRoute | undefined>
-
-/** Returns the text of the answer. */
-export async function askMember(
-  { url, auth }: CommandRoute,
-  command: string,
-  limitMs: number,
-): Promise<string> {
-  const at = `${url}/${command}`
-  return (await (auth === undefined ? askHttp(at, limitMs) : askHttpAs(at, limitMs, auth))).text
-}
 
 const ANSWER_MS = 3000
 /**
@@ -88,7 +78,7 @@ async function clientsOf(
   const ask = async <T>(command: string, read: (answer: Json) => T): Promise<T | MissingMember> => {
     if (route === undefined) return { member, reason: NO_ADMIN_SERVER }
     try {
-      const text = await askMember(route, command, ANSWER_MS)
+      const { text } = await route.admin.send(command, ANSWER_MS, { auth: route.auth })
       // Turn session ids into strings before parsing. They have 64 bits, so JSON.parse would round
       // them.
       const answer = JSON.parse(text.replaceAll(/("session_id" ?: ?)(-?\d+)/g, '$1"$2"')) as Json

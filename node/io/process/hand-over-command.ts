@@ -2,17 +2,16 @@
  * `main.js --hand-over` and `zk hand-over`: ask the leader of a running ensemble to hand over its
  * leadership.
  */
-import { LoginWithheld, withheldLines } from '../../../lib/base/io/login-route.ts'
-import { askHttp, commandUrl } from '../../../lib/base/io/query-member.ts'
-
-export { DEFAULT_AUTH } from '../../../lib/base/io/query-member.ts'
+import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { LoginWithheld } from '../../../lib/base/io/login-route.ts'
+import { type AdminAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
+import { identifyAll, mixedEnsemblesText } from '../../../lib/wire/admin-identity.ts'
 
 export interface HandOverRequest {
-  /**
-   * AdminServers of the members, `host:port` or `https://host:port`. Those that do not
-   * answer are skipped.
-   */
-  readonly admins: readonly string[]
+  /** AdminServers of the members. Those that don't say who they are are skipped. */
+  readonly admins: readonly AdminServer[]
+  /** Other AdminServers of the ensemble that is meant. They are only compared with `admins`. */
+  readonly witnesses?: readonly AdminServer[]
   /** The voter that should lead, or undefined for any synchronised voter. */
   readonly to: string | undefined
   /** The scheme and credentials for AdminServer commands that change something. */
@@ -21,8 +20,6 @@ export interface HandOverRequest {
 }
 
 const ANSWER_MS = 2000
-/** The status with which a follower refuses, and also a leader that has no successor. */
-const CONFLICT = 409
 const CHANGE_MS = 15_000
 /**
  * The pause between two polls for the new leader. A shorter pause would take CPU time from the
@@ -32,12 +29,20 @@ const POLL_MS = 100
 
 /** Runs the hand-over and returns the exit code, which is 0 once another member leads. */
 export async function handOver(request: HandOverRequest): Promise<0 | 1> {
-  const { admins, to, auth, print } = request
+  const { admins: named, witnesses = [], to, auth, print } = request
+  const all = await identifyAll([...named, ...witnesses])
+  const objection = mixedEnsemblesText(all) ?? (await otherDataText(all.map(({ admin }) => admin)))
+  if (objection !== undefined) {
+    print(`nothing was changed, because ${objection}`)
+    return 1
+  }
+  const members = all.filter(({ admin }) => named.includes(admin))
+  const admins = members.map(({ admin }) => admin)
   const before = await leaderOf(admins)
   if (before === undefined) {
-    const answers = await Promise.all(admins.map(admin => ask(admin, 'leader')))
-    const isReached = answers.some(answer => answer !== undefined)
-    const places = admins.join(', ')
+    const answers = await Promise.all(named.map(admin => admin.ask('leader')))
+    const isReached = answers.some(answer => answer?.['command'] === 'leader')
+    const places = named.map(({ address }) => address).join(', ')
     print(
       isReached ? `no member leads, according to ${places}` : `no AdminServer answers at ${places}`,
     )
@@ -47,25 +52,35 @@ export async function handOver(request: HandOverRequest): Promise<0 | 1> {
     print(`member ${before} is the leader already`)
     return 0
   }
-  const query = to === undefined ? '' : `?to=${encodeURIComponent(to)}`
-  let problem: string | undefined
-  const withheld: LoginWithheld[] = []
-  for (const admin of admins) {
-    const answer = await ask(admin, `hand_over${query}`, auth, error => withheld.push(error))
-    if (answer?.status === 200) return awaitChange(admins, before, print)
-    // Followers refuse the command, so keep going. The leader may come later in the list.
-    if (answer === undefined || (answer.status === CONFLICT && !(await leads(admin)))) continue
-    problem = String(answer.body['error'])
+  const command = `hand_over${to === undefined ? '' : `?to=${encodeURIComponent(to)}`}`
+  let problem = 'its AdminServer was not reached'
+  // Only the leader needs the login.
+  const leader = members.find(({ id }) => id === before)
+  try {
+    const answer = await leader?.admin.send(command, ANSWER_MS, { auth, method: 'POST' })
+    if (answer?.status === 200) return await awaitChange(admins, before, print)
+    if (answer) problem = String((JSON.parse(answer.text) as AdminAnswer)['error'])
+  } catch (error) {
+    if (error instanceof LoginWithheld) problem = `the request needs a login\n${error.message}`
   }
-  const isWithheld = problem === undefined && withheld.length > 0
-  problem ??= isWithheld ? 'the request needs a login' : 'its AdminServer was not reached'
   print(`member ${before} is still the leader: ${problem}`)
-  if (isWithheld) for (const line of withheldLines(withheld)) print(line)
   return 1
 }
 
+/** Ensembles on different machines often have the same ids and ports, but not the same data. */
+async function otherDataText(admins: readonly AdminServer[]): Promise<string | undefined> {
+  const addresses = new Map<string, string>()
+  for (const admin of admins) {
+    const { isServing, disks } = readDisks((await admin.ask('disks')) ?? {})
+    const { ensembleId = '' } = disks[0] ?? {}
+    if (isServing && Number(ensembleId) !== 0) addresses.set(ensembleId, admin.address)
+  }
+  if (addresses.size < 2) return undefined
+  return `${[...addresses.values()].join(' and ')} belong to different ensembles`
+}
+
 async function awaitChange(
-  admins: readonly string[],
+  admins: readonly AdminServer[],
   before: number,
   print: (line: string) => void,
 ): Promise<0 | 1> {
@@ -82,34 +97,10 @@ async function awaitChange(
   return 1
 }
 
-async function leaderOf(admins: readonly string[]): Promise<number | undefined> {
+async function leaderOf(admins: readonly AdminServer[]): Promise<number | undefined> {
   for (const admin of admins) {
-    const id = (await ask(admin, 'leader'))?.body['leader_id']
+    const id = (await admin.ask('leader'))?.['leader_id']
     if (typeof id === 'number' && id >= 0) return id
   }
   return undefined
-}
-
-async function leads(admin: string): Promise<boolean> {
-  return (await ask(admin, 'leader'))?.body['is_leader'] === true
-}
-
-interface Answer {
-  readonly status: number
-  readonly body: Readonly<Record<string, unknown>>
-}
-
-async function ask(
-  admin: string,
-  command: string,
-  auth?: string,
-  onWithheld?: (error: LoginWithheld) => void,
-): Promise<Answer | undefined> {
-  try {
-    const { status, text } = await askHttp(commandUrl(admin, command), ANSWER_MS, auth)
-    return { status, body: JSON.parse(text) as Answer['body'] }
-  } catch (error) {
-    if (error instanceof LoginWithheld) onWithheld?.(error)
-    return undefined
-  }
 }

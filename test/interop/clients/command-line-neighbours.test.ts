@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net'
 import { after, test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { readZabState } from '../../../lib/wire/admin-answers.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
@@ -25,6 +25,8 @@ const neighbour = await Ensemble.start([OURS, OURS, OURS], {
 after(() => neighbour.stop())
 
 const adminPortsOf = ({ members }: Ensemble) => members.map(({ ports }) => ports.admin).join()
+const adminsOf = ({ members }: Ensemble) =>
+  members.map(({ ports }) => `127.0.0.1:${ports.admin}`).join()
 const serversOf = ({ members }: Ensemble) => members.map(({ port }) => `127.0.0.1:${port}`).join()
 
 async function said(ensemble: Ensemble, line: string, ports = adminPortsOf(ensemble)) {
@@ -39,7 +41,7 @@ async function standalone(cfg: Record<string, string | boolean>) {
   await server.start()
   await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
   const refused = async () => {
-    const state = readZabState((await askAdminServer(`127.0.0.1:${adminPort}`, 'zabstate'))!)
+    const state = readZabState((await new AdminClient(`127.0.0.1:${adminPort}`).ask('zabstate'))!)
     return (state.troubles.refusals ?? []).filter(({ count }) => count > 0).map(({ kind }) => kind)
   }
   return { server, refused }
@@ -59,6 +61,15 @@ for (const [name, kind, cfg, gap] of [
       match(text, gap, line)
       equal(exitCode, 1, text)
     }
+    const knobs = { isNamed: true }
+    for (const command of ['hand-over', 'recover']) {
+      const { err } = await typed(serversOf(own), [`${command} ${adminsOf(neighbour)}`], knobs)
+      match(err, /does not belong to the ensemble of/, command)
+      if (kind !== APACHE) continue
+      const mixed = await typed('', [`${command} ${adminsOf(own)},${adminsOf(neighbour)}`])
+      match(mixed.err, /belong to different ensembles/, command)
+    }
+    equal((await typed(serversOf(neighbour), [`recover ${adminsOf(neighbour)}`], knobs)).exitCode, 0)
     equal((await neighbour.leader()).id, leader)
     doesNotMatch((await said(own, 'ok-to-stop 1', wrong)).text, /member 3/i)
     if (kind === APACHE) equal((await said(own, 'rebalance --dry-run')).exitCode, 0)
@@ -72,14 +83,19 @@ for (const [name, kind, cfg, gap] of [
 
 test('a program that is not the AdminServer of a member gets no login', async () => {
   const logins: string[] = []
+  let isGuarded = true
   await using other = createServer(({ headers }, response) => {
     if (headers.authorization !== undefined) logins.push(headers.authorization)
-    response.writeHead(401).end()
+    if (isGuarded) response.writeHead(401)
+    response.end('{"leader_id":1}')
   })
   await once(other.listen(0, '127.0.0.1'), 'listening')
   const { port } = other.address() as AddressInfo
   for (const line of ['doctor --quick', 'expiries', 'hand-over'])
     await said(neighbour, line, `${port}`)
+  isGuarded = false
+  for (const line of ['hand-over', 'recover --member 1 --yes'])
+    equal((await typed('', [`${line} 127.0.0.1:${port}`])).exitCode, 1)
   other.closeAllConnections()
   deepEqual(logins, [])
 })
@@ -99,7 +115,7 @@ test('a restart that loses the client port gets no yes, and the loss is named', 
   const { admin } = neighbour.member(id).ports
   await until(
     'it has started',
-    async () => !!(await askAdminServer(`127.0.0.1:${admin}`, 'disk')),
+    async () => !!(await new AdminClient(`127.0.0.1:${admin}`).ask('disk')),
     30_000,
   )
   const finding = new RegExp(`Member ${id} is running without a client port.*\n.*restart it`)

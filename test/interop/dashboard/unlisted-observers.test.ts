@@ -9,7 +9,7 @@ import { LeaderLink, newServerId } from '../../../archive/io/leader-link.ts'
 import { serverSource } from '../../../cli/io/members/top-sources.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
-import { askAdminServer } from '../../../lib/base/io/query-member.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { readObservers, readZabState } from '../../../lib/wire/admin-answers.ts'
 import { PLAINTEXT } from '../../../node/io/links/link-security.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
@@ -79,7 +79,7 @@ void describe('observers without a server line', () => {
 
   before(async () => {
     const ask = async (id: number, command: string) =>
-      (await askAdminServer(`${hostOf(id)}:${admin}`, command)) ?? {}
+      (await new AdminClient(`${hostOf(id)}:${admin}`).ask(command)) ?? {}
     await buildDashboard()
     for (const server of servers.values()) await server.launch()
     browser = await openBrowser()

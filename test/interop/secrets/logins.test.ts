@@ -44,7 +44,7 @@ async function adminServer(t: TestContext, by?: Authority, subject: Partial<Subj
   const logins: string[] = []
   const answer: RequestListener = ({ headers: { authorization } }, response) => {
     if (authorization !== undefined) logins.push(authorization)
-    response.end(JSON.stringify({ leader_id: logins.length === 0 ? 1 : 2, error: null }))
+    response.end(JSON.stringify({ server_id: 1, leader_id: logins.length === 0 ? 1 : 2 }))
   }
   const { key, certificate: cert } = by?.issue({ name: 'server', ...subject }) ?? {}
   const server = by ? createHttpsServer({ key, cert }, answer) : createHttpServer(answer)
