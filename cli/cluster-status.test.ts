@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
+import { readMemberReport } from '../lib/wire/member-report.ts'
 import { type ClusterCondition, clusterStatus, formatClusterStatus } from './cluster-status.ts'
 
 function condition(type: string, status: string, message: string = ''): ClusterCondition {
@@ -8,9 +8,9 @@ function condition(type: string, status: string, message: string = ''): ClusterC
   return { type, status, reason: 'Because', message, lastTransitionTime }
 }
 
-function words(state: string | undefined, zxid: string, refusal?: string): AdminAnswers {
+function words(state: string | undefined, zxid: string, refusal?: string) {
   const monitor = state === undefined ? {} : { server_state: state, num_alive_connections: 4 }
-  return { monitor, zabState: { last_zxid: zxid, ...(refusal === undefined ? {} : { refusal }) } }
+  return readMemberReport({ last_zxid: zxid, refusal }, monitor)
 }
 
 const REPORT = {
@@ -67,7 +67,7 @@ test('a lost quorum, a pause and a split of a cluster are shown', () => {
   ]
   const told = new Map([
     ['zk-2', words('follower', '0x7')],
-    ['zk-1', { monitor: {}, zabState: { split: 'two' } }],
+    ['zk-1', readMemberReport({ split: 'two' })],
     ['zk-0', words('leader', '0xa')],
   ])
   const members = REPORT.members.map(each => ({ ...each, lag: 9, zxid: '0x1' }))

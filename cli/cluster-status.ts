@@ -4,15 +4,17 @@ import { escapeName } from '../lib/base/escape-text.ts'
 import { reportedSplitText } from '../lib/verdicts/findings/diagnose.ts'
 import { type Finding, mergeDiagnoses } from '../lib/verdicts/findings/finding.ts'
 import type { StopVerdicts } from '../lib/verdicts/ok-to-stop/verdict.ts'
-import { type AdminAnswer, type AdminAnswers, readZabState } from '../lib/wire/admin-answers.ts'
+import type { AdminAnswer } from '../lib/wire/admin-answers.ts'
+import type { MemberReport } from '../lib/wire/member-report.ts'
 import type { Troubles } from '../lib/wire/troubles.ts'
-import { reportedRole, reportedZxid } from './admin-answers.ts'
 import { formatFinding } from './doctor/report.ts'
 import { judgeWithSelfChecks } from './ok-to-stop.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
+  parseZxid,
   printedReports,
+  reportedRole,
   seenRole,
   stateOfMode,
   transactionsBehind,
@@ -88,18 +90,13 @@ export interface ClusterStatus {
  */
 export function clusterStatus(
   { summary = '', conditions = [], members = [] }: ClusterReport,
-  answers: ReadonlyMap<string, AdminAnswers>,
+  answers: ReadonlyMap<string, MemberReport>,
   gap: string | null,
   stopAnswers: readonly AdminAnswer[] = [],
 ): ClusterStatus {
-  const leader = [...answers.values()].find(each =>
-    ['leader', 'standalone'].includes(reportedRole(each)),
-  )
-  const leaderZxid = leader && reportedZxid(leader)
-  const [split] = [...answers].flatMap(([pod, { zabState }]) => {
-    const text = readZabState(zabState).troubles.split
-    return text === undefined ? [] : [reportedSplitText(pod, text)]
-  })
+  const leader = [...answers.values()].find(({ mode }) => mode === 'leader' || mode === 'standalone')
+  const [split] = [...answers].flatMap(([pod, { troubles }]) =>
+    troubles.split === undefined ? [] : [reportedSplitText(pod, troubles.split)])
   const seen = members.map(({ id, pod, voter }) => {
     const own = answers.get(pod)
     const role = own && reportedRole(own)
@@ -113,22 +110,19 @@ export function clusterStatus(
     conditions,
     members: members.map(({ id, pod, role, voter, ready, zxid, lag }) => {
       const own = answers.get(pod)
-      const ownZxid = own && reportedZxid(own)
-      const connections = own?.monitor['num_alive_connections']
-      const { refusal, troubles } = readZabState(own?.zabState ?? {})
-      const joinProblem = troubles.joinTrouble
+      const joinProblem = own?.troubles.joinTrouble
       return {
         id,
         pod,
         role: own === undefined ? role : reportedRole(own),
         isVoter: voter,
         isReady: ready,
-        zxid: ownZxid === undefined ? (zxid ?? null) : `0x${ownZxid.toString(16)}`,
-        behind: transactionsBehind(ownZxid, leaderZxid) ?? lag ?? null,
-        connections: typeof connections === 'number' ? connections : null,
-        refusal: refusal ?? null,
+        zxid: own?.zxid ?? zxid ?? null,
+        behind: transactionsBehind(parseZxid(own?.zxid), parseZxid(leader?.zxid)) ?? lag ?? null,
+        connections: own?.connections ?? null,
+        refusal: own?.refusal ?? null,
         ...(joinProblem === undefined ? {} : { joinProblem }),
-        ...(own && { troubles }),
+        ...(own && { troubles: own.troubles }),
         isAsked: own !== undefined,
       }
     }),

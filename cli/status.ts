@@ -10,6 +10,7 @@ import type { MemberEvidence } from '../lib/verdicts/ok-to-stop/facts.ts'
 import { judgeStops, type StopVerdicts } from '../lib/verdicts/ok-to-stop/verdict.ts'
 import type { LinkFailure } from '../lib/wire/failure-kinds.ts'
 import type { MemberIdentity } from '../lib/wire/member-identity.ts'
+import type { MemberReport } from '../lib/wire/member-report.ts'
 import { type DelayFinding, mergedFindings } from '../lib/wire/slow-members.ts'
 import {
   saysNotAllowed,
@@ -19,7 +20,6 @@ import {
 } from '../lib/wire/srvr.ts'
 import type { Troubles } from '../lib/wire/troubles.ts'
 import { type VoterListFields, type VoterLists, voterListFields } from '../lib/wire/voter-list.ts'
-import { parseZxid } from './admin-answers.ts'
 
 /** Identifies the AdminServer that a report came from. */
 interface ReportSource {
@@ -245,6 +245,16 @@ export function listsIn(answers: readonly MemberReplies[]): VoterLists {
         : [],
     ),
   )
+}
+
+/** Returns a member's role as `srvr` would name it. */
+export function reportedRole({ mode }: MemberReport): string {
+  return mode ?? 'not serving'
+}
+
+/** Parses a zxid such as `0x10000002a`. Returns undefined for anything else. */
+export function parseZxid(text: unknown): bigint | undefined {
+  return typeof text === 'string' && /^0x[0-9a-f]{1,16}$/i.test(text) ? BigInt(text) : undefined
 }
 
 export function zxidFromReplies({ srvr }: Pick<MemberReplies, 'srvr'>): bigint | undefined {

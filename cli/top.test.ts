@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
+import { readMemberReport } from '../lib/wire/member-report.ts'
 import { formatTopTable, loadsFromSamples, type MemberSample } from './top.ts'
 import { rankingLines } from './top-ranking.ts'
 
@@ -9,19 +9,19 @@ function srvr(mode: string, zxid: string, received: number): string {
   return `Zookeeper version: 3.9\n${counts}\nOutstanding: 0\nZxid: ${zxid}\nMode: ${mode}\nNode count: 7\n`
 }
 
-function wordsOf(monitor: AdminAnswers['monitor']): AdminAnswers {
-  return { monitor, zabState: { last_zxid: '0x100000020' } }
+function reportOf(monitor: Record<string, unknown>) {
+  return readMemberReport({ last_zxid: '0x100000020' }, monitor)
 }
 
 function sample(id: number, atMs: number, parts: Partial<MemberSample>): MemberSample {
-  const base = { srvr: '', failure: undefined, words: undefined }
+  const base = { srvr: '', failure: undefined, report: undefined }
   return { atMs, id, server: `zk${id}:2181`, ...base, ...parts }
 }
 
 const BEFORE = [
   sample(1, 0, {
     srvr: srvr('leader', '0x100000010', 10),
-    words: wordsOf({
+    report: reportOf({
       server_state: 'leader',
       cnt_readlatency: 100,
       cnt_updatelatency: 10,
@@ -33,7 +33,7 @@ const BEFORE = [
 const AFTER = [
   sample(1, 2000, {
     srvr: srvr('leader', '0x100000020', 60),
-    words: wordsOf({
+    report: reportOf({
       server_state: 'leader',
       cnt_readlatency: 300,
       cnt_updatelatency: 11,
@@ -75,9 +75,9 @@ test('the table fits the terminal, and text of other users is escaped', () => {
 })
 
 test('answers of the AdminServer are sufficient', () => {
-  const told = wordsOf({ server_state: 'leader', num_alive_connections: 2, znode_count: 9 })
+  const told = reportOf({ server_state: 'leader', num_alive_connections: 2, znode_count: 9 })
   const [alone, out] = loadsFromSamples(
-    [sample(1, 0, { words: told }), sample(2, 0, { words: wordsOf({}) })],
+    [sample(1, 0, { report: told }), sample(2, 0, { report: reportOf({}) })],
     [],
   )
   assert.deepEqual(

@@ -4,12 +4,11 @@
  */
 
 import { escapeName } from '../lib/base/escape-text.ts'
-import type { AdminAnswers } from '../lib/wire/admin-answers.ts'
+import type { MemberReport } from '../lib/wire/member-report.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
 import { liveMemberOf, requestCountsOf, silentMember } from '../lib/wire/live-member.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
-import { parseZxid, reportedRole } from './admin-answers.ts'
-import { roleText, type ShownRole, shownRole, transactionsBehind } from './status.ts'
+import { parseZxid, reportedRole, roleText, type ShownRole, shownRole, transactionsBehind } from './status.ts'
 import { formatTable } from './table.ts'
 
 /** The load of one member. Unknown values are null. */
@@ -51,8 +50,8 @@ export interface MemberSample {
    */
   readonly srvr: string
   readonly failure: string | undefined
-  /** Answers of the AdminServer; undefined if it cannot be reached. */
-  readonly words: AdminAnswers | undefined
+  /** Undefined if the AdminServer cannot be reached. */
+  readonly report: MemberReport | undefined
   /** True for an observer without a `server.N` line, which a voter reports as connected. */
   readonly isUnlisted?: boolean
 }
@@ -122,24 +121,24 @@ function loadOf(member: Member, shown: ShownRole): MemberLoad {
  * numbers from `srvr` are available even if the member has no quorum.
  */
 function loadOfSample(now: MemberSample, past: MemberSample | undefined): MemberLoad {
-  const { id = 0, server, srvr, words, atMs } = now
+  const { id = 0, server, srvr, report, atMs } = now
   const known = { id, isVoter: true, address: server, admin: null }
-  if (now.isUnlisted === true && words === undefined) {
+  if (now.isUnlisted === true && report === undefined) {
     return loadOf(silentMember(known, 'observing', NO_ADMIN_SERVER), { name: ROLES.observing })
   }
-  const before = past?.words && requestCountsOf(past.words.monitor, past.atMs)
+  const before = past?.report && requestCountsOf(past.report, past.atMs)
   const load =
-    words === undefined
+    report === undefined
       ? loadOf(silentMember(known, 'unknown', null), shownRole(now))
       : loadOf(
-          liveMemberOf(known, words, before, requestCountsOf(words.monitor, atMs)),
-          srvr === '' ? { name: reportedRole(words) } : shownRole(now),
+          liveMemberOf(known, report, before, requestCountsOf(report, atMs)),
+          srvr === '' ? { name: reportedRole(report) } : shownRole(now),
         )
   return {
     ...load,
     zxid: srvrField(srvr, 'Zxid') ?? load.zxid,
     connections: numberIn(srvr, 'Connections') ?? load.connections,
-    messagesPerSecond: words === undefined ? messageRate(now, past) : null,
+    messagesPerSecond: report === undefined ? messageRate(now, past) : null,
     latencyMs: numberIn(srvr, 'Latency min/avg/max', 1) ?? load.latencyMs,
     znodes: numberIn(srvr, 'Node count') ?? load.znodes,
   }

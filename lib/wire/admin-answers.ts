@@ -3,36 +3,14 @@
  * aren't reported by Apache, by earlier zkcluster releases, or by a member that isn't serving.
  */
 
-import type {
-  DiskFields,
-  DisksFields,
-  ObserverFields,
-  ProblemFields,
-  ZabStateFields,
-} from './admin-fields.ts'
+import type { DiskFields, DisksFields, ObserverFields } from './admin-fields.ts'
 import { parseHostPort } from './config-string.ts'
-import { kindIn, STAY_OUT_KINDS, type StayOutKind } from './failure-kinds.ts'
 import type { PeerId } from './ids.ts'
-import { parseMode, type SrvrMode } from './srvr.ts'
-import { readTroubles, type Troubles } from './troubles.ts'
 import { asList, asNumber, asText, type Raw } from './untyped.ts'
 
 export { asList, asNumber, asText }
 
 export type AdminAnswer = Readonly<Record<string, unknown>>
-
-/** A member's answers, by the name of the AdminServer command. */
-export interface AdminAnswers {
-  readonly monitor: AdminAnswer
-  readonly zabState: AdminAnswer
-  /** Apache's members have no such command, and answer with an error. */
-  readonly disk?: AdminAnswer
-}
-
-/** Returns the member's mode, or undefined if it doesn't serve. */
-export function monitorMode(monitor: AdminAnswer): SrvrMode | undefined {
-  return parseMode(monitor['server_state'])
-}
 
 /**
  * Returns the 99th percentile of a metric. The key under which it is reported depends on the
@@ -40,56 +18,6 @@ export function monitorMode(monitor: AdminAnswer): SrvrMode | undefined {
  */
 export function monitorP99(monitor: AdminAnswer, name: string): number | undefined {
   return asNumber(monitor[`${name}{quantile="0.99"}`]) ?? asNumber(monitor[`p99_${name}`])
-}
-
-/** The answer to `zabstate`, as `zk`, the dashboard and the operator all read it. */
-export interface ZabState {
-  readonly id: PeerId | undefined
-  /** True if the member is in the broadcast phase. */
-  readonly isServing: boolean
-  readonly isVoting: boolean
-  readonly lastZxid: string | undefined
-  readonly epoch: number | undefined
-  /** The reason why the member isn't joining the ensemble. */
-  readonly refusal: string | undefined
-  readonly refusalKind: StayOutKind | undefined
-  /** `refusal` without its advice about `zk recover`. */
-  readonly refusalCause: string | undefined
-  /**
-   * Set if `zk recover` has chosen this member's data, and the member is still waiting for a
-   * quorum.
-   */
-  readonly decision: string | undefined
-  /** `troubles.split` without its advice, and without a full stop. */
-  readonly splitCause: string | undefined
-  /**
-   * Set while the member's disk no longer holds what the member has acknowledged, so that a restart
-   * would lose its copy of the data. The text names the cause and the remedy.
-   */
-  readonly lostFiles: string | undefined
-  readonly troubles: Troubles
-}
-
-export function readZabState(
-  answer: Raw<ZabStateFields & ProblemFields & { slow?: unknown }>,
-): ZabState {
-  const refusal = asText(answer.refusal)
-  const split = asText(answer.split)
-  return {
-    id: asNumber(answer.myid),
-    isServing: answer.zabstate === 'broadcast' && answer.error === null,
-    isVoting: answer.voting === true,
-    lastZxid: asText(answer.last_zxid),
-    epoch: asNumber(answer.zab_epoch),
-    refusal,
-    refusalKind:
-      refusal === undefined ? undefined : (kindIn(STAY_OUT_KINDS, answer.refusal_kind) ?? 'other'),
-    refusalCause: refusal && (asText(answer.refusal_cause) ?? refusal),
-    decision: asText(answer.decision),
-    splitCause: split && (asText(answer.split_cause)?.replace(/\.$/, '') ?? split),
-    lostFiles: asText(answer.lost_files),
-    troubles: readTroubles(answer),
-  }
 }
 
 /** The answer to `disks`, a command that Apache lacks. */

@@ -1,10 +1,10 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { readZabState } from './admin-answers.ts'
+import { readMemberReport } from './member-report.ts'
 import { linkFailureOfError } from './failure-kinds.ts'
 
 test('a kind outranks the sentence, even a kind of a later release', () => {
-  const { troubles: state } = readZabState({
+  const { troubles: state } = readMemberReport({
     disk_trouble: 'writes are refused until voters have free disk space',
     disk_trouble_kind: 'melted',
     memory_trouble: 'the tree needs 1 B',

@@ -2,6 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AdminAnswer } from './admin-answers.ts'
 import { liveMemberOf, requestCountsOf, silentMember } from './live-member.ts'
+import { readMemberReport } from './member-report.ts'
 
 const KNOWN = { id: 2, isVoter: true, address: 'b:2181', admin: 'http://b:8080' }
 const ZAB: AdminAnswer = { myid: 2, last_zxid: '0x500000007', zab_epoch: 5 }
@@ -32,8 +33,8 @@ const PROMETHEUS: AdminAnswer = {
 test('both formats of monitor give the same state, with rates since the previous counts', () => {
   const before = { atMs: 1000, reads: 100, writes: 60, flushes: 0, flushesMs: 0 }
   for (const monitor of [DEFAULT, PROMETHEUS]) {
-    const answers = { monitor, zabState: ZAB, disk: DISK }
-    const state = liveMemberOf(KNOWN, answers, before, requestCountsOf(monitor, 3000))
+    const report = readMemberReport(ZAB, monitor)
+    const state = liveMemberOf(KNOWN, report, before, requestCountsOf(report, 3000), DISK)
     equal(state.role, 'following')
     deepEqual([state.zxid, state.epoch, state.znodes], ['0x500000007', 5, 9])
     deepEqual(state.latencyMs, { average: 1.5, p99: 8 })
@@ -41,7 +42,7 @@ test('both formats of monitor give the same state, with rates since the previous
     deepEqual([state.readsPerSecond, state.writesPerSecond], [100, 0])
     deepEqual(state.disk, { freeBytes: 38e9, sizeBytes: 50e9 })
     equal(
-      liveMemberOf(KNOWN, answers, undefined, requestCountsOf(monitor, 3000)).readsPerSecond,
+      liveMemberOf(KNOWN, report, undefined, requestCountsOf(report, 3000)).readsPerSecond,
       null,
     )
   }
@@ -49,21 +50,22 @@ test('both formats of monitor give the same state, with rates since the previous
 
 test('an Apache member counts from zero, and does not tell its free disk space', () => {
   const monitor = { server_state: 'leader' }
+  const report = readMemberReport({}, monitor)
   const disk = { command: 'disk', error: 'Unknown command: disk' }
   const [before, now] = [
-    requestCountsOf(monitor, 0),
-    requestCountsOf({ ...monitor, cnt_readlatency: 8 }, 2000),
+    requestCountsOf(report, 0),
+    requestCountsOf(readMemberReport({}, { ...monitor, cnt_readlatency: 8 }), 2000),
   ]
-  const state = liveMemberOf(KNOWN, { monitor, zabState: {}, disk }, before, now)
+  const state = liveMemberOf(KNOWN, report, before, now, disk)
   deepEqual([state.role, state.readsPerSecond, state.writesPerSecond], ['leading', 4, 0])
   equal(state.disk.freeBytes, null)
 })
 
 test('a member without a leader is shown as looking, with the reason and its disk', () => {
   const monitor = { error: 'This ZooKeeper instance is not currently serving requests' }
-  equal(requestCountsOf(monitor, 0), undefined)
-  const answers = { monitor, zabState: { refusal: 'its data is newer' }, disk: DISK }
-  deepEqual(liveMemberOf(KNOWN, answers, undefined, undefined), {
+  const report = readMemberReport({ refusal: 'its data is newer' }, monitor)
+  equal(requestCountsOf(report, 0), undefined)
+  deepEqual(liveMemberOf(KNOWN, report, undefined, undefined, DISK), {
     ...silentMember(KNOWN, 'looking', 'its data is newer'),
     disk: { freeBytes: 38e9, sizeBytes: 50e9 },
   })
@@ -72,9 +74,9 @@ test('a member without a leader is shown as looking, with the reason and its dis
 test('folders that are set aside are kept, whether or not the member serves', () => {
   const zabState = { set_aside: ['/data/aside'], last_zxid: '0x1d905c000000021' }
   for (const monitor of [DEFAULT, {}]) {
-    const { setAside } = liveMemberOf(KNOWN, { monitor, zabState }, undefined, undefined)
+    const { setAside } = liveMemberOf(KNOWN, readMemberReport(zabState, monitor), undefined, undefined)
     deepEqual(setAside, ['/data/aside'])
   }
-  const { zxid } = liveMemberOf(KNOWN, { monitor: DEFAULT, zabState }, undefined, undefined)
+  const { zxid } = liveMemberOf(KNOWN, readMemberReport(zabState, DEFAULT), undefined, undefined)
   equal(zxid, '0x1d905c000000021')
 })

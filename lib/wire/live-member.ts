@@ -1,19 +1,11 @@
 /**
- * Builds the state of a member from the answers of its AdminServer, zkcluster's or Apache's, for
- * the dashboard and `zk top`.
+ * Builds the state of a member from its report, for the dashboard and `zk top`.
  */
 
 import { omitUndefined } from '../base/omit-undefined.ts'
-import {
-  type AdminAnswer,
-  type AdminAnswers,
-  asNumber,
-  asText,
-  monitorMode,
-  monitorP99,
-  readZabState,
-} from './admin-answers.ts'
+import { type AdminAnswer, asNumber, asText, monitorP99 } from './admin-answers.ts'
 import type { Member, Role } from './live.ts'
+import type { MemberReport } from './member-report.ts'
 import type { SrvrMode } from './srvr.ts'
 
 /** The facts about a member that the configuration contains. */
@@ -57,34 +49,33 @@ export function silentMember(known: KnownMember, role: Role, refusal: string | n
 
 /**
  * Builds the state of a member that has answered. Its request rate is measured between the counts
- * `before` and `now`.
+ * `before` and `now`. `volume` is its answer to `disk`.
  */
 export function liveMemberOf(
   known: KnownMember,
-  { monitor, zabState, disk: volume = {} }: AdminAnswers,
+  report: MemberReport,
   before: RequestCounts | undefined,
   now: RequestCounts | undefined,
+  volume: AdminAnswer = {},
 ): Member {
-  const zab = readZabState(zabState)
-  const refusal = zab.refusal ?? null
+  const { refusal = null, troubles, metrics: monitor } = report
   const disk = {
     freeBytes: numberOf(volume['free_bytes']),
     sizeBytes: numberOf(volume['size_bytes']),
   }
-  const alerts = zab.troubles
-  const role = roleOf(monitor)
-  if (role === 'looking') return { ...silentMember(known, role, refusal), ...alerts, disk }
+  const role = roleOfMode(report.mode)
+  if (role === 'looking') return { ...silentMember(known, role, refusal), ...troubles, disk }
   const [, phase] = peerState(monitor)
   const lagSeconds = numberOf(monitor['nodejs_eventloop_lag_p99_seconds'])
   return {
     ...known,
     role,
-    zxid: zab.lastZxid ?? null,
-    epoch: zab.epoch ?? null,
+    zxid: report.zxid ?? null,
+    epoch: report.epoch ?? null,
     isSynced: phase === undefined || phase === 'broadcast',
     refusal,
-    ...alerts,
-    connections: numberOf(monitor['num_alive_connections']),
+    ...troubles,
+    connections: report.connections ?? null,
     sessions: numberOf(monitor['global_sessions']),
     znodes: numberOf(monitor['znode_count']),
     dataBytes: numberOf(monitor['approximate_data_size']),
@@ -104,8 +95,8 @@ export function liveMemberOf(
 }
 
 /** Returns a member's counts of requests and flushes, or undefined if the member isn't serving. */
-export function requestCountsOf(monitor: AdminAnswer, atMs: number): RequestCounts | undefined {
-  if (roleOf(monitor) === 'looking') return undefined
+export function requestCountsOf({ mode, metrics: monitor }: MemberReport, atMs: number): RequestCounts | undefined {
+  if (roleOfMode(mode) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
   const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0
   return { atMs, reads, writes, flushes: countOf(monitor, FLUSH), flushesMs }
@@ -148,10 +139,6 @@ const ROLES: Readonly<Record<string, Role>> = {
  */
 export function roleOfMode(mode: SrvrMode | undefined): Role {
   return ROLES[mode ?? ''] ?? 'looking'
-}
-
-function roleOf(monitor: AdminAnswer): Role {
-  return roleOfMode(monitorMode(monitor))
 }
 
 /**

@@ -5,12 +5,12 @@ import {
   type AdminAnswer,
   readDisks,
   readObservers,
-  readZabState,
   unlistedObservers,
 } from '../../lib/wire/admin-answers.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
 import { type DiskReport, parseDiskReport } from '../../lib/wire/disk-report.ts'
 import { makeZxid, zxid } from '../../lib/wire/ids.ts'
+import { readMemberReport } from '../../lib/wire/member-report.ts'
 import { testConfig } from '../pipeline/testing/member.ts'
 import type { PeerDescription } from '../zab/peer-description.ts'
 import { runCommand } from './commands.ts'
@@ -85,9 +85,9 @@ test('an observer has no vote, and names the member that serves it', () => {
   ]) {
     const view = viewOf({ id: 4, role: 'observing', observerMaster })
     equal(view.quorum()?.observerMasterId, expected)
-    partialDeepStrictEqual(readZabState(ask('zabstate', view)), {
+    partialDeepStrictEqual(readMemberReport(ask('zabstate', view)), {
       id: 4,
-      isServing: true,
+      isBroadcasting: true,
       isVoting: false,
       epoch: 6,
     })
@@ -142,12 +142,11 @@ test('a member that does not serve names its problems, and a duplicate id needs 
       },
     )
     const both = { split: 'two', setAside: ['/aside'] }
-    const state = readZabState(ask('zabstate', view))
+    const state = readMemberReport(ask('zabstate', view))
     partialDeepStrictEqual(state, {
-      isServing: false,
+      isBroadcasting: false,
       refusal: 'why',
-      lostFiles: 'deleted',
-      troubles: { ...both, diskTrouble: 'deleted', memoryTrouble: 'short' },
+      troubles: { ...both, diskTroubleKind: 'lostFiles', diskTrouble: 'deleted', memoryTrouble: 'short' },
     })
     equal(typeof state.decision, 'string')
     partialDeepStrictEqual(readDisks(ask('disks', view)), {

@@ -16,15 +16,13 @@ import {
   type AdminAnswer,
   asList,
   asNumber,
-  monitorMode,
   monitorP99,
   readDisks,
-  readZabState,
-  type ZabState,
 } from '../../lib/wire/admin-answers.ts'
 import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import { printHostPort } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
+import { collectMemberReport, type MemberReport } from '../../lib/wire/member-report.ts'
 import { readSelfChecks } from '../../lib/wire/self-check.ts'
 import type { SrvrMode } from '../../lib/wire/srvr.ts'
 import { objectAt } from '../api/read.ts'
@@ -70,10 +68,9 @@ export class MemberClient implements EnsembleApi {
     const endMs = performance.now() + (isReady ? BUSY_TIMEOUT_MS : 0)
     const leftMs = (): number => Math.max(TIMEOUT_MS, Math.round(endMs - performance.now()))
     try {
-      const [pod, zab, monitor, stop] = await Promise.all([
+      const [pod, report, stop] = await Promise.all([
         this.#get(host, '/pod', leftMs()),
-        this.#get(host, '/commands/zabstate', leftMs()),
-        this.#get(host, '/commands/monitor', leftMs()),
+        collectMemberReport(command => this.#get(host, `/commands/${command}`, leftMs())),
         this.#get(host, '/commands/ok_to_stop?cached=true', leftMs()),
       ])
       // Send `conf` last. Otherwise `monitor` would count the connection that carries `conf` as a
@@ -81,7 +78,7 @@ export class MemberClient implements EnsembleApi {
       const conf = await askPlainFourLetterWord(host, this.#ports.client, 'conf', leftMs())
       // Discard an incomplete answer to `conf`. It would look like a configuration in which some
       // members are missing.
-      const answer = combineMemberAnswers(pod, zab, monitor, conf.end === 'closed' ? conf.text : '')
+      const answer = report && combineMemberAnswers(pod, report, conf.end === 'closed' ? conf.text : '')
       return answer && 'checks' in stop ? { ...answer, checks: readSelfChecks(stop) } : answer
     } catch {
       // The state of a member that does not answer is unknown.
@@ -169,27 +166,26 @@ function errorIn(body: string): string | undefined {
 /** Combines a member's answers. Returns undefined if they don't contain its id. */
 export function combineMemberAnswers(
   pod: AdminAnswer,
-  zabState: AdminAnswer,
-  monitor: AdminAnswer,
+  report: MemberReport,
   conf: string,
 ): MemberAnswer | undefined {
-  const zab = readZabState(zabState)
-  const { memoryTrouble, slow, setAside = [] } = zab.troubles
-  const id = zab.id ?? asNumber(pod['id'])
+  const { metrics: monitor, troubles } = report
+  const { memoryTrouble, slow, setAside = [] } = troubles
+  const id = report.id ?? asNumber(pod['id'])
   if (id === undefined) return undefined
-  const role = zab.isServing ? roleOf(monitorMode(monitor)) : 'looking'
+  const role = report.isBroadcasting ? roleOf(report.mode) : 'looking'
   return {
     id,
     role,
-    isServing: zab.isServing && role !== 'looking',
-    isVoting: zab.isVoting,
+    isServing: role !== 'looking',
+    isVoting: report.isVoting,
     // Even a member that isn't serving clients can report the last zxid on its disk.
-    zxid: zxidOf(zab.lastZxid ?? pod['zxid']),
+    zxid: zxidOf(report.zxid ?? pod['zxid']),
     version: typeof monitor['version'] === 'string' ? versionOf(monitor['version']) : '',
-    membership: zab.isServing ? membershipOf(conf) : undefined,
+    membership: report.isBroadcasting ? membershipOf(conf) : undefined,
     lastSeenConfig: zxidIn(pod['lastSeenConfig']),
     leader: role === 'leader' ? leaderOf(monitor) : undefined,
-    connections: asNumber(monitor['num_alive_connections']) ?? 0,
+    connections: report.connections ?? 0,
     readLatencyMs: monitorP99(monitor, 'readlatency'),
     ...omitUndefined({ load: loadOf(monitor) }),
     settings: typeof pod['settings'] === 'string' ? pod['settings'] : undefined,
@@ -198,12 +194,12 @@ export function combineMemberAnswers(
     space: spaceOf(pod),
     ...failedLookupsOf(pod),
     // The rest of these reports is a remedy that only applies outside Kubernetes.
-    refusal: zab.refusalCause,
-    split: zab.splitCause,
+    refusal: report.refusalCause,
+    split: report.splitCause,
     memoryTrouble,
-    ...(isTreeFull(zab, monitor) && { isTreeFull: true }),
+    ...(isTreeFull(report) && { isTreeFull: true }),
     ...omitUndefined({ memoryLimitBytes: asNumber(monitor['memory_limit_bytes']) }),
-    ...omitUndefined({ lostFiles: zab.lostFiles }),
+    ...(troubles.diskTroubleKind === 'lostFiles' && { lostFiles: troubles.diskTrouble }),
     ...(slow && { slow }),
     setAside,
     ...(pod['calledBy'] === undefined ? {} : { shadow: shadowOf(pod, monitor) }),
@@ -214,10 +210,7 @@ export function combineMemberAnswers(
  * The figures are exact from the member's start on, whereas its report follows within a second. The
  * report lasts until there is some room again, which keeps the condition from flapping.
  */
-function isTreeFull(
-  { troubles: { memoryShortages = [] } }: ZabState,
-  monitor: AdminAnswer,
-): boolean {
+function isTreeFull({ troubles: { memoryShortages = [] }, metrics: monitor }: MemberReport): boolean {
   const usedBytes = asNumber(monitor['memory_used_bytes']) ?? 0
   const mostBytes = asNumber(monitor['memory_refusal_bytes']) ?? 0
   return memoryShortages.includes('tree') || (mostBytes > 0 && usedBytes >= mostBytes)

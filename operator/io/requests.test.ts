@@ -12,6 +12,7 @@ import { startEnsemble, startServer } from '../../node/io/dev/testing.ts'
 import { KINDS } from '../api/kinds.ts'
 import { OLD_ENSEMBLE_CLIENT } from '../migration/io/old-ensemble-client.ts'
 import { GuardedClient } from './guarded-client.ts'
+import { readMemberReport } from '../../lib/wire/member-report.ts'
 import { combineMemberAnswers, MemberClient } from './member-client.ts'
 import { asSuperUser } from './reconfig-session.ts'
 import { TreeClient } from './tree-client.ts'
@@ -124,8 +125,7 @@ test("each of a member's figures reaches its own field", () => {
   partialDeepStrictEqual(
     combineMemberAnswers(
       { ...space, ...same, lastSeenConfig: '0x20', calledBy: [2] },
-      { myid: 1, zabstate: 'broadcast', error: null },
-      monitor,
+      readMemberReport({ myid: 1, zabstate: 'broadcast', error: null }, monitor),
       '',
     ),
     {

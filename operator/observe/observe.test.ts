@@ -9,6 +9,7 @@ import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 import { buildDesiredState } from '../desired/desired.ts'
 import { backupSelector, clusterSelector, voterSelector } from '../desired/labels.ts'
 import { testCluster, testInput } from '../desired/testing/input.ts'
+import { readMemberReport } from '../../lib/wire/member-report.ts'
 import { combineMemberAnswers } from '../io/member-client.ts'
 import {
   answer,
@@ -150,8 +151,7 @@ test('answers of a member are parsed, with both metrics providers', () => {
   const space = { freeBytes: 5000, snapshotBytes: 7, logFreeBytes: 9 }
   const answer = combineMemberAnswers(
     { id: 1, lastSeenConfig: '0x100000001', settings: 'abc', ...space },
-    zab,
-    monitor,
+    readMemberReport(zab, monitor),
     conf,
   )
   deepEqual(
@@ -181,7 +181,7 @@ test('a full tree is recognised by its code or its figures', () => {
     ],
     ['a tree that is nearly full', {}, 99, false],
   ] as const) {
-    const answer = combineMemberAnswers({ id: 1 }, zab, figures(used), '')
+    const answer = combineMemberAnswers({ id: 1 }, readMemberReport(zab, figures(used)), '')
     equal(answer?.isTreeFull === true, isFull, what)
   }
 })
@@ -189,11 +189,11 @@ test('a full tree is recognised by its code or its figures', () => {
 test('a member that looks for a leader differs from an unreachable member', () => {
   const error = 'This ZooKeeper instance is not currently serving requests'
   const pod = { id: 2, zxid: '0x500000003', settings: null }
-  const looking = combineMemberAnswers(pod, { error }, { error }, '')
+  const looking = combineMemberAnswers(pod, readMemberReport({ error }, { error }), '')
   deepEqual([looking?.id, looking?.role, looking?.isServing], [2, 'looking', false])
   equal(looking?.zxid, 0x500000003n)
   equal(looking?.space, undefined)
-  equal(combineMemberAnswers({}, { error }, { error }, ''), undefined)
+  equal(combineMemberAnswers({}, readMemberReport({ error }, { error }), ''), undefined)
 })
 
 test('a node that an autoscaler will drain is closed, like a cordoned node', () => {

@@ -9,7 +9,8 @@ import { hasErrorReason, ignoreKubeError, KubeError } from '../../../lib/kuberne
 import { findAccount, SERVICE_ACCOUNT_DIR } from '../../../lib/kubernetes/io/account.ts'
 import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'
 import { API_VERSION, PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
-import type { AdminAnswer, AdminAnswers } from '../../../lib/wire/admin-answers.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
 import { type ClusterReport, type ClusterStatus, clusterStatus } from '../../cluster-status.ts'
 import { CommandError } from '../../errors.ts'
 
@@ -78,15 +79,10 @@ export class ZkClusterClient {
     }
   }
 
-  /**
-   * Returns the member's answers to the commands `monitor` and `zabstate`, or the reason why the
-   * member can't be queried.
-   */
-  async ask(pod: string): Promise<AdminAnswers | string> {
-    const ask = (command: string): Promise<AdminAnswer> => this.command(pod, command)
+  /** Returns the member's report, or the reason why the member can't be queried. */
+  async ask(pod: string): Promise<MemberReport | string> {
     try {
-      const [monitor, zabState] = await Promise.all([ask('monitor'), ask('zabstate')])
-      return { monitor, zabState }
+      return (await collectMemberReport(command => this.command(pod, command)))!
     } catch (error) {
       // Return the reason instead of failing. A Kubernetes account often has permission to read the
       // ZkCluster, but no permission to reach its pods.
@@ -120,8 +116,8 @@ export class ZkClusterClient {
     return ((await this.#kube.get(`${proxy}/commands/${command}`)) ?? {}) as AdminAnswer
   }
 
-  /** The members' answers are added to `words`. */
-  async status(words: Map<string, AdminAnswers> = new Map()): Promise<ClusterStatus> {
+  /** The members' reports are added to `reports`. */
+  async status(reports: Map<string, MemberReport> = new Map()): Promise<ClusterStatus> {
     const report = await this.report()
     let gap: string | null = null
     const stopAnswers: AdminAnswer[] = []
@@ -130,12 +126,12 @@ export class ZkClusterClient {
         const answer = await this.ask(pod)
         if (typeof answer === 'string') gap = `${pod}: ${answer}`
         else {
-          words.set(pod, answer)
+          reports.set(pod, answer)
           stopAnswers.push(await this.#selfChecks(pod))
         }
       }),
     )
-    return clusterStatus(report, words, gap, stopAnswers)
+    return clusterStatus(report, reports, gap, stopAnswers)
   }
 
   /** A fresh self-check that waits for a blocked port can take longer than our call may. */

@@ -8,7 +8,7 @@ import { formatBytes } from '../../../lib/base/amounts.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
-import { type AdminAnswer, monitorMode, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
 import type { MemberReplies, MemberReports, MissedAdmin } from '../../status.ts'
@@ -33,25 +33,22 @@ export async function collectProblemReports(
   auth?: string,
 ): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
   const isOut = saysNotServing(srvr)
-  const answer = admin && (await askWithLogin(admin, 'zabstate', ADMIN_TIMEOUT_MS, auth).catch(() => undefined))
-  if (admin === undefined || answer === undefined) {
+  const report = admin && (await collectMemberReport(command => askWithLogin(admin, command, ADMIN_TIMEOUT_MS, auth).catch(() => undefined)))
+  if (admin === undefined || report === undefined) {
     const missed = missedAdmin ?? { admin: admin?.address ?? '', cause: 'silent' }
     if (isOurs(srvr) && refusesMntr !== true) return await reportsOfMntr(place, missed, tls)
     // A member that is out hides its version, but only zkcluster tells about its AdminServer.
     const isKnown = isOurs(srvr) || adminPort !== undefined || missed.cause === 'off'
     return isKnown ? { unchecked: { ...missed, what: UNCHECKED } } : {}
   }
-  const state = readZabState(answer)
   // A standalone server has no id of its own.
-  const source = { admin: admin.address, id: state.id ?? (stated?.membership && stated.id) }
-  const { troubles } = state
-  const leading = answer['only_leads'] === true && (await srvrOverHttp(admin, place.port, 'leader'))
-  if (leading) return { source, troubles, srvr: leading }
+  const source = { admin: admin.address, id: report.id ?? (stated?.membership && stated.id) }
+  const { troubles, onlyLeads } = report
+  const isCrowdedOut = srvr === '' && troubles.connectionTrouble !== undefined && report.mode
+  if (onlyLeads || isCrowdedOut) return { source, troubles, srvr: await srvrOverHttp(admin, report) }
   if (srvr !== '' && !isOut) return { source, troubles }
-  const substitute = !isOut && troubles.connectionTrouble && (await srvrOverHttp(admin, place.port))
-  if (substitute) return { source, troubles, srvr: substitute }
   const warning = await latestWarning(admin, auth)
-  if (isOut) return { source, troubles, refusal: state.refusal ?? state.decision, warning }
+  if (isOut) return { source, troubles, refusal: report.refusal ?? report.decision, warning }
   const { memoryTrouble, memoryShortages } = troubles
   const own = refusalOfTool(troubles.refusals)
   const refusals = own && [own]
@@ -67,23 +64,10 @@ export function isOurs(srvr: string): boolean {
   return srvrField(srvr, 'Zookeeper version')?.includes('zkcluster') === true
 }
 
-/** Returns undefined unless the AdminServer belongs to a serving member with this client port. */
-async function srvrOverHttp(
-  admin: AdminServer,
-  clientPort: number,
-  knownMode?: string,
-): Promise<string | undefined> {
-  const answer = (await admin.ask('diagnostics')) ?? {}
-  const metrics = Object(answer['metrics']) as AdminAnswer
-  const mode = knownMode ?? monitorMode(metrics)
-  const isOwn = [answer['client_port'], answer['secure_client_port']].includes(clientPort)
-  if (!isOwn || mode === undefined) return undefined
-  const fields = {
-    'Zookeeper version': answer['version'],
-    Connections: metrics['num_alive_connections'] ?? 0,
-    Zxid: answer['last_zxid'],
-    Mode: mode,
-  }
+/** A leader that serves no clients has its version and its zxid only in `diagnostics`. */
+async function srvrOverHttp(admin: AdminServer, { mode = 'leader', connections = 0 }: MemberReport): Promise<string> {
+  const { version = '', last_zxid: zxid = '' } = (await admin.ask('diagnostics')) ?? {}
+  const fields = { 'Zookeeper version': version, Connections: connections, Zxid: zxid, Mode: mode }
   return Object.entries(fields)
     .map(([name, value]) => `${name}: ${String(value)}\n`)
     .join('')

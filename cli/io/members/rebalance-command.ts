@@ -9,7 +9,7 @@ import {
   ROUND_PAUSE_MS,
   shedRequestBody,
 } from '../../../lib/base/rebalance.ts'
-import { type AdminAnswer, asNumber, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, asNumber } from '../../../lib/wire/admin-answers.ts'
 import { saysNotAuthorized, saysUnknownCommand } from '../../../lib/wire/apache-sentences.ts'
 import { liveMemberOf } from '../../../lib/wire/live-member.ts'
 import { delayFindingSummary, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
@@ -22,7 +22,7 @@ import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './admin-login.ts'
 import { adminsOf, ensembleStatus, PATIENT_MS } from './members.ts'
-import { findUnlistedObservers } from './unlisted-observers.ts'
+import { askReport, findUnlistedObservers } from './unlisted-observers.ts'
 
 /** Where the members' AdminServers are, by id. */
 type Admins = ReadonlyMap<number, Placed>
@@ -140,25 +140,22 @@ async function countClients(
   admin: AdminServer,
   exemptsOwners: boolean,
 ): Promise<MemberClients> {
-  const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => admin.ask(command, PATIENT_MS)),
-  )
-  const state = readZabState(zabState ?? {})
-  if (monitor === undefined || zabState === undefined || (state.id ?? id) !== id) {
+  const report = await askReport(admin, PATIENT_MS)
+  if (report === undefined || (report.id ?? id) !== id) {
     const message = `The AdminServer of member ${id} does not answer at ${escapeName(admin.address)}`
     throw new CommandError(message, UNREACHED_ADVICE)
   }
-  const slow = state.troubles.slow?.find(finding => !shouldHaveClients(id, [finding]))
+  const slow = report.troubles.slow?.find(finding => !shouldHaveClients(id, [finding]))
   if (slow !== undefined) {
     const message = `Member ${id} should not get more clients. ${delayFindingSummary(slow).slice(0, -1)}`
     throw new CommandError(message, 'repair that first, because clients choose members at random')
   }
-  const known = { id, isVoter: state.isVoting, address: null, admin: null }
-  const member = liveMemberOf(known, { monitor, zabState }, undefined, undefined)
+  const known = { id, isVoter: report.isVoting, address: null, admin: null }
+  const member = liveMemberOf(known, report, undefined, undefined)
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble
   if (connections !== null && isSynced && problem === undefined) {
-    return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, monitor) : 0) }
+    return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, report.metrics) : 0) }
   }
   const message = `Member ${id} cannot take clients: ${escapeName(problem ?? 'it does not serve')}`
   throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)

@@ -2,11 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import { isRefusedByFault } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
-import { parseZxid } from '../../admin-answers.ts'
 import type { CommandResult } from '../../command.ts'
 import {
   allVotersServe,
   type EnsembleStatus,
+  parseZxid,
   statusExitCode,
   transactionsBehind,
 } from '../../status.ts'

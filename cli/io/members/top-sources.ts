@@ -20,7 +20,7 @@ import { findClientAddresses } from './locate.ts'
 import { adminAuth, askWithLogin } from './admin-login.ts'
 import { adminsOf, findEnsemble, locateConfiguredMembers, type MemberWithAdmin, withAdmins } from './members.ts'
 import { askWord, tlsOptionsOf } from './probes.ts'
-import { askState, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
+import { askReport, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
 
 export interface TopSource {
   /** Returns the current load of each member. The first result has no rates yet. */
@@ -117,9 +117,9 @@ async function queryMember(
   { id, place, isUnlocated, admin }: MemberWithAdmin,
   tls: Parameters<typeof askWord>[2],
 ): Promise<MemberSample> {
-  const [{ text, reason }, words] = await Promise.all([
+  const [{ text, reason }, report] = await Promise.all([
     isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askWord(place, 'srvr', tls),
-    askState(admin),
+    askReport(admin),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
   return {
@@ -128,14 +128,14 @@ async function queryMember(
     server,
     srvr: text,
     failure: text === '' ? reason.replace(`${server}: `, '') : undefined,
-    words,
+    report,
   }
 }
 
 async function queryUnlisted({ id, host, admin }: UnlistedObserver): Promise<MemberSample> {
-  const words = await askState(admin)
+  const report = await askReport(admin)
   const atMs = performance.now()
-  return { atMs, id, server: host, srvr: '', failure: undefined, words, isUnlisted: true }
+  return { atMs, id, server: host, srvr: '', failure: undefined, report, isUnlisted: true }
 }
 
 async function askTop(
@@ -160,8 +160,8 @@ export async function clusterSource(
         members.map(async ({ id, pod }): Promise<MemberSample> => {
           const answer = await cluster.ask(pod)
           const isAnswered = typeof answer !== 'string'
-          const [words, failure] = isAnswered ? [answer, undefined] : [undefined, answer]
-          return { atMs: performance.now(), id, server: pod, srvr: '', failure, words }
+          const [report, failure] = isAnswered ? [answer, undefined] : [undefined, answer]
+          return { atMs: performance.now(), id, server: pod, srvr: '', failure, report }
         }),
       )
     }),

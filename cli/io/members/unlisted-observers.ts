@@ -8,19 +8,18 @@
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import {
-  type AdminAnswers,
-  asNumber,
   readObservers,
-  readZabState,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
 import { askIdentity, haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { parseZxid, reportedRole } from '../../admin-answers.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
+  parseZxid,
   printedReports,
+  reportedRole,
   transactionsBehind,
 } from '../../status.ts'
 import { adminsOf } from './members.ts'
@@ -72,12 +71,8 @@ export async function findUnlistedObservers(
   )
 }
 
-export async function askState(admin: AdminServer | undefined): Promise<AdminAnswers | undefined> {
-  if (admin === undefined) return undefined
-  const [monitor, zabState] = await Promise.all(
-    ['monitor', 'zabstate'].map(command => admin.ask(command)),
-  )
-  return monitor && zabState && { monitor, zabState }
+export async function askReport(admin: AdminServer | undefined, limitMs?: number): Promise<MemberReport | undefined> {
+  return admin && (await collectMemberReport(command => admin.ask(command, limitMs)))
 }
 
 /** Appends the unlisted observers to the members. They have no effect on the quorum. */
@@ -98,10 +93,9 @@ async function statusOf(
   { id, host, admin }: UnlistedObserver,
   leaderZxid: bigint | undefined,
 ): Promise<MemberStatus> {
-  const answers = await askState(admin)
-  const isAnswered = admin !== undefined && answers !== undefined
-  const state = readZabState(answers?.zabState ?? {})
-  const role = isAnswered ? reportedRole(answers) : 'observer'
+  const report = await askReport(admin)
+  const isAnswered = admin !== undefined && report !== undefined
+  const role = isAnswered ? reportedRole(report) : 'observer'
   return {
     id,
     server: host,
@@ -109,10 +103,10 @@ async function statusOf(
     role,
     state: role === 'observer' ? 'serving' : 'out',
     isServing: role === 'observer',
-    zxid: state.lastZxid,
-    behind: transactionsBehind(parseZxid(state.lastZxid), leaderZxid),
-    connections: asNumber(answers?.monitor['num_alive_connections']),
-    ...printedReports(isAnswered ? { source: { admin: admin.address, id }, troubles: state.troubles } : {}, id),
+    zxid: report?.zxid,
+    behind: transactionsBehind(parseZxid(report?.zxid), leaderZxid),
+    connections: report?.connections,
+    ...printedReports(isAnswered ? { source: { admin: admin.address, id }, troubles: report.troubles } : {}, id),
     ...(isAnswered && { admin }),
     unlisted: { admin: isAnswered ? admin.address : null },
   }

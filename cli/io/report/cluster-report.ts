@@ -1,7 +1,8 @@
 /** Collects the report of a ZkCluster through the Kubernetes API. */
 import { API_GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
 import type { Diagnosis } from '../../../lib/verdicts/findings/finding.ts'
-import { type AdminAnswer, type AdminAnswers, asText } from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, asText } from '../../../lib/wire/admin-answers.ts'
+import type { MemberReport } from '../../../lib/wire/member-report.ts'
 import { shownValue } from '../../../node/config/shown-settings.ts'
 import {
   THREAD_RESUMED_EVENT,
@@ -83,7 +84,7 @@ export async function collectCluster(
   }
   await Promise.all([
     collection.step('The status and the findings of zk doctor', async () => {
-      const answers = new Map<string, AdminAnswers>()
+      const answers = new Map<string, MemberReport>()
       const [status] = await Promise.all([
         cluster.status(answers),
         ...members.map(({ pod }) => askOnce(pod)),
@@ -263,12 +264,12 @@ function isAboutOtherCluster(entry: AdminAnswer, { name, namespace }: ZkClusterC
 /** Runs the checks of `zk doctor` that need no session. */
 function examineCluster(
   { members }: EnsembleStatus,
-  answers: ReadonlyMap<string, AdminAnswers>,
+  answers: ReadonlyMap<string, MemberReport>,
   diagnostics: ReadonlyMap<string, AdminAnswer | undefined>,
 ): Diagnosis {
   const examined = members.flatMap((status): ExaminedMember[] => {
     const { server: admin } = status
-    const { monitor } = answers.get(admin) ?? {}
+    const monitor = answers.get(admin)?.metrics
     const outlook = diagnostics.get(admin)?.['outlook'] as AdminAnswer | undefined
     const isPurging = outlook && outlook['purging'] === true
     const unknown = { properties: undefined, certificate: undefined }

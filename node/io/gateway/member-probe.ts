@@ -9,9 +9,7 @@ import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { standaloneText } from '../../../lib/verdicts/findings/diagnose.ts'
 import {
   type AdminAnswer,
-  type AdminAnswers,
   type ConnectedObserver,
-  monitorMode,
   readObservers,
   unlistedObservers,
 } from '../../../lib/wire/admin-answers.ts'
@@ -31,6 +29,7 @@ import {
   roleOfMode,
   silentMember,
 } from '../../../lib/wire/live-member.ts'
+import { collectMemberReport, type MemberReport, readMemberReport } from '../../../lib/wire/member-report.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { runCommand } from '../../admin/commands.ts'
 import { DETAILS_PARAMETER } from '../../admin/details.ts'
@@ -53,6 +52,9 @@ const RATE_MAX_MS = 10_000
  * reports that the observer has left.
  */
 const LEAVING_MS = 3000
+
+/** A member's report, and its answer to `disk`. */
+type Answers = readonly [MemberReport, AdminAnswer]
 
 export class MemberProbe {
   readonly #view: AdminView
@@ -93,11 +95,8 @@ export class MemberProbe {
       quorum === undefined || own === undefined
         ? { id: quorum?.peerId ?? 0, isVoter: quorum === undefined, address, admin: null }
         : this.#known(own)
-    return this.#stateOf(known, {
-      monitor: this.#ownAnswer('monitor'),
-      zabState: this.#ownAnswer('zabstate'),
-      disk: this.#ownAnswer('disk'),
-    })
+    const report = readMemberReport(this.#ownAnswer('zabstate'), this.#ownAnswer('monitor'))
+    return this.#stateOf(known, [report, this.#ownAnswer('disk')])
   }
 
   /** Queries every other member. `onState` is called with each state as it arrives. */
@@ -187,30 +186,29 @@ export class MemberProbe {
    * Queries a member. If that member is a voter, this also records the observers that it reports.
    * Returns undefined if no answer comes, or if a different member answers.
    */
-  async #answersOf(known: KnownMember): Promise<AdminAnswers | undefined> {
+  async #answersOf(known: KnownMember): Promise<Answers | undefined> {
     const admin = this.#identified.get(known.id) ?? this.#connect(known.admin ?? '')
     // Every page gets these answers, so they must show only what anybody may see.
-    const state = this.#view.hasRight('readAll', {})
-      ? 'zabstate'
-      : `zabstate?${DETAILS_PARAMETER}=false`
-    const commands = ['monitor', state, 'disk', ...(known.isVoter ? ['observers'] : [])]
-    const [monitor, zabState, disk, observers] = await Promise.all(
-      commands.map(command => admin.ask(command, ANSWER_MS)),
-    )
+    const query = this.#view.hasRight('readAll', {}) ? '' : `?${DETAILS_PARAMETER}=false`
+    const [report, disk, observers] = await Promise.all([
+      collectMemberReport(command => admin.ask(command + query, ANSWER_MS)),
+      admin.ask('disk', ANSWER_MS),
+      known.isVoter ? admin.ask('observers', ANSWER_MS) : undefined,
+    ])
     // Another member, or a member of another ensemble, may be listening at this address.
-    const stated = readAdminIdentity({ ...zabState, ...disk })
+    const stated = readAdminIdentity({ ...report?.state, ...disk })
     const otherId = stated.id === known.id ? undefined : stated.id
     const isNeighbour = this.#isOfOtherEnsemble(known.id, stated)
-    const isAlone = monitorMode(monitor ?? {}) === 'standalone'
+    const isAlone = report?.mode === 'standalone'
     // If the other member serves, it is our address for this member that is wrong.
-    const isOut = monitorMode(monitor ?? {}) === undefined
+    const isOut = report?.mode === undefined
     const claimedId = isAlone ? STANDALONE_ID : isOut ? otherId : undefined
     this.#answeringIds.set(known.id, isNeighbour ? undefined : claimedId)
     this.#identified.delete(known.id)
     if (isAlone || isNeighbour || otherId !== undefined) return undefined
     if (stated.id !== undefined) this.#identified.set(known.id, admin)
     if (observers !== undefined) this.#observers.set(known.id, readObservers(observers))
-    return monitor && zabState && disk && { monitor, zabState, disk }
+    return report && disk && [report, disk]
   }
 
   /** While HTTPS is being turned on, another member may already accept nothing else. */
@@ -286,8 +284,8 @@ export class MemberProbe {
     return { ...gone, ...(isHeard && { isHeard }), ...(role === 'dropping' && { isSilent: true }) }
   }
 
-  #stateOf(known: KnownMember, answers: AdminAnswers): Member {
-    const now = requestCountsOf(answers.monitor, systemClock.monotonicMs())
+  #stateOf(known: KnownMember, [report, disk]: Answers): Member {
+    const now = requestCountsOf(report, systemClock.monotonicMs())
     const counts = this.#counts.get(known.id) ?? []
     const ageMs = ({ atMs }: RequestCounts): number => (now?.atMs ?? 0) - atMs
     const before = counts.findLast(each => ageMs(each) >= RATE_MIN_MS && ageMs(each) <= RATE_MAX_MS)
@@ -296,7 +294,7 @@ export class MemberProbe {
       this.#counts.set(known.id, [...counts.slice(-1), now])
     }
     const admin = this.#links.get(known.id) ?? known.admin
-    return this.#withLead(liveMemberOf({ ...known, admin }, answers, before, now))
+    return this.#withLead(liveMemberOf({ ...known, admin }, report, before, now, disk))
   }
 
   /**

@@ -8,7 +8,7 @@ import { after, test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
 import { AdminClient } from '../../../lib/base/io/admin-client.ts'
-import { readZabState } from '../../../lib/wire/admin-answers.ts'
+import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { APACHE, Ensemble, OURS } from '../ensemble/ensemble.ts'
@@ -41,7 +41,7 @@ async function standalone(cfg: Record<string, string | boolean>) {
   await server.start()
   await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
   const refused = async () => {
-    const state = readZabState((await new AdminClient(`127.0.0.1:${adminPort}`).ask('zabstate'))!)
+    const state = readMemberReport((await new AdminClient(`127.0.0.1:${adminPort}`).ask('zabstate'))!)
     return (state.troubles.refusals ?? []).filter(({ count }) => count > 0).map(({ kind }) => kind)
   }
   return { server, refused }

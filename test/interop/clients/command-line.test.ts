@@ -4,7 +4,8 @@ import { writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { loadsFromSamples, type MemberSample } from '../../../cli/top.ts'
-import type { AdminAnswers } from '../../../lib/wire/admin-answers.ts'
+import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
+import { collectMemberReport } from '../../../lib/wire/member-report.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { withEnsemble } from '../ensemble/ensemble.ts'
 import { http } from '../harness/http.ts'
@@ -111,13 +112,13 @@ suite('our command line', { cfg: CFG }, item => {
   })
 
   item('top uses the counters of the AdminServer', async ({ server }) => {
-    const ask = async (command: string): Promise<AdminAnswers['monitor']> => {
+    const ask = async (command: string): Promise<AdminAnswer> => {
       const { text } = await http(server.adminPort, `/commands/${command}`)
-      return JSON.parse(text) as AdminAnswers['monitor']
+      return JSON.parse(text) as AdminAnswer
     }
     const sample = async (atMs: number): Promise<MemberSample> => {
-      const words = { monitor: await ask('monitor'), zabState: await ask('zabstate') }
-      return { atMs, id: 1, server: 'zk', srvr: '', failure: undefined, words }
+      const report = await collectMemberReport(ask)
+      return { atMs, id: 1, server: 'zk', srvr: '', failure: undefined, report }
     }
     const before = await sample(0)
     await typed(server.connectString, ['create /top', 'get /top', 'delete /top'])

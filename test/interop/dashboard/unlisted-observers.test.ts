@@ -10,7 +10,8 @@ import { serverSource } from '../../../cli/io/members/top-sources.ts'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
 import { AdminClient } from '../../../lib/base/io/admin-client.ts'
-import { readObservers, readZabState } from '../../../lib/wire/admin-answers.ts'
+import { readObservers } from '../../../lib/wire/admin-answers.ts'
+import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { PLAINTEXT } from '../../../node/io/links/link-security.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { Server } from '../harness/server.ts'
@@ -85,7 +86,7 @@ void describe('observers without a server line', () => {
     browser = await openBrowser()
     page = await browser.newPage()
     for (const id of ALL) {
-      const isServing = async () => readZabState(await ask(id, 'zabstate')).isServing
+      const isServing = async () => readMemberReport(await ask(id, 'zabstate')).isBroadcasting
       await until(`member ${id} serves`, isServing, 2 * TIMEOUT_MS, 200)
     }
     const leader = Number((await ask(1, 'leader'))['leader_id'])

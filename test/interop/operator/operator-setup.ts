@@ -19,6 +19,7 @@ import type { Mutable } from '../../../operator/controller/testing/kube.ts'
 import { TestKube } from '../../../operator/controller/testing/kube.ts'
 import { authConfig } from '../../../operator/desired/auth.ts'
 import { testCluster } from '../../../operator/desired/testing/input.ts'
+import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { combineMemberAnswers, MemberClient } from '../../../operator/io/member-client.ts'
 import { systemPki } from '../../../operator/io/pki.ts'
 import { systemRandom } from '../../../operator/io/system-ports.ts'
@@ -40,7 +41,7 @@ class Members extends MemberClient {
   override async describe(): Promise<MemberAnswer | undefined> {
     const zab = { myid: 1, zabstate: 'broadcast', error: null }
     const pod = { loginRevision: this.revision }
-    return this.isDown ? undefined : combineMemberAnswers(pod, zab, { server_state: 'leader' }, '')
+    return this.isDown ? undefined : combineMemberAnswers(pod, readMemberReport(zab, { server_state: 'leader' }), '')
   }
 }
 
