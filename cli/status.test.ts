@@ -8,7 +8,6 @@ import {
   allVotersServe,
   judgeEnsembleStatus,
   type MemberReplies,
-  UNKNOWN_PORT_TEXT,
   withVerdicts,
 } from './status.ts'
 import { statusText } from './status-text.ts'
@@ -178,7 +177,7 @@ test('only voters that take part count for the quorum', () => {
     [[member(3, srvr('read-only', '0x1'))], true, 0],
     [[member(3, srvr('observer', '0x1'))], true, 0],
     [[member(3, 'srvr is not executed because it is not in the whitelist.\n')], true, 1],
-    [[member(3, '', { failure: UNKNOWN_PORT_TEXT })], true, undefined],
+    [[member(3, '', { isUnlocated: true })], true, undefined],
   ]
   for (const [others, ...expected] of cases) {
     const { hasQuorum, margin, members } = judgeEnsembleStatus([...two, ...others])

@@ -96,6 +96,8 @@ export interface MemberReplies extends MemberReports, AdminPlace {
   /** Why the member cannot be reached. */
   readonly failure?: string | undefined
   readonly failureKind?: LinkFailure | undefined
+  /** True if its client port wasn't found, so that it may or may not be serving. */
+  readonly isUnlocated?: boolean | undefined
   /** Who the server says it is, and which voters it counts. */
   readonly identity?: MemberIdentity | undefined
   /** The port of its AdminServer, if the member has told it. */
@@ -199,11 +201,6 @@ export function roleText({ name, reason }: ShownRole): string {
 }
 
 const UNKNOWN_PORT: ShownRole = { name: 'unknown', reason: 'its client port was not found' }
-/**
- * The text that is shown as both the failure and the role of a member whose client port wasn't
- * found. Such a member may or may not be serving.
- */
-export const UNKNOWN_PORT_TEXT: string = roleText(UNKNOWN_PORT)
 const UNLOCATED_GAP =
   'the server lines do not tell where all members are: name each with -server or --admin-port'
 
@@ -211,27 +208,29 @@ const WORKING_ROLES = ['leader', 'follower', 'observer', 'standalone'] as const
 const WORKING: ReadonlySet<string> = new Set(WORKING_ROLES)
 const COUNTER_BITS = 32n
 
-export function shownRole({ srvr, failure }: Pick<MemberReplies, 'srvr' | 'failure'>): ShownRole {
+type SrvrOutcome = Pick<MemberReplies, 'srvr' | 'failure' | 'isUnlocated'>
+
+export function shownRole({ srvr, failure, isUnlocated }: SrvrOutcome): ShownRole {
   const mode = srvrMode(srvr)
   if (mode !== undefined) return { name: mode }
   if (saysNotAllowed(srvr)) return { name: 'serving (srvr is not in its whitelist)' }
   if (saysNotServing(srvr)) return { name: 'not serving' }
-  if (failure === UNKNOWN_PORT_TEXT) return UNKNOWN_PORT
+  if (isUnlocated === true) return UNKNOWN_PORT
   return { name: failure === undefined ? 'gives no answer' : 'not reachable', reason: failure }
 }
 
-export function roleFromReplies(replies: Pick<MemberReplies, 'srvr' | 'failure'>): string {
+export function roleFromReplies(replies: SrvrOutcome): string {
   return roleText(shownRole(replies))
 }
 
 const SILENCES: readonly LinkFailure[] = ['timedOut', 'unreachable', 'unresolved', 'silent']
 
-export function stateFromReplies({ srvr, failure, failureKind }: MemberReplies): MemberState {
+export function stateFromReplies({ srvr, failure, failureKind, isUnlocated }: MemberReplies): MemberState {
   const mode = srvrMode(srvr)
   if (mode !== undefined) return stateOfMode(mode)
   if (saysNotAllowed(srvr)) return 'serving'
   if (saysNotServing(srvr)) return 'out'
-  if (failure === UNKNOWN_PORT_TEXT) return 'unknown'
+  if (isUnlocated === true) return 'unknown'
   if (failureKind === 'refused') return 'down'
   return failure === undefined || SILENCES.some(kind => kind === failureKind) ? 'silent' : 'closing'
 }
@@ -316,7 +315,7 @@ export function judgeEnsembleStatus(
   const split = separate === undefined ? splitOf(answers) : separateText(separate)
   const lists = listsIn(separate === undefined ? answers : [])
   const difference = compareLists(lists)
-  const isUnasked = answers.some(({ failure }) => failure === UNKNOWN_PORT_TEXT)
+  const isUnasked = answers.some(({ isUnlocated }) => isUnlocated === true)
   const gap = givenGap ?? (isUnasked ? UNLOCATED_GAP : undefined)
   // If the members have split into two ensembles, don't compute how far each is behind the leader.
   // Their histories differ, so their zxids can't be compared.
@@ -337,7 +336,7 @@ export function judgeEnsembleStatus(
       isVoter: voterIds?.some(voter => voter === id) ?? (isVoter && role !== 'observer'),
       role,
       state,
-      ...(state !== 'unknown' && omitUndefined({ failure, failureKind })),
+      ...omitUndefined({ failure, failureKind }),
       ...(isOwn && { list: voterListFields(identity.list) }),
       isServing: state === 'serving',
       zxid: zxid === undefined ? undefined : `0x${zxid.toString(16)}`,

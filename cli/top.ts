@@ -50,6 +50,7 @@ export interface MemberSample {
    */
   readonly srvr: string
   readonly failure: string | undefined
+  readonly isUnlocated?: boolean | undefined
   /** Undefined if the AdminServer cannot be reached. */
   readonly report: MemberReport | undefined
   /** True for an observer without a `server.N` line, which a voter reports as connected. */

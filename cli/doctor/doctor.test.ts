@@ -7,7 +7,6 @@ import {
   type EnsembleStatus,
   judgeEnsembleStatus,
   type MemberReplies,
-  UNKNOWN_PORT_TEXT,
 } from '../status.ts'
 import { diagnoseStatus } from '../status-findings.ts'
 import {
@@ -261,7 +260,7 @@ test('the state of one member is a problem only if writes or data are at risk', 
     [4, { srvr: '', refusal: 'foreign' }, 'problem quorum'],
     [1, { srvr: '', isVoter: false }, 'warning quorum'],
     [0, { srvr: '' }, 'problem quorum,problem quorum'],
-    [1, { srvr: '', failure: UNKNOWN_PORT_TEXT }, ''],
+    [1, { srvr: '', isUnlocated: true }, ''],
     [2, { troubles: { diskTrouble: 'hung' } }, 'problem disk'],
     [2, { troubles: { setAside: ['/x'] } }, 'warning disk'],
   ]

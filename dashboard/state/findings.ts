@@ -46,11 +46,15 @@ export function liveFindings(live: LiveEnsembleState): LiveFindings {
       // The page has newer figures for the lag than the self-checks.
       faults: verdicts.faults.filter(({ kind }) => kind !== 'behind'),
     },
-    split: witness && reportedSplitText(`Member ${witness.id}`, witness.split ?? ''),
+    split: witness && splitTextOf(witness),
   })
   const coming = [...members.flatMap(capacityFindings), sizeWarning(members) ?? []].flat()
   const { findings } = mergeDiagnoses([present, { findings: coming, unchecked: [] }])
   return { findings, hasQuorum, isOutage: present.outage !== undefined }
+}
+
+function splitTextOf({ id, split = '', isStandalone }: Member): string {
+  return isStandalone === true ? split : reportedSplitText(`Member ${id}`, split)
 }
 
 function quorumOf(live: LiveEnsembleState): 'present' | 'lost' | 'electing' {

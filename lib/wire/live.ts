@@ -46,6 +46,8 @@ export interface Member extends Troubles {
   readonly isHeard?: boolean
   /** The role in which such a member goes on working, if that is known. */
   readonly heardAs?: Role
+  /** True if a standalone server runs at the member's address. `split` then describes that. */
+  readonly isStandalone?: boolean
   readonly connections: number | null
   readonly sessions: number | null
   readonly znodes: number | null

@@ -32,7 +32,6 @@ import {
   type MemberStatus,
   type StatusContext,
   seenRole,
-  UNKNOWN_PORT_TEXT,
 } from '../../status.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import { adminAuth } from './admin-login.ts'
@@ -533,7 +532,7 @@ async function askAll(
       const server = printHostPort(place)
       const row = { id, isVoter, server, srvr: '' }
       if (isUnlocated === true)
-        return { ...row, server: server.replace(/:\d+$/, ''), failure: UNKNOWN_PORT_TEXT }
+        return { ...row, server: server.replace(/:\d+$/, ''), isUnlocated }
       const silent = earlier.find(each => each.server === server && each.srvr === '')
       if (silent !== undefined) {
         const { failure, failureKind, missedAdmin } = silent
@@ -567,7 +566,7 @@ async function askAll(
       const reports = await collectProblemReports(member.place, found, { ...said, srvr }, tls, auth)
       return {
         ...reply,
-        ...(lacksPort && { failure: 'it has no client port', failureKind: 'refused' as const }),
+        ...(lacksPort && { failure: 'it has no client port', failureKind: 'refused' as const, isUnlocated: false }),
         ...(reports.srvr !== undefined && { failure: undefined, failureKind: undefined }),
         adminPort: adminPorts.given === undefined ? said.adminPort : undefined,
         identity: said.identity,

@@ -6,7 +6,6 @@ import { type AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Member } from '../../../lib/wire/live.ts'
 import { type LoadFigure, type LoadRanking, rankLoad } from '../../../lib/wire/top.ts'
-import { UNKNOWN_PORT_TEXT } from '../../status.ts'
 import {
   isMeasured,
   loadsFromSamples,
@@ -118,7 +117,7 @@ async function queryMember(
   tls: Parameters<typeof askWord>[2],
 ): Promise<MemberSample> {
   const [{ text, reason }, report] = await Promise.all([
-    isUnlocated === true ? { text: '', reason: UNKNOWN_PORT_TEXT } : askWord(place, 'srvr', tls),
+    isUnlocated === true ? { text: '', reason: '' } : askWord(place, 'srvr', tls),
     askReport(admin),
   ])
   const server = isUnlocated === true ? place.host : printHostPort(place)
@@ -127,6 +126,7 @@ async function queryMember(
     id,
     server,
     srvr: text,
+    isUnlocated,
     failure: text === '' ? reason.replace(`${server}: `, '') : undefined,
     report,
   }

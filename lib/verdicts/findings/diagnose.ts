@@ -65,17 +65,14 @@ export function diagnose(ensemble: EnsembleSigns): EnsembleDiagnosis {
   return { ...mergeDiagnoses([{ findings: all.flat(), unchecked: [] }]), outage }
 }
 
-const SPLIT_IN_TWO = 'The members are split into two ensembles'
-
 export function reportedSplitText(witness: string, report: string): string {
-  if (report.startsWith(SPLIT_IN_TWO)) return report
   return `There are two ensembles. ${witness} says: ${report}.`
 }
 
 export function standaloneText(server: string): string {
   return (
-    `${SPLIT_IN_TWO}: ${server} runs standalone, and accepts writes of ` +
-    'its own. Stop it. Then see docs/troubleshooting/split-brain.md#a-standalone-server.'
+    `The members are split into two ensembles: ${server} runs standalone, and accepts ` +
+    'writes of its own. Stop it. Then see docs/troubleshooting/split-brain.md#a-standalone-server.'
   )
 }
 

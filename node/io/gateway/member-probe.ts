@@ -271,7 +271,7 @@ export class MemberProbe {
     if (claimedId !== undefined && (this.#urls.has(known.id) || !this.#sharesMachine(member))) {
       const fault =
         claimedId === STANDALONE_ID
-          ? { split: standaloneText(known.address ?? `member ${known.id}`) }
+          ? { split: standaloneText(known.address ?? `member ${known.id}`), isStandalone: true }
           : { claimedId }
       return { ...silentMember(silent, 'looking', null), ...fault }
     }
