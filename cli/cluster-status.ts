@@ -94,9 +94,12 @@ export function clusterStatus(
   gap: string | null,
   stopAnswers: readonly AdminAnswer[] = [],
 ): ClusterStatus {
-  const leader = [...answers.values()].find(({ mode }) => mode === 'leader' || mode === 'standalone')
+  const leader = [...answers.values()].find(
+    ({ mode }) => mode === 'leader' || mode === 'standalone',
+  )
   const [split] = [...answers].flatMap(([pod, { troubles }]) =>
-    troubles.split === undefined ? [] : [reportedSplitText(pod, troubles.split)])
+    troubles.split === undefined ? [] : [reportedSplitText(pod, troubles.split)],
+  )
   const seen = members.map(({ id, pod, voter }) => {
     const own = answers.get(pod)
     const role = own && reportedRole(own)

@@ -4,12 +4,7 @@ import { healthyChecks } from '../lib/verdicts/ok-to-stop/testing/checks.ts'
 import { judgeStops } from '../lib/verdicts/ok-to-stop/verdict.ts'
 import type { SelfCheck } from '../lib/wire/self-check.ts'
 import { okToStopResult } from './ok-to-stop.ts'
-import {
-  allVotersServe,
-  judgeEnsembleStatus,
-  type MemberReplies,
-  withVerdicts,
-} from './status.ts'
+import { allVotersServe, judgeEnsembleStatus, type MemberReplies, withVerdicts } from './status.ts'
 import { statusText } from './status-text.ts'
 
 function srvr(mode: string, zxid: string): string {

@@ -12,12 +12,7 @@ import type { LinkFailure } from '../lib/wire/failure-kinds.ts'
 import type { MemberIdentity } from '../lib/wire/member-identity.ts'
 import type { MemberReport } from '../lib/wire/member-report.ts'
 import { type DelayFinding, mergedFindings } from '../lib/wire/slow-members.ts'
-import {
-  saysNotAllowed,
-  saysNotServing,
-  srvrField,
-  srvrMode,
-} from '../lib/wire/srvr.ts'
+import { saysNotAllowed, saysNotServing, srvrField, srvrMode } from '../lib/wire/srvr.ts'
 import type { Troubles } from '../lib/wire/troubles.ts'
 import { type VoterListFields, type VoterLists, voterListFields } from '../lib/wire/voter-list.ts'
 
@@ -225,7 +220,12 @@ export function roleFromReplies(replies: SrvrOutcome): string {
 
 const SILENCES: readonly LinkFailure[] = ['timedOut', 'unreachable', 'unresolved', 'silent']
 
-export function stateFromReplies({ srvr, failure, failureKind, isUnlocated }: MemberReplies): MemberState {
+export function stateFromReplies({
+  srvr,
+  failure,
+  failureKind,
+  isUnlocated,
+}: MemberReplies): MemberState {
   const mode = srvrMode(srvr)
   if (mode !== undefined) return stateOfMode(mode)
   if (saysNotAllowed(srvr)) return 'serving'

@@ -4,11 +4,18 @@
  */
 
 import { escapeName } from '../lib/base/escape-text.ts'
-import type { MemberReport } from '../lib/wire/member-report.ts'
 import { type Member, NO_ADMIN_SERVER, type Role } from '../lib/wire/live.ts'
 import { liveMemberOf, requestCountsOf, silentMember } from '../lib/wire/live-member.ts'
+import type { MemberReport } from '../lib/wire/member-report.ts'
 import { srvrField } from '../lib/wire/srvr.ts'
-import { parseZxid, reportedRole, roleText, type ShownRole, shownRole, transactionsBehind } from './status.ts'
+import {
+  parseZxid,
+  reportedRole,
+  roleText,
+  type ShownRole,
+  shownRole,
+  transactionsBehind,
+} from './status.ts'
 import { formatTable } from './table.ts'
 
 /** The load of one member. Unknown values are null. */

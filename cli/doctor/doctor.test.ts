@@ -3,11 +3,7 @@ import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import { type Finding, mergeDiagnoses } from '../../lib/verdicts/findings/finding.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import {
-  type EnsembleStatus,
-  judgeEnsembleStatus,
-  type MemberReplies,
-} from '../status.ts'
+import { type EnsembleStatus, judgeEnsembleStatus, type MemberReplies } from '../status.ts'
 import { diagnoseStatus } from '../status-findings.ts'
 import {
   checkBalance,

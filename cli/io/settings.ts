@@ -69,7 +69,8 @@ export async function readConnectionSettings(
   return {
     server: values.get('server') ?? env['ZK_SERVER'] ?? DEFAULT_SERVER,
     isNamed: values.has('server'),
-    httpsOptions: () => (https ??= httpsStoresOf(properties).then(stores => ({ ...stores, ...PROBE_TLS }))),
+    httpsOptions: () =>
+      (https ??= httpsStoresOf(properties).then(stores => ({ ...stores, ...PROBE_TLS }))),
     loginRules: loginRulesOf(properties, env),
     options: {
       sessionTimeoutMs: timeoutMs,

@@ -24,7 +24,10 @@ const SERVERS: Readonly<Record<string, Server>> = {
 for (const [name, server] of Object.entries(SERVERS)) {
   test(`${name} is told from a neighbour with the same id by either of its ports`, async () => {
     const isOwn = async (client: number, election: number, known = OWN) =>
-      isSameMember(known, (await askIdentity({ ask: async name => server(client, election)[name] }))!)
+      isSameMember(
+        known,
+        (await askIdentity({ ask: async name => server(client, election)[name] }))!,
+      )
     deepEqual([await isOwn(2181, 1), await isOwn(1, 3888)], [true, true])
     deepEqual([await isOwn(2182, 3889), await isOwn(2181, 3888, { ...OWN, id: 2 })], [false, false])
     deepEqual(await isOwn(2181, 3888, { ...OWN, instance: 'b' }), false)

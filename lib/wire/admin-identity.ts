@@ -96,7 +96,9 @@ export interface NamedAdmin extends AdminIdentity {
 
 /** Leaves out the servers that don't state a server id, because they may be any program. */
 export async function identifyAll(admins: readonly AdminServer[]): Promise<readonly NamedAdmin[]> {
-  const all = await Promise.all(admins.map(async admin => [admin, await askIdentity(admin)] as const))
+  const all = await Promise.all(
+    admins.map(async admin => [admin, await askIdentity(admin)] as const),
+  )
   return all.flatMap(([admin, stated]) => (stated?.id === undefined ? [] : [{ ...stated, admin }]))
 }
 

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { readMemberReport } from './member-report.ts'
 import { linkFailureOfError } from './failure-kinds.ts'
+import { readMemberReport } from './member-report.ts'
 
 test('a kind outranks the sentence, even a kind of a later release', () => {
   const { troubles: state } = readMemberReport({

@@ -74,7 +74,12 @@ test('a member without a leader is shown as looking, with the reason and its dis
 test('folders that are set aside are kept, whether or not the member serves', () => {
   const zabState = { set_aside: ['/data/aside'], last_zxid: '0x1d905c000000021' }
   for (const monitor of [DEFAULT, {}]) {
-    const { setAside } = liveMemberOf(KNOWN, readMemberReport(zabState, monitor), undefined, undefined)
+    const { setAside } = liveMemberOf(
+      KNOWN,
+      readMemberReport(zabState, monitor),
+      undefined,
+      undefined,
+    )
     deepEqual(setAside, ['/data/aside'])
   }
   const { zxid } = liveMemberOf(KNOWN, readMemberReport(zabState, DEFAULT), undefined, undefined)

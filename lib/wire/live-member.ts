@@ -95,7 +95,10 @@ export function liveMemberOf(
 }
 
 /** Returns a member's counts of requests and flushes, or undefined if the member isn't serving. */
-export function requestCountsOf({ mode, metrics: monitor }: MemberReport, atMs: number): RequestCounts | undefined {
+export function requestCountsOf(
+  { mode, metrics: monitor }: MemberReport,
+  atMs: number,
+): RequestCounts | undefined {
   if (roleOfMode(mode) === 'looking') return undefined
   const [reads, writes] = [countOf(monitor, 'readlatency'), countOf(monitor, 'updatelatency')]
   const flushesMs = numberOf(monitor[`${FLUSH}_sum`] ?? monitor[`sum_${FLUSH}`]) ?? 0

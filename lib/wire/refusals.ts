@@ -85,7 +85,12 @@ export interface RefusalSeries {
 }
 
 /** Tells the record of a refusal. A probe of `zk` is no application, and isn't counted. */
-export type OnRefusal = (kind: RefusalKind, address: string, detail?: string, isProbe?: boolean) => void
+export type OnRefusal = (
+  kind: RefusalKind,
+  address: string,
+  detail?: string,
+  isProbe?: boolean,
+) => void
 
 export type RefusalSeriesFields = {
   readonly kind: RefusalKind

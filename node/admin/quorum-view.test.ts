@@ -146,7 +146,12 @@ test('a member that does not serve names its problems, and a duplicate id needs 
     partialDeepStrictEqual(state, {
       isBroadcasting: false,
       refusal: 'why',
-      troubles: { ...both, diskTroubleKind: 'lostFiles', diskTrouble: 'deleted', memoryTrouble: 'short' },
+      troubles: {
+        ...both,
+        diskTroubleKind: 'lostFiles',
+        diskTrouble: 'deleted',
+        memoryTrouble: 'short',
+      },
     })
     equal(typeof state.decision, 'string')
     partialDeepStrictEqual(readDisks(ask('disks', view)), {

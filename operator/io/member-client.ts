@@ -78,7 +78,8 @@ export class MemberClient implements EnsembleApi {
       const conf = await askPlainFourLetterWord(host, this.#ports.client, 'conf', leftMs())
       // Discard an incomplete answer to `conf`. It would look like a configuration in which some
       // members are missing.
-      const answer = report && combineMemberAnswers(pod, report, conf.end === 'closed' ? conf.text : '')
+      const answer =
+        report && combineMemberAnswers(pod, report, conf.end === 'closed' ? conf.text : '')
       return answer && 'checks' in stop ? { ...answer, checks: readSelfChecks(stop) } : answer
     } catch {
       // The state of a member that does not answer is unknown.
@@ -210,7 +211,10 @@ export function combineMemberAnswers(
  * The figures are exact from the member's start on, whereas its report follows within a second. The
  * report lasts until there is some room again, which keeps the condition from flapping.
  */
-function isTreeFull({ troubles: { memoryShortages = [] }, metrics: monitor }: MemberReport): boolean {
+function isTreeFull({
+  troubles: { memoryShortages = [] },
+  metrics: monitor,
+}: MemberReport): boolean {
   const usedBytes = asNumber(monitor['memory_used_bytes']) ?? 0
   const mostBytes = asNumber(monitor['memory_refusal_bytes']) ?? 0
   return memoryShortages.includes('tree') || (mostBytes > 0 && usedBytes >= mostBytes)

@@ -1,6 +1,7 @@
 import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
+import { readMemberReport } from '../../lib/wire/member-report.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { type ObjectRef } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'
@@ -9,7 +10,6 @@ import { TestWorld } from '../controller/testing/simulated-cluster.ts'
 import { buildDesiredState } from '../desired/desired.ts'
 import { backupSelector, clusterSelector, voterSelector } from '../desired/labels.ts'
 import { testCluster, testInput } from '../desired/testing/input.ts'
-import { readMemberReport } from '../../lib/wire/member-report.ts'
 import { combineMemberAnswers } from '../io/member-client.ts'
 import {
   answer,

@@ -4,7 +4,11 @@
  */
 import { isIP } from 'node:net'
 import type { TlsOptions } from '../../../client/io/sockets.ts'
-import { AdminClient, type AdminRoute, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
+import {
+  AdminClient,
+  type AdminRoute,
+  type HttpsSettings,
+} from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import {
   type AdminIdentity,
@@ -86,14 +90,7 @@ export interface FoundAdmin extends AdminPlace {
 export async function findAdmin(
   member: MemberAddress,
   told: SelfDescription,
-  {
-    given,
-    isVouchedFor = false,
-    usual = ADMIN_PORT,
-    common,
-    limitMs,
-    https,
-  }: AdminSearch,
+  { given, isVouchedFor = false, usual = ADMIN_PORT, common, limitMs, https }: AdminSearch,
 ): Promise<FoundAdmin> {
   const { place } = member
   const [port = told.adminPort ?? usual, ...others] = given ?? []
@@ -152,7 +149,9 @@ function marksOf(
 async function loopbackRoutes(host: string): Promise<readonly AdminRoute['via'][]> {
   if ((await resolveToOwnAddresses(host)).length === 0) return []
   const name = isIP(host) === 0 ? { servername: host } : {}
-  return ['127.0.0.1', '::1'].flatMap(hostname => (hostname === host ? [] : [{ hostname, ...name }]))
+  return ['127.0.0.1', '::1'].flatMap(hostname =>
+    hostname === host ? [] : [{ hostname, ...name }],
+  )
 }
 
 /**

@@ -46,7 +46,8 @@ import { diagnoseStatus } from '../../status-findings.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth, askWithLogin } from './admin-login.ts'
-import { ensembleStatus, PATIENT_MS, tlsOptionsOf } from './members.ts'
+import { ensembleStatus, PATIENT_MS } from './members.ts'
+import { tlsOptionsOf } from './probes.ts'
 import { examinedStatus } from './status-command.ts'
 
 export async function runDoctor(

@@ -117,9 +117,7 @@ async function identify(place: HostPort, { options }: ConnectionSettings): Promi
   const tls = tlsOptionsOf(options)
   const { isServing, mode } = await probeServer({ ...place, address: place.host, name }, tls)
   if (!isServing || mode === 'standalone' || mode === 'read-only') return { place, isServing }
-  const zk = await openProbe(name, options).catch(
-    () => undefined,
-  )
+  const zk = await openProbe(name, options).catch(() => undefined)
   const session = zk?.session
   await zk?.close()
   return { place, isServing, id: session && idOfSession(session.id, []) }

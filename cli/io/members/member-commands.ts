@@ -52,11 +52,14 @@ export async function handOverCommand(
     list === undefined
       ? await withAdmins(await findEnsemble(settings, undefined), settings, adminPorts)
       : []
-  const found = list === undefined ? { admins: adminsOf(members) } : await namedAdmins(list, settings)
+  const found =
+    list === undefined ? { admins: adminsOf(members) } : await namedAdmins(list, settings)
   if (found.admins.length === 0)
     print('Nothing was changed, because no AdminServer of these members was found.')
   const exitCode =
-    found.admins.length === 0 ? 1 : await handOver({ ...found, to, auth: adminAuth(settings), print })
+    found.admins.length === 0
+      ? 1
+      : await handOver({ ...found, to, auth: adminAuth(settings), print })
   const gap = adminGapText(members)
   if (exitCode !== 0 && gap !== '') print(gap)
   return {

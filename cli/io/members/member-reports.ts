@@ -8,8 +8,8 @@ import { formatBytes } from '../../../lib/base/amounts.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { refusalOfTool } from '../../../lib/verdicts/findings/refusals.ts'
-import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
 import { saysNotServing, srvrField } from '../../../lib/wire/srvr.ts'
 import type { MemberReplies, MemberReports, MissedAdmin } from '../../status.ts'
 import { askWithLogin } from './admin-login.ts'
@@ -33,7 +33,11 @@ export async function collectProblemReports(
   auth?: string,
 ): Promise<MemberReports & Partial<Pick<MemberReplies, 'srvr'>>> {
   const isOut = saysNotServing(srvr)
-  const report = admin && (await collectMemberReport(command => askWithLogin(admin, command, ADMIN_TIMEOUT_MS, auth).catch(() => undefined)))
+  const report =
+    admin &&
+    (await collectMemberReport(command =>
+      askWithLogin(admin, command, ADMIN_TIMEOUT_MS, auth).catch(() => undefined),
+    ))
   if (admin === undefined || report === undefined) {
     const missed = missedAdmin ?? { admin: admin?.address ?? '', cause: 'silent' }
     if (isOurs(srvr) && refusesMntr !== true) return await reportsOfMntr(place, missed, tls)
@@ -45,7 +49,8 @@ export async function collectProblemReports(
   const source = { admin: admin.address, id: report.id ?? (stated?.membership && stated.id) }
   const { troubles, onlyLeads } = report
   const isCrowdedOut = srvr === '' && troubles.connectionTrouble !== undefined && report.mode
-  if (onlyLeads || isCrowdedOut) return { source, troubles, srvr: await srvrOverHttp(admin, report) }
+  if (onlyLeads || isCrowdedOut)
+    return { source, troubles, srvr: await srvrOverHttp(admin, report) }
   if (srvr !== '' && !isOut) return { source, troubles }
   const warning = await latestWarning(admin, auth)
   if (isOut) return { source, troubles, refusal: report.refusal ?? report.decision, warning }
@@ -65,7 +70,10 @@ export function isOurs(srvr: string): boolean {
 }
 
 /** A leader that serves no clients has its version and its zxid only in `diagnostics`. */
-async function srvrOverHttp(admin: AdminServer, { mode = 'leader', connections = 0 }: MemberReport): Promise<string> {
+async function srvrOverHttp(
+  admin: AdminServer,
+  { mode = 'leader', connections = 0 }: MemberReport,
+): Promise<string> {
   const { version = '', last_zxid: zxid = '' } = (await admin.ask('diagnostics')) ?? {}
   const fields = { 'Zookeeper version': version, Connections: connections, Zxid: zxid, Mode: mode }
   return Object.entries(fields)

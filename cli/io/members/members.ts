@@ -4,11 +4,16 @@ import { lookup } from 'node:dns/promises'
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddresses } from '../../../client/addresses.ts'
 import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
-import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
-import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
+import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
 import { asText } from '../../../lib/wire/admin-answers.ts'
-import { electionPortsOf, identifyAll, isOutside, mixedEnsemblesText } from '../../../lib/wire/admin-identity.ts'
+import {
+  electionPortsOf,
+  identifyAll,
+  isOutside,
+  mixedEnsemblesText,
+} from '../../../lib/wire/admin-identity.ts'
 import {
   addMembershipLine,
   completeMembership,
@@ -192,7 +197,9 @@ async function hasBegunToServe(
   const waiting = earlier.flatMap(({ server, srvr }) =>
     saysNotServing(srvr) ? namedIn(server) : [],
   )
-  const now = await Promise.all(waiting.map(({ place }) => askWord(place, 'srvr', tlsOptionsOf(options))))
+  const now = await Promise.all(
+    waiting.map(({ place }) => askWord(place, 'srvr', tlsOptionsOf(options))),
+  )
   return now.some(({ text }) => isServing({ srvr: text }))
 }
 
@@ -331,7 +338,8 @@ export async function findEnsemble(
     const named = memberAddressesOf({ members }, given[0]?.place.port, usesTls({ options }))
     const [only] = given.length === 1 && named.length > 0 ? given : []
     const isAlone =
-      only !== undefined && isStandalone((await askWord(only.place, 'srvr', tlsOptionsOf(options))).text)
+      only !== undefined &&
+      isStandalone((await askWord(only.place, 'srvr', tlsOptionsOf(options))).text)
     return named.length === 0 || isAlone
       ? unnamed
       : { ...unnamed, members: named, hasGroups: groups.length > 0 }
@@ -449,7 +457,11 @@ export async function withAdmins(
   })
   return await Promise.all(
     members.map(async (member, i) => {
-      const search = { ...searchOf({ given, usual }, members, i, told), limitMs: SEARCH_MS, https: settings }
+      const search = {
+        ...searchOf({ given, usual }, members, i, told),
+        limitMs: SEARCH_MS,
+        https: settings,
+      }
       const { admin, missedAdmin } = await findAdmin(member, await told[i]!, search)
       return { ...member, server: printHostPort(member.place), admin, missedAdmin }
     }),
@@ -484,7 +496,10 @@ export async function namedAdmins(
     ? `${stranger.admin.address} does not belong to the ensemble of ${server}`
     : mixedEnsemblesText(all)
   if (objection === undefined) return { admins, witnesses }
-  throw new CommandError(`Nothing was changed: ${objection}`, 'name only AdminServers of one ensemble')
+  throw new CommandError(
+    `Nothing was changed: ${objection}`,
+    'name only AdminServers of one ensemble',
+  )
 }
 
 function searchOf(
@@ -531,8 +546,7 @@ async function askAll(
     async ({ id, place, isVoter, isUnlocated }): Promise<MemberReplies> => {
       const server = printHostPort(place)
       const row = { id, isVoter, server, srvr: '' }
-      if (isUnlocated === true)
-        return { ...row, server: server.replace(/:\d+$/, ''), isUnlocated }
+      if (isUnlocated === true) return { ...row, server: server.replace(/:\d+$/, ''), isUnlocated }
       const silent = earlier.find(each => each.server === server && each.srvr === '')
       if (silent !== undefined) {
         const { failure, failureKind, missedAdmin } = silent
@@ -566,7 +580,11 @@ async function askAll(
       const reports = await collectProblemReports(member.place, found, { ...said, srvr }, tls, auth)
       return {
         ...reply,
-        ...(lacksPort && { failure: 'it has no client port', failureKind: 'refused' as const, isUnlocated: false }),
+        ...(lacksPort && {
+          failure: 'it has no client port',
+          failureKind: 'refused' as const,
+          isUnlocated: false,
+        }),
         ...(reports.srvr !== undefined && { failure: undefined, failureKind: undefined }),
         adminPort: adminPorts.given === undefined ? said.adminPort : undefined,
         identity: said.identity,

@@ -40,7 +40,12 @@ export async function runOkToStop(
       return okToStopResult(stops, id, `the members; ${gap ?? 'the ZkCluster lists none'}`)
     }
     const listed = await ensembleStatus(settings, zooCfg, adminPorts)
-    const { stops, gap, split, separate } = await examinedStatus(listed, settings, adminPorts, 'patient')
+    const { stops, gap, split, separate } = await examinedStatus(
+      listed,
+      settings,
+      adminPorts,
+      'patient',
+    )
     if (separate !== undefined) {
       const why =
         'the members, because the connect string names servers that are not one ensemble. `zk status` shows them'

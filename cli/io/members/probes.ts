@@ -26,7 +26,11 @@ export function askWord(
 /** A member recognises such a session by its first request, which asks for an ACL. */
 export async function openProbe(addresses: string, options: ConnectOptions): Promise<ZkClient> {
   const tls = tlsOptionsOf(options)
-  const zk = await connect(addresses, { ...options, ...(tls && { tls }), connectTimeoutMs: CONNECT_MS })
+  const zk = await connect(addresses, {
+    ...options,
+    ...(tls && { tls }),
+    connectTimeoutMs: CONNECT_MS,
+  })
   zk.getAcl('/').catch(() => undefined)
   return zk
 }

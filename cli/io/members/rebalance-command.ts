@@ -112,7 +112,13 @@ async function findAdmins(
     const advice = 'run zk on the machine or in the pod of a member'
     throw new CommandError(`The members were not found: ${escapeName(gap)}`, advice)
   }
-  const observers = await findUnlistedObservers(adminsOf(members), members, settings, given, PATIENT_MS)
+  const observers = await findUnlistedObservers(
+    adminsOf(members),
+    members,
+    settings,
+    given,
+    PATIENT_MS,
+  )
   for (const { id, host, admin } of observers) {
     if (admin !== undefined) admins.set(id, { id, server: host, admin })
     else {
@@ -155,7 +161,10 @@ async function countClients(
   const { connections, isSynced } = member
   const problem = member.split ?? member.diskTrouble
   if (connections !== null && isSynced && problem === undefined) {
-    return { id, connections: connections - (exemptsOwners ? ephemeralOwners(id, report.metrics) : 0) }
+    return {
+      id,
+      connections: connections - (exemptsOwners ? ephemeralOwners(id, report.metrics) : 0),
+    }
   }
   const message = `Member ${id} cannot take clients: ${escapeName(problem ?? 'it does not serve')}`
   throw new CommandError(message, `try again when it has recovered, or ${OTHERS}`)

@@ -39,8 +39,8 @@ import {
 import { CommandError } from '../../errors.ts'
 import { adminGapText } from '../../status-findings.ts'
 import type { ToolContext } from '../tool.ts'
-import type { MemberAddress } from './member-address.ts'
 import { adminAuth } from './admin-login.ts'
+import type { MemberAddress } from './member-address.ts'
 import { adminsOf, findEnsemble, type MemberWithAdmin, namedAdmins, withAdmins } from './members.ts'
 import { askWord, tlsOptionsOf } from './probes.ts'
 
@@ -208,7 +208,8 @@ async function viewOf(
   const servers = running
     .filter(server => server !== undefined)
     .filter(
-      ({ id, address }) => !answers.some(({ own, admin }) => own.member === id || admin.address === address),
+      ({ id, address }) =>
+        !answers.some(({ own, admin }) => own.member === id || admin.address === address),
     )
   if (answers.length > 0) return { answers, disks: disksOf(answers), servers }
   const addresses = admins.map(({ address }) => address).join(', ')
@@ -231,7 +232,9 @@ async function askClientPort(
 async function askMode(admin: AdminServer): Promise<ServerWithoutReport | undefined> {
   const { server_stats: stats, version } = (await admin.ask('srvr', ANSWER_MS)) ?? {}
   const { server_state: mode } = Object(stats) as Record<string, unknown>
-  return typeof mode === 'string' ? serverOf(undefined, admin.address, mode, String(version)) : undefined
+  return typeof mode === 'string'
+    ? serverOf(undefined, admin.address, mode, String(version))
+    : undefined
 }
 
 function serverOf(

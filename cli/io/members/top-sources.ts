@@ -14,10 +14,16 @@ import {
   type MemberSample,
 } from '../../top.ts'
 import type { ConnectionSettings } from '../settings.ts'
+import { adminAuth, askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'
 import { findClientAddresses } from './locate.ts'
-import { adminAuth, askWithLogin } from './admin-login.ts'
-import { adminsOf, findEnsemble, locateConfiguredMembers, type MemberWithAdmin, withAdmins } from './members.ts'
+import {
+  adminsOf,
+  findEnsemble,
+  locateConfiguredMembers,
+  type MemberWithAdmin,
+  withAdmins,
+} from './members.ts'
 import { askWord, tlsOptionsOf } from './probes.ts'
 import { askReport, findUnlistedObservers, type UnlistedObserver } from './unlisted-observers.ts'
 

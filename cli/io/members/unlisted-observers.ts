@@ -7,10 +7,7 @@
  */
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
-import {
-  readObservers,
-  unlistedObservers,
-} from '../../../lib/wire/admin-answers.ts'
+import { readObservers, unlistedObservers } from '../../../lib/wire/admin-answers.ts'
 import { askIdentity, haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
@@ -50,15 +47,15 @@ export async function findUnlistedObservers(
   // Give up if the id of any listed member is unknown. A listed observer could then be mistaken for
   // an unlisted one, and would appear twice.
   if (listed.some(({ id }) => id === undefined)) return []
-  const answers = await Promise.all(
-    voterAdmins.map(each => each.ask('observers', limitMs)),
-  )
+  const answers = await Promise.all(voterAdmins.map(each => each.ask('observers', limitMs)))
   const connected = answers.flatMap(answer => readObservers(answer ?? {}))
   const observers = unlistedObservers(connected, listed)
   const witness = voterAdmins.find((_, i) => answers[i] !== undefined)
   if (observers.length === 0 || witness === undefined) return []
   const ours = await askIdentity(witness, limitMs)
-  const ports = new Set(given ?? voterAdmins.map(({ address }) => Number(address.split(':').at(-1))))
+  const ports = new Set(
+    given ?? voterAdmins.map(({ address }) => Number(address.split(':').at(-1))),
+  )
   return await Promise.all(
     observers.map(async ({ id, host }) => {
       const admins = [...ports].map(port => new AdminClient(printHostPort({ host, port }), https))
@@ -71,7 +68,10 @@ export async function findUnlistedObservers(
   )
 }
 
-export async function askReport(admin: AdminServer | undefined, limitMs?: number): Promise<MemberReport | undefined> {
+export async function askReport(
+  admin: AdminServer | undefined,
+  limitMs?: number,
+): Promise<MemberReport | undefined> {
   return admin && (await collectMemberReport(command => admin.ask(command, limitMs)))
 }
 
@@ -106,7 +106,10 @@ async function statusOf(
     zxid: report?.zxid,
     behind: transactionsBehind(parseZxid(report?.zxid), leaderZxid),
     connections: report?.connections,
-    ...printedReports(isAnswered ? { source: { admin: admin.address, id }, troubles: report.troubles } : {}, id),
+    ...printedReports(
+      isAnswered ? { source: { admin: admin.address, id }, troubles: report.troubles } : {},
+      id,
+    ),
     ...(isAnswered && { admin }),
     unlisted: { admin: isAnswered ? admin.address : null },
   }

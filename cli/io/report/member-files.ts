@@ -17,7 +17,10 @@ const ADDRESSES_MAX = 50
 /** Only these commands are copied. Others, such as Apache's `system_properties`, show passwords. */
 const COPIED = ['zabstate', 'delays', 'expiries', 'disks', 'watch_summary', 'observers']
 
-export function adminCommandRunner(admin: AdminServer, auth: string | undefined): AdminCommandRunner {
+export function adminCommandRunner(
+  admin: AdminServer,
+  auth: string | undefined,
+): AdminCommandRunner {
   return command =>
     askWithLogin(admin, command, ANSWER_TIMEOUT_MS, auth).catch((error: NodeJS.ErrnoException) => {
       if (error.name === 'Error' && error.code === undefined) throw error

@@ -1,7 +1,7 @@
 /** Talks to the old ensemble of a migration, with `srvr`, short sessions and the AdminServer. */
 
-import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { errorMessageOf } from '../../../lib/base/error-message.ts'
 import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'

@@ -53,7 +53,13 @@ test('a scheme from the user or the member is used as it is', async t => {
 test('HTTPS never falls back to plain text', async t => {
   const { plain, address } = await serve(t)
   const admin = new AdminClient(address, TRUST)
-  equal(await admin.overHttps().send('top', 5000, LOGIN).catch(() => 'failed'), 'failed')
+  equal(
+    await admin
+      .overHttps()
+      .send('top', 5000, LOGIN)
+      .catch(() => 'failed'),
+    'failed',
+  )
   deepEqual(plain, [])
   deepEqual(await admin.ask('monitor'), {})
 })

@@ -114,7 +114,11 @@ export class AdminClient implements AdminServer {
 }
 
 /** A proxy in front of the AdminServer may have a certificate from one of the system's CAs. */
-async function sendWithEitherTrust(url: string, tls: RequestOptions, send: Send): Promise<HttpAnswer> {
+async function sendWithEitherTrust(
+  url: string,
+  tls: RequestOptions,
+  send: Send,
+): Promise<HttpAnswer> {
   const { ca, ...withSystemCas } = tls
   try {
     return await send(url, tls)

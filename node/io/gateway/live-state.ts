@@ -322,7 +322,10 @@ export class LiveState {
     const others = await Promise.all(
       [...(await this.#routes(auth))].map(async ([member, route]) => {
         const asked = route?.admin.send(command, TOP_ANSWER_MS, { auth: route.auth })
-        return [member, await asked?.then(({ text }) => parse(text)).catch(() => undefined)] as const
+        return [
+          member,
+          await asked?.then(({ text }) => parse(text)).catch(() => undefined),
+        ] as const
       }),
     )
     return [[view.quorum()?.peerId ?? 0, own], ...others]

@@ -29,7 +29,11 @@ import {
   roleOfMode,
   silentMember,
 } from '../../../lib/wire/live-member.ts'
-import { collectMemberReport, type MemberReport, readMemberReport } from '../../../lib/wire/member-report.ts'
+import {
+  collectMemberReport,
+  type MemberReport,
+  readMemberReport,
+} from '../../../lib/wire/member-report.ts'
 import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
 import { runCommand } from '../../admin/commands.ts'
 import { DETAILS_PARAMETER } from '../../admin/details.ts'

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
+import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { systemClock } from '../clock.ts'
 import { RemoteClients } from './remote-clients.ts'
 
@@ -17,7 +18,9 @@ test('the watches of a member that lists no kinds may all be persistent', async 
   t.after(() => server.close().closeAllConnections())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const routes = new Map([1, 2].map(id => [id, { url: `${base}/${id}`, auth: undefined }]))
+  const routes = new Map(
+    [1, 2].map(id => [id, { admin: new AdminClient(`${base}/${id}`), auth: undefined }]),
+  )
   const data = ['/a', 'dataOrPersistent']
   deepEqual(
     (await new RemoteClients(systemClock).ask(routes)).map(({ watches }) => watches),

@@ -3,9 +3,9 @@
  * to complete (client.md "Authentication and ACLs" and "SASL").
  */
 import { TOKEN_MAX_BYTES } from '../../../lib/kerberos/sasl-gssapi.ts'
-import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import type { Failure } from '../../../lib/wire/failure-kinds.ts'
+import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import type { Id } from '../../../lib/wire/records/data.ts'
 import { type AuthRequest, authRequest } from '../../../lib/wire/records/proto.ts'

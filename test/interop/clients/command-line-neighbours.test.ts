@@ -41,7 +41,9 @@ async function standalone(cfg: Record<string, string | boolean>) {
   await server.start()
   await until('the AdminServer runs', () => server.log.includes('"event":"serving"'))
   const refused = async () => {
-    const state = readMemberReport((await new AdminClient(`127.0.0.1:${adminPort}`).ask('zabstate'))!)
+    const state = readMemberReport(
+      (await new AdminClient(`127.0.0.1:${adminPort}`).ask('zabstate'))!,
+    )
     return (state.troubles.refusals ?? []).filter(({ count }) => count > 0).map(({ kind }) => kind)
   }
   return { server, refused }
@@ -69,7 +71,10 @@ for (const [name, kind, cfg, gap] of [
       const mixed = await typed('', [`${command} ${adminsOf(own)},${adminsOf(neighbour)}`])
       match(mixed.err, /belong to different ensembles/, command)
     }
-    equal((await typed(serversOf(neighbour), [`recover ${adminsOf(neighbour)}`], knobs)).exitCode, 0)
+    equal(
+      (await typed(serversOf(neighbour), [`recover ${adminsOf(neighbour)}`], knobs)).exitCode,
+      0,
+    )
     equal((await neighbour.leader()).id, leader)
     doesNotMatch((await said(own, 'ok-to-stop 1', wrong)).text, /member 3/i)
     if (kind === APACHE) equal((await said(own, 'rebalance --dry-run')).exitCode, 0)

@@ -7,6 +7,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { connect, type ZkClient } from '../../../client/io/index.ts'
+import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { KINDS, type Kind } from '../../../operator/api/kinds.ts'
 import type { JsonObject } from '../../../operator/api/manifest.ts'
 import { conditionOf, textAt } from '../../../operator/api/read.ts'
@@ -19,7 +20,6 @@ import type { Mutable } from '../../../operator/controller/testing/kube.ts'
 import { TestKube } from '../../../operator/controller/testing/kube.ts'
 import { authConfig } from '../../../operator/desired/auth.ts'
 import { testCluster } from '../../../operator/desired/testing/input.ts'
-import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { combineMemberAnswers, MemberClient } from '../../../operator/io/member-client.ts'
 import { systemPki } from '../../../operator/io/pki.ts'
 import { systemRandom } from '../../../operator/io/system-ports.ts'
@@ -41,7 +41,9 @@ class Members extends MemberClient {
   override async describe(): Promise<MemberAnswer | undefined> {
     const zab = { myid: 1, zabstate: 'broadcast', error: null }
     const pod = { loginRevision: this.revision }
-    return this.isDown ? undefined : combineMemberAnswers(pod, readMemberReport(zab, { server_state: 'leader' }), '')
+    return this.isDown
+      ? undefined
+      : combineMemberAnswers(pod, readMemberReport(zab, { server_state: 'leader' }), '')
   }
 }
 
