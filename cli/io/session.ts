@@ -5,6 +5,7 @@
 
 import { readFileSync } from 'node:fs'
 import { ZkError } from '../../client/errors.ts'
+import { connectAsProbe } from '../../client/io/connect.ts'
 import {
   connect,
   type SessionState,
@@ -237,11 +238,11 @@ export class CliSession {
       const isNamed = started.isNamed === true || this.#server !== started.server
       const settings = { ...started, server: this.#server, isNamed }
       const opened: Opened[] = []
-      const job = async (addresses?: string): Promise<CommandContext> => {
+      const job = async (addresses?: string, isProbe = false): Promise<CommandContext> => {
         const zk =
-          addresses === undefined
+          addresses === undefined && (!isProbe || this.#zk !== undefined)
             ? await this.#client(run)
-            : await this.#open(addresses, run, opened)
+            : await this.#open(addresses ?? this.#server, run, opened, isProbe)
         return this.#world(zk, run, opened)
       }
       const world = {
@@ -422,16 +423,22 @@ export class CliSession {
     addresses: string,
     signal: AbortSignal | undefined,
     renew: boolean,
+    open: typeof connectAsProbe = connect,
   ): Promise<ZkClient> {
     const { options } = this.#options.settings
     const requestMaxBytes = options.requestMaxBytes ?? REQUEST_MAX_BYTES
-    const zk = await connect(addresses, { ...options, requestMaxBytes, renew, signal })
+    const zk = await open(addresses, { ...options, requestMaxBytes, renew, signal })
     this.#addresses.set(zk, addresses)
     return zk
   }
 
-  async #open(addresses: string, { signal }: CommandRun, opened: Opened[]): Promise<ZkClient> {
-    const other = await this.#connect(addresses, signal, false)
+  async #open(
+    addresses: string,
+    { signal }: CommandRun,
+    opened: Opened[],
+    isProbe = false,
+  ): Promise<ZkClient> {
+    const other = await this.#connect(addresses, signal, false, isProbe ? connectAsProbe : connect)
     opened.push(other)
     return other
   }

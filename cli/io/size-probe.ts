@@ -6,7 +6,8 @@
 import { parseAddresses } from '../../client/addresses.ts'
 import { ZkError } from '../../client/errors.ts'
 import { clientAddressesInConfig } from '../../client/io/balance.ts'
-import { type ConnectOptions, connect, type ZkClient } from '../../client/io/index.ts'
+import { connectAsProbe } from '../../client/io/connect.ts'
+import type { ConnectOptions, ZkClient } from '../../client/io/index.ts'
 import { hasErrorCode, ignoreErrorCode } from '../../client/retry.ts'
 import { formatCount } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
@@ -122,7 +123,7 @@ async function withProbe<T>(
   const config = znode?.text ?? ''
   const opened = await Promise.allSettled(
     membersOf(ensemble, config).map(server =>
-      connect(server, {
+      connectAsProbe(server, {
         ...options,
         requestMaxBytes: Math.max(REQUEST_MAX_BYTES, options.requestMaxBytes ?? 0),
         ...(server !== zk.server && { connectTimeoutMs: OTHER_MEMBER_MS }),
@@ -182,9 +183,9 @@ class SizeProbe {
 }
 
 async function isAccepted(client: ZkClient, bytes: number): Promise<boolean> {
-  // An earlier probe may have broken the connection, so wait until the client is back. After
-  // a request for an ACL, the member doesn't take a NoAuth for an application's mistake.
-  await ignoreErrorCode('noAuth', client.getAcl('/'))
+  // An earlier probe may have broken the connection, so wait until the client is back. The
+  // request for an ACL also marks the new connection as a probe.
+  await ignoreErrorCode('noNode', ignoreErrorCode('noAuth', client.getAcl('/')))
   // Give up at the first lost connection, because the client would send a read again.
   const lost = new AbortController()
   const off = client.on('state', () => lost.abort())

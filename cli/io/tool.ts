@@ -23,9 +23,10 @@ export interface ToolContext {
   /**
    * Returns a `SubtreeJob`, which holds a client and the callbacks for messages and progress. The
    * client normally uses the user's session. If `addresses` is given, the client gets a new session
-   * instead, which ends with the command.
+   * instead, which ends with the command. With `isProbe`, members don't count the refusals of a new
+   * session against an application.
    */
-  readonly job: (addresses?: string) => Promise<WritingJob>
+  readonly job: (addresses?: string, isProbe?: boolean) => Promise<WritingJob>
 }
 
 export interface Tool extends Omit<Command, 'run'> {

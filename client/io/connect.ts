@@ -129,6 +129,24 @@ let turn: number = randomInt(2 ** 20)
  */
 export async function connect(addresses: string, options: ConnectOptions = {}): Promise<ZkClient> {
   checkOptions(options, RULES, CONNECT, arguments[2])
+  return await open(addresses, options, 'exists')
+}
+
+/**
+ * Like `connect`, for the tools that examine an ensemble. Their first request asks for an ACL, so
+ * that a member doesn't report their refusals as those of an application.
+ */
+export function connectAsProbe(addresses: string, options: ConnectOptions): Promise<ZkClient> {
+  return open(addresses, options, 'getAcl')
+}
+
+type FirstRequest = 'exists' | 'getAcl'
+
+async function open(
+  addresses: string,
+  options: ConnectOptions,
+  first: FirstRequest,
+): Promise<ZkClient> {
   if (options.signal?.aborted === true) throw options.signal.reason
   const { servers, chroot } = parseAddresses(addresses)
   const timeoutMs = numberOf('sessionTimeoutMs', options.sessionTimeoutMs ?? TIMEOUT_MS, 1)
@@ -162,7 +180,7 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
   driver.start()
   const alarm = setTimeout(() => void client.close(), connectTimeoutMs)
   try {
-    await firstAnswer(client, options.signal)
+    await firstAnswer(client, first, options.signal)
   } catch (error) {
     await client.close()
     if (!(error instanceof ZkError)) throw error
@@ -188,15 +206,19 @@ export async function connect(addresses: string, options: ConnectOptions = {}): 
  * Waits for the first answer, which proves that a server has accepted the session and the
  * credentials.
  */
-async function firstAnswer(client: ZkClient, signal: Signal | undefined): Promise<void> {
+async function firstAnswer(
+  client: ZkClient,
+  first: FirstRequest,
+  signal: Signal | undefined,
+): Promise<void> {
   for (;;) {
     try {
-      await client.exists('/', { signal })
+      await client[first]('/', { signal })
       return
     } catch (error) {
       // Ignore `noAuth`. A client that may not read the root can still have access to the znodes
-      // that it needs.
-      if (hasErrorCode(error, 'noAuth')) return
+      // that it needs. A chroot needn't exist yet.
+      if (hasErrorCode(error, 'noAuth', 'noNode')) return
       // Finding a server may take longer than the timeout of one request, so try again. The loop
       // ends when `connect` closes the client after `connectTimeoutMs`.
       if (!hasErrorCode(error, 'requestTimeout', 'connectionLoss') || client.isOver) throw error

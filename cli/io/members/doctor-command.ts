@@ -136,7 +136,7 @@ async function checkZnodes(
   const reports: Diagnosis[] = []
   const sizes = 'ACLs, child lists, values and counters'
   try {
-    const job = await world.job(addresses)
+    const job = await world.job(addresses, true)
     reports.push(await skipCheckIfDenied('the ACL of /', checkRoot(job.zk)))
     reports.push(await skipCheckIfDenied('quotas', checkQuotas(job.zk, servers)))
     const sources = sizeSources(world, job.zk, addresses, reported)

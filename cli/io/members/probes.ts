@@ -3,7 +3,7 @@
  * them doesn't report a broken application.
  */
 import type { ZkClient } from '../../../client/client.ts'
-import { type ConnectOptions, connect } from '../../../client/io/index.ts'
+import { type ConnectOptions, connectAsProbe } from '../../../client/io/connect.ts'
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { PROBE_TLS } from '../../../lib/wire/refusals.ts'
@@ -23,14 +23,7 @@ export function askWord(
   return askFourLetterWord({ ...place, address: place.host, name: printHostPort(place) }, word, tls)
 }
 
-/** A member recognises such a session by its first request, which asks for an ACL. */
-export async function openProbe(addresses: string, options: ConnectOptions): Promise<ZkClient> {
-  const tls = tlsOptionsOf(options)
-  const zk = await connect(addresses, {
-    ...options,
-    ...(tls && { tls }),
-    connectTimeoutMs: CONNECT_MS,
-  })
-  zk.getAcl('/').catch(() => undefined)
-  return zk
+export function openProbe(addresses: string, options: ConnectOptions): Promise<ZkClient> {
+  const tls = tlsOptionsOf(options) ?? options.tls ?? false
+  return connectAsProbe(addresses, { ...options, tls, connectTimeoutMs: CONNECT_MS })
 }

@@ -277,5 +277,6 @@ class Acceptor {
 }
 
 function tcpSocketOf(socket: Socket): Socket {
-  return (socket as Socket & { readonly _parent?: Socket | null })._parent ?? socket
+  const { _parent: below } = socket as Socket & { readonly _parent?: Socket | null }
+  return below ?? socket
 }

@@ -56,8 +56,10 @@ export function refuseWithoutAuth(
 ): void {
   const schemes = pipeline.config.auth.enforce.schemes.join(' or ')
   const detail = kind === 'plaintext' ? text : `a login with ${schemes} is required`
-  // The tools begin their sessions by asking for an ACL, which applications don't do.
-  pipeline.refusals.note(kind, connection.remote.address, detail, type === OpCode.getAcl)
+  // Unlike applications, the tools begin a session by asking for an ACL. Any client that was
+  // refused may come back to close its session.
+  const isProbe = type === OpCode.getAcl || type === OpCode.closeSession
+  pipeline.refusals.note(kind, connection.remote.address, detail, isProbe)
   sendHeader(pipeline, connection, xid, 0n, ErrorCode.sessionClosedRequireSaslAuth)
   connection.endAfterFlush(text)
 }

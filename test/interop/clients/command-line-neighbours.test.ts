@@ -144,6 +144,15 @@ test('the tools without a login are not reported as a refused application', asyn
   deepEqual(await refused(), ['loginRequired'])
 })
 
+test('neither are they if the root is closed', async () => {
+  const { server, refused } = await standalone({})
+  await typed(server.connectString, ['setAcl / digest:admin:hash:cdrwa'])
+  await typed(server.connectString, ['doctor', 'status', 'top --once'])
+  deepEqual(await refused(), [])
+  await typed(server.connectString, ['get /'])
+  deepEqual(await refused(), ['noAuth'])
+})
+
 test('the tools with wrong TLS settings learn why, and are not reported either', async () => {
   const stores = pemStores('ssl.', 'server', AUTHORITY.issue({ name: 'server', ...LOCALHOST }))
   const secure = await standalone({ 'client.portUnification': true, ...stores })
