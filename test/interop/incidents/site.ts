@@ -83,6 +83,7 @@ export class Site {
       forceSync: 'yes',
       maxClientCnxns: 60,
       'autopurge.purgeInterval': 1,
+      'session.passwords': 'secret',
       '4lw.commands.whitelist': 'srvr',
       'admin.enableServer': true,
       'admin.serverAddress': '0.0.0.0',
