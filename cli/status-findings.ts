@@ -33,6 +33,7 @@ export function signsOf(
       explanation: explanations.get(server),
       refusal: refusal?.reason,
       warning: member.warning,
+      leaderWarning: member.leaderWarning,
     }
   })
   return {

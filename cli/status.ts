@@ -131,6 +131,8 @@ export interface MemberStatus extends PrintedReports, AdminPlace {
   readonly failureKind?: LinkFailure
   /** Set if its client port can't be reached, although other members or its AdminServer answer. */
   readonly isHeard?: true
+  /** The leader's latest warning about this member, if the member is out. */
+  readonly leaderWarning?: string
   /** The voters that it counts, if it has said so. */
   readonly list?: VoterListFields
   readonly isServing: boolean

@@ -1,9 +1,9 @@
-import { equal, match } from 'node:assert/strict'
+import { doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { LineLog } from '../../../lib/base/line-log.ts'
 import { judgeEnsembleStatus } from '../../status.ts'
 import { statusText } from '../../status-text.ts'
-import { quoteLatestWarning } from './latest-warning.ts'
+import { quoteLatestWarning, withLeaderWarnings } from './latest-warning.ts'
 
 test('a member that is out for an unknown reason is quoted, and no suspects are listed', () => {
   const lines: string[] = []
@@ -29,4 +29,21 @@ test('a member that is out for an unknown reason is quoted, and no suspects are 
     statusText(judgeEnsembleStatus(rows)),
     /cannot join: .*latest warning of member 3 was 5 s.* ago: "the epoch cannot be stored \(error: EIO\)".*cause is unknown/s,
   )
+})
+
+test('the leader is quoted only about the member that is out', async () => {
+  const lines: string[] = []
+  const write = (line: string): void => void lines.push(line)
+  const log = new LineLog({ level: 'info', isTerminal: false, write, wallMs: Date.now, facts: {} })
+  log.warn('a member is refused', { member: 3, reason: 'it lacks the secret' })
+  log.info('quorum link down', { member: 3 })
+  log.warn('a member is slow', { member: 2 })
+  const send = async () => ({ status: 200, text: JSON.stringify({ lines }) })
+  const admin = { address: 'zk0:8080', ask: async () => undefined, send }
+  const out = 'This ZooKeeper instance is not currently serving requests\n'
+  const answers = [{ srvr: 'Mode: leader\n', admin }, { srvr: 'Mode: follower\n' }, { srvr: out }]
+  const rows = answers.map((each, i) => ({ id: i + 1, server: `zk${i}:1`, isVoter: true, ...each }))
+  const text = statusText(await withLeaderWarnings(judgeEnsembleStatus(rows), 'digest a:b'))
+  match(text, /leader's latest warning about member 3 was .*refused .*it lacks the secret/)
+  doesNotMatch(text, /is slow/)
 })

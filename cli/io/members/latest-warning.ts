@@ -3,6 +3,7 @@ import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { formatDuration } from '../../../lib/base/amounts.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
+import type { EnsembleStatus } from '../../status.ts'
 import { askWithLogin } from './admin-login.ts'
 
 /** An older warning is hardly about what is wrong now. */
@@ -16,15 +17,41 @@ export async function latestWarning(
   admin: AdminServer,
   auth: string | undefined,
 ): Promise<string | undefined> {
+  return quoteLatestWarning(await recentLog(admin, auth), Date.now())
+}
+
+/** A member that the leader turns away sees only a closed connection, but the leader logs why. */
+export async function withLeaderWarnings(
+  status: EnsembleStatus,
+  auth: string,
+): Promise<EnsembleStatus> {
+  const admin = status.members.find(({ role }) => role === 'leader')?.admin
+  if (admin === undefined || !status.members.some(({ state }) => state === 'out')) return status
+  const lines = await recentLog(admin, auth)
+  const members = status.members.map(member => {
+    if (member.state !== 'out' || member.id === undefined) return member
+    const leaderWarning = quoteLatestWarning(lines, Date.now(), member.id)
+    return leaderWarning === undefined ? member : { ...member, leaderWarning }
+  })
+  return { ...status, members }
+}
+
+async function recentLog(admin: AdminServer, auth: string | undefined): Promise<readonly string[]> {
   const answer = await askWithLogin(admin, 'recent_log', ADMIN_TIMEOUT_MS, auth).catch(
     () => undefined,
   )
-  return quoteLatestWarning(asList(answer?.['lines'], asText), Date.now())
+  return asList(answer?.['lines'], asText)
 }
 
-/** `lines` are JSON lines, with the oldest first. */
-export function quoteLatestWarning(lines: readonly string[], nowMs: number): string | undefined {
-  const entry = lines.map(parsed).findLast(isRelevant)
+/** `lines` are JSON lines, with the oldest first. `about` selects the warnings about a member. */
+export function quoteLatestWarning(
+  lines: readonly string[],
+  nowMs: number,
+  about?: number,
+): string | undefined {
+  const entry = lines
+    .map(parsed)
+    .findLast(each => isRelevant(each) && (about === undefined || each['member'] === about))
   const { ts, level: _level, myid: _myid, event, ...fields } = entry ?? {}
   const agoMs = nowMs - Date.parse(String(ts))
   if (!(agoMs < RELEVANT_MS)) return undefined

@@ -30,6 +30,7 @@ type Placed = Pick<MemberStatus, 'id' | 'server' | 'admin' | 'missedAdmin'>
 
 const OTHERS = 'name the other members with --members'
 const SUPER_USER =
+  "run it on that member's machine as the member's user or as root, which needs no login, or " +
   "set ZK_ADMIN_AUTH='digest super:password'. If the members have no super user, start them with " +
   '-Dzookeeper.DigestAuthenticationProvider.superDigest in JVMFLAGS'
 const REACHABLE =

@@ -1,6 +1,5 @@
 /** Runs `zk status` on servers. With `--wait`, it succeeds only when a restart may follow. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { HttpsSettings } from '../../../lib/base/io/admin-client.ts'
 import { isRefusedByFault } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
 import type { CommandResult } from '../../command.ts'
 import {
@@ -12,7 +11,10 @@ import {
 } from '../../status.ts'
 import { diagnoseStatus } from '../../status-findings.ts'
 import { statusText } from '../../status-text.ts'
+import type { ConnectionSettings } from '../settings.ts'
 import type { ToolContext } from '../tool.ts'
+import { adminAuth } from './admin-login.ts'
+import { withLeaderWarnings } from './latest-warning.ts'
 import { ensembleStatus } from './members.ts'
 import { withStopVerdicts } from './self-checks.ts'
 import { withUnlistedObservers } from './unlisted-observers.ts'
@@ -24,11 +26,12 @@ const CHANGING_POLLS = 4
 /** Adds the unlisted observers, and has all members examine themselves. */
 export async function examinedStatus(
   listed: EnsembleStatus,
-  https: HttpsSettings,
+  settings: ConnectionSettings,
   given: readonly number[] | undefined,
   pace: 'quick' | 'patient',
 ): Promise<EnsembleStatus> {
-  const all = await withUnlistedObservers(listed, https, given)
+  const quoted = await withLeaderWarnings(listed, adminAuth(settings))
+  const all = await withUnlistedObservers(quoted, settings, given)
   for (let polls = 1; ; polls++) {
     const status = await withStopVerdicts(all)
     if (pace === 'quick' || polls === CHANGING_POLLS || status.stops?.isChanging !== true)

@@ -260,9 +260,10 @@ function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
 }
 
 export function quotedWarnings(members: readonly MemberSigns[]): readonly string[] {
-  const quotes = members.flatMap(({ name, warning }) =>
-    warning === undefined ? [] : [`The latest warning of ${name} was ${warning}.`],
-  )
+  const quotes = members.flatMap(({ name, warning, leaderWarning }) => [
+    ...(leaderWarning ? [`The leader's latest warning about ${name} was ${leaderWarning}.`] : []),
+    ...(warning ? [`The latest warning of ${name} was ${warning}.`] : []),
+  ])
   return [...new Set(quotes)]
 }
 

@@ -32,6 +32,8 @@ export interface MemberSigns extends Troubles {
   readonly refusal?: string | undefined
   /** The time and the text of the latest warning in its log, if the user may read that. */
   readonly warning?: string | undefined
+  /** The same for the leader's latest warning about this member. */
+  readonly leaderWarning?: string | undefined
 }
 
 export interface EnsembleSigns {
