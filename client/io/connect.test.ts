@@ -64,6 +64,33 @@ void test('a client waits for servers longer than a request may take', async () 
   assert.ok(tookMs > 490, `it gives up after ${tookMs} ms`)
 })
 
+void test('a first answer that comes just too late gives an error, not a closed client', async t => {
+  const server = createTcpServer(async socket => {
+    const next = async () => (await once(socket, 'data'))[0] as Buffer
+    await next()
+    // The length, the protocol version, the timeout, the session id, and an empty password.
+    socket.write(
+      Buffer.from(
+        '00000014 00000000 00007530 0000000000000001 00000000'.replaceAll(' ', ''),
+        'hex',
+      ),
+    )
+    // The second request closes the session, because the time is up.
+    for (const request of [await next(), await next()]) {
+      const reply = Buffer.alloc(20)
+      reply.writeInt32BE(16)
+      request.copy(reply, 4, 4, 8)
+      reply.writeInt32BE(ErrorCode.noNode, 16)
+      socket.write(reply)
+    }
+    socket.end()
+  })
+  t.after(() => server.close())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { port } = server.address() as AddressInfo
+  await fails(connect(`127.0.0.1:${port}`, { connectTimeoutMs: 1000 }), 'connectionLoss')
+})
+
 void test('a server that asks for a certificate: the error says only that', async t => {
   const authority = new Authority('authority')
   const { key, certificate: cert } = authority.issue({ name: 'server', ...LOCALHOST })

@@ -178,9 +178,15 @@ async function open(
   )
   const client = new ZkClient(driver, chroot)
   driver.start()
-  const alarm = setTimeout(() => void client.close(), connectTimeoutMs)
+  let isGivenUp = false
+  const alarm = setTimeout(() => {
+    isGivenUp = true
+    void client.close()
+  }, connectTimeoutMs)
   try {
     await firstAnswer(client, first, options.signal)
+    // The answer may still arrive while the session is being closed.
+    if (isGivenUp) throw new ZkError('closing', CONNECT)
   } catch (error) {
     await client.close()
     if (!(error instanceof ZkError)) throw error
