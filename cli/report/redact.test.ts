@@ -42,3 +42,10 @@ void test('the recovery command of the operator keeps its token', () => {
   assert.equal(redactText(command), command)
   assert.equal(redactText('{"token":"a1b2-3"}'), '{"token":"(hidden)"}')
 })
+
+void test('the advice about session passwords keeps its value', () => {
+  const advice = 'Set session.passwords=secret on all members'
+  assert.equal(redactText(advice), advice)
+  for (const key of ['session.passwords=secret1', 'ssl.passwords=secret'])
+    assert.match(redactText(key), /=\(hidden\)$/)
+})

@@ -5,6 +5,8 @@
 
 const HIDDEN = '(hidden)'
 const SECRET_NAME = String.raw`[\w.-]{0,80}(?:pass(?:word|wd|phrase)?|secret|token|digest|_auth|_key|credentials?)s?`
+/** The advice of `zk doctor` quotes this setting, whose value is no password. */
+const PASSWORD_MODE = String.raw`(?:session\.|(?<=session)\.|(?<=session\.))passwords=(?:secret|public)(?![^\s"\\])`
 
 const RULES: readonly (readonly [RegExp, string])[] = [
   [/-----BEGIN [A-Z ]*PRIVATE KEY-----[^"]*?(?:-----END [A-Z ]*-----|(?=")|$)/g, HIDDEN],
@@ -31,7 +33,7 @@ const RULES: readonly (readonly [RegExp, string])[] = [
   // Assignments in properties, Java options, variables and JAAS files.
   [
     new RegExp(
-      String.raw`\b((?:${SECRET_NAME}|user_[\w.@-]{1,80}) ?= ?)(?:\\?"[^"\n]*"(?![,}:])|'[^'\n]*'|[^\s"\\]+)`,
+      String.raw`\b(?!${PASSWORD_MODE})((?:${SECRET_NAME}|user_[\w.@-]{1,80}) ?= ?)(?:\\?"[^"\n]*"(?![,}:])|'[^'\n]*'|[^\s"\\]+)`,
       'gi',
     ),
     `$1${HIDDEN}`,
