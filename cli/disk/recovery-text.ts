@@ -27,6 +27,8 @@ export interface ReportedDisk {
     | 'no leader'
     | 'not reached'
   readonly report: DiskReport
+  /** True if the member's tree has failed its digest. */
+  readonly isTreeWrong?: boolean
   /** The member's report that a second ensemble exists, if it has detected one. */
   readonly split?: string | undefined
   /** The folders in which the member has set data aside, instead of deleting it. */
@@ -47,7 +49,12 @@ export function recoveryNotices(disks: readonly ReportedDisk[]): readonly string
     'That data is not in the table, and --member does not bring it back. To return to it: stop ' +
     'that member, replace its version-2 by the one in the folder, write the ids of the voters ' +
     '(such as 1,2,3) into a file `recover` beside it, and start it (docs/troubleshooting/quorum-lost.md#set-aside-data).'
+  const wrong = disks.filter(({ isTreeWrong }) => isTreeWrong === true)
   return [
+    wrong.map(
+      ({ member }) =>
+        `The tree of member ${member} fails its digest, so some znode in it is wrong. Prefer another member or a backup (docs/troubleshooting/startup.md#the-tree-fails-its-digest).`,
+    ),
     waiting.map(({ member }) => awaitingQuorumText(member)),
     folders.length === 0 ? [] : [...folders, wayBack],
   ].flat()

@@ -29,6 +29,8 @@ export interface DisksAnswer {
   readonly isConflict: boolean
   /** True if `zk recover` has chosen this member. */
   readonly isChosen: boolean
+  /** True if the member's tree has failed its digest. */
+  readonly isTreeWrong: boolean
   readonly split: string | undefined
   readonly setAside: readonly string[]
   readonly voters: readonly PeerId[]
@@ -61,6 +63,7 @@ export function readDisks(answer: Raw<DisksFields>): DisksAnswer {
     isLeader: answer.is_leader === true,
     isConflict: answer.is_conflict === true,
     isChosen: answer.is_chosen === true,
+    isTreeWrong: answer.is_tree_wrong === true,
     split: asText(answer.split),
     setAside: asList(answer.set_aside, asText),
     voters: asList(answer.voters, asNumber),

@@ -78,6 +78,7 @@ export type DisksFields = {
   readonly refusal: string | null
   readonly split: string | null
   readonly is_chosen: boolean
+  readonly is_tree_wrong: boolean
   readonly why_no_recovery: string | null
   readonly token: string
   readonly set_aside: readonly string[]

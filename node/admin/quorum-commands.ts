@@ -114,6 +114,7 @@ function disks(view: AdminView): DisksFields {
     refusal: quorum?.refusal ?? null,
     split: quorum?.split ?? null,
     is_chosen: quorum?.isChosen === true,
+    is_tree_wrong: quorum?.isTreeWrong === true,
     why_no_recovery: quorum?.recoveryRefusal ?? null,
     token: recoveryTokenOf(view),
     set_aside: view.disk().setAside,

@@ -52,6 +52,7 @@ export function quorumView(
     split: peer.split,
     splitCause: peer.splitCause,
     isChosen: peer.isChosen,
+    isTreeWrong: peer.isTreeWrong,
     recoveryRefusal: ensemble.admin.recoveryRefusal([peer.id]),
     leader: peer.role === 'leading' ? leaderView(peer, pendingSyncs, roleForMs) : undefined,
     observers: ensemble.observers(),

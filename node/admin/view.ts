@@ -569,6 +569,8 @@ export interface QuorumView {
    * quorum.
    */
   readonly isChosen: boolean
+  /** True if the member's tree has failed its digest. */
+  readonly isTreeWrong: boolean
   /**
    * Why this member would refuse `zk recover`, no matter which voters the administrator chose for
    * the recovered ensemble.

@@ -257,8 +257,8 @@ async function ask(admin: AdminServer): Promise<Answer | undefined> {
     return report === undefined ? [] : [{ member, state: 'not reached', report }]
   })
   if (first === undefined) return undefined
-  const { split, setAside, voters, token, recoveryRefusal } = answer
-  const own = { ...first, state: stateOf(answer), split, setAside }
+  const { split, setAside, isTreeWrong, voters, token, recoveryRefusal } = answer
+  const own = { ...first, state: stateOf(answer), split, setAside, isTreeWrong }
   return { admin, own, heard, voters, token, recoveryRefusal }
 }
 

@@ -97,6 +97,7 @@ export const FAKE_QUORUM: QuorumView = {
   awaitsDecision: false,
   split: undefined,
   isChosen: false,
+  isTreeWrong: false,
   recoveryRefusal: undefined,
   isAppointed: false,
   epoch: 6,

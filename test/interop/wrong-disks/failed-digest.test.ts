@@ -4,6 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { typed } from '../../../cli/io/testing/run.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { CreateMode } from '../../../lib/wire/opcodes.ts'
 import { PLANTED, withPlantedZnode } from '../../../node/storage/testing/wrong-snapshot.ts'
@@ -12,7 +13,7 @@ import { Client, ok } from '../harness/client.ts'
 import type { Server } from '../harness/server.ts'
 import { until } from '../harness/wait.ts'
 import { dumpTree, files, over } from '../storage/disk.ts'
-import { Acknowledged, command, withServer } from '../storage/remedies.ts'
+import { Acknowledged, command, WITH_ADMIN, withServer } from '../storage/remedies.ts'
 
 const WAIT_MS = 30_000
 
@@ -36,7 +37,7 @@ function newDataDir(t: TestContext): string {
 }
 
 void test('a wrong tree waits beside a lagging one, and is replaced once the right one is back', async () => {
-  await withEnsemble([OURS, OURS, OURS], {}, async ensemble => {
+  await withEnsemble([OURS, OURS, OURS], { cfg: WITH_ADMIN }, async ensemble => {
     const [lagging, right, wrong] = [1, 2, 3].map(id => ensemble.member(id)) as [
       Member,
       Member,
@@ -55,6 +56,9 @@ void test('a wrong tree waits beside a lagging one, and is replaced once the rig
       WAIT_MS,
     )
     assert.deepEqual([await lagging.srvr(), await wrong.srvr()], [undefined, undefined])
+    const admins = [lagging, wrong].map(({ ports }) => `127.0.0.1:${ports.admin}`)
+    const { out } = await typed('', [`recover ${admins.join()} --member 3 --dry-run`])
+    assert.deepEqual(out.match(/member \d fails its digest/g), ['member 3 fails its digest'])
 
     await right.server.launch()
     assert.equal(await ensemble.awaitServing(), right)
