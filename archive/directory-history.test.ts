@@ -9,7 +9,7 @@ import { type Txn, type TxnBody, writeTxn } from '../lib/wire/records/txn.ts'
 import { Writer } from '../lib/wire/writer.ts'
 import { logName, snapshotName } from '../node/storage/file-names.ts'
 import { MemoryDisk } from '../node/storage/memory-disk.ts'
-import { DiskRecords } from '../node/storage/metadata/disk-records.ts'
+import { DiskRecords, printZxidNote } from '../node/storage/metadata/disk-records.ts'
 import { noCompression, RecordingLog, txnOf } from '../node/storage/testing/fixtures.ts'
 import type { Database } from '../node/tree/database.ts'
 import { DirectoryHistory } from './directory-history.ts'
@@ -136,6 +136,14 @@ test('the newest state needs the end of the log', async () => {
   records.remember(TXNS[9]!.zxid)
   await records.sync()
   await rejects(history.stateAt(NEWEST_TARGET), /has committed 0x300000002.* --at 0x200000004$/)
+})
+
+test("the newest state needs a standalone server's last write", async () => {
+  const { disk, history } = await directory(0b01111, [6])
+  disk.poke('/d/lastLogged', printZxidNote(TXNS[7]!.zxid))
+  await history.stateAt(NEWEST_TARGET)
+  disk.poke('/d/lastLogged', printZxidNote(TXNS[8]!.zxid))
+  await rejects(history.stateAt(NEWEST_TARGET), /has committed .* --at 0x200000004$/)
 })
 
 test('a scope holds no other znodes, from the snapshot or from the log', async () => {

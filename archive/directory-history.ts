@@ -11,6 +11,7 @@ import { listLogs, listSnapshots, type SnapshotFile } from '../node/storage/file
 import { scanLogs } from '../node/storage/log/txn-log.ts'
 import { DiskRecords } from '../node/storage/metadata/disk-records.ts'
 import { EPOCH_FILES, readEpoch } from '../node/storage/metadata/epoch-files.ts'
+import { readLastLogged } from '../node/storage/metadata/last-logged.ts'
 import { newestZxidInSnapshot } from '../node/storage/recovery/recovery.ts'
 import { borrowedSnapshotSource, snapshotReadError } from '../node/storage/snapshots/snapshot.ts'
 import { StorageError } from '../node/storage/storage-error.ts'
@@ -129,7 +130,10 @@ export class DirectoryHistory implements SalvageableSource {
     // Read the transaction log last. A running member updates its log before its other files. If we
     // read the log first, the other files could be newer by the time we read them, and the log
     // would seem incomplete.
-    const { committed = NO_ZXID, isIncomplete } = await DiskRecords.load(disk, snapshots, NO_LOG)
+    const records = await DiskRecords.load(disk, snapshots, NO_LOG)
+    const { isIncomplete, committed: inEnsemble = NO_ZXID } = records
+    const alone = await readLastLogged({ disk, dirs: { snapshots } })
+    const committed = alone > inEnsemble ? alone : inEnsemble
     const file = (await this.#snapshots()).find(each => counterOf(each.zxid) !== 0)
     const end = await this.end()
     const logged = end.zxid

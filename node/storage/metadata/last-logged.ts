@@ -6,7 +6,7 @@
  */
 import type { Alarm } from '../../../lib/base/ports.ts'
 import { NO_ZXID, type Zxid } from '../../../lib/wire/ids.ts'
-import { readText } from '../disk.ts'
+import { type Disk, readText } from '../disk.ts'
 import type { RecoveryOptions } from '../recovery/recovery.ts'
 import { printZxidNote, readZxidNote } from './disk-records.ts'
 import { LOCAL_FILES } from './side-files.ts'
@@ -21,7 +21,10 @@ type Options = Pick<RecoveryOptions, 'disk' | 'dirs' | 'timers' | 'log'>
 export async function readLastLogged({
   disk,
   dirs,
-}: Pick<Options, 'dirs' | 'disk'>): Promise<Zxid> {
+}: {
+  readonly disk: Disk
+  readonly dirs: Pick<Options['dirs'], 'snapshots'>
+}): Promise<Zxid> {
   const text = await readText(disk, `${dirs.snapshots}/${NAME}`, FILE_MAX_BYTES)
   return readZxidNote(text ?? '') ?? NO_ZXID
 }
