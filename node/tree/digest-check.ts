@@ -132,18 +132,10 @@ export class DigestCheck {
     return this.#compareWith(expected)
   }
 
-  /**
-   * Makes the last comparison. Call this when the whole log has been replayed. It warns if the log
-   * ended too early, before the zxid from which the tree must match the leader's tree.
-   */
+  /** Makes the last comparison. Call this when the whole log has been replayed. */
   end(): void {
     this.compare()
     if (this.#doubted !== null) this.#endDoubt(this.#doubted)
-    if (!this.#enabled || this.#awaited === null) return
-    this.#log.warn('log ends before the snapshot is exact', {
-      zxid: hex(this.#database.lastZxid),
-      awaited: hex(this.#awaited.zxid),
-    })
   }
 
   #checkExactPoint(reached: Zxid): void {

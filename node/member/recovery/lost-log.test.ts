@@ -5,7 +5,7 @@ import type { MemoryDisk } from '../../storage/memory-disk.ts'
 import { DiskRecords } from '../../storage/metadata/disk-records.ts'
 import { recoverMember } from '../../storage/recovery/recover-member.ts'
 import { recoveryOptions } from '../../storage/testing/fixtures.ts'
-import { at, crashEverywhere, DIR, member } from '../../storage/testing/members.ts'
+import { at, crashEverywhere, DIR, member, memberWith } from '../../storage/testing/members.ts'
 import { openStandaloneDisk } from './standalone-branch.ts'
 
 const SEPARATE = dataDirs('/data', '/datalog')
@@ -51,6 +51,35 @@ const KINDS = {
       (await voter(disk, dirs)).holeUpTo === at(9),
   },
 }
+
+/** A snapshot that was begun after four transactions and shows six, without any log. */
+async function loneFuzzySnapshot(name = 'snapshot.100000004') {
+  const zxids = Array.from({ length: 6 }, (_, i) => at(i + 1))
+  const disk = await memberWith({ zxids, rolls: [], snapshots: [at(6)], digestAt: (_, it) => it })
+  const bytes = disk.peek(`${DIR}/snapshot.100000006`)
+  for (const path of disk.paths) await disk.remove(path)
+  disk.poke(`${DIR}/${name}`, bytes)
+  return disk
+}
+
+test('a fuzzy snapshot without its log counts as a loss, and an exact one does not', async () => {
+  await assert.rejects(standalone(await loneFuzzySnapshot(), SHARED), /parts of the writes/)
+  assert.equal((await voter(await loneFuzzySnapshot(), SHARED)).holeUpTo, at(6))
+  const exact = 'snapshot.100000006'
+  await standalone(await loneFuzzySnapshot(exact), SHARED)
+  assert.equal((await voter(await loneFuzzySnapshot(exact), SHARED)).holeUpTo, undefined)
+})
+
+test('once a fuzzy snapshot is accepted, its zxids are not used again', async () => {
+  const disk = await loneFuzzySnapshot()
+  disk.poke('/data/recover', EMPTY)
+  const start = (each: MemoryDisk) => standalone(each, SHARED)
+  await crashEverywhere(disk, start, async crashed => {
+    for (const time of ['first', 'second']) {
+      assert.equal((await start(crashed)).recovered.lastZxid, at(6), time)
+    }
+  })
+})
 
 /** Nine transactions, whose log is now in /old. */
 async function withoutLog(record?: (disk: MemoryDisk) => Promise<unknown>, snapshots = [0, 4]) {

@@ -13,7 +13,11 @@ import {
   isLossAccepted,
   RECOVER_MARKER,
 } from '../../storage/recovery/lost-log.ts'
-import { findLostSnapshots, giveUpSnapshots } from '../../storage/recovery/lost-snapshot.ts'
+import {
+  findLostSnapshots,
+  giveUpSnapshots,
+  inexactReason,
+} from '../../storage/recovery/lost-snapshot.ts'
 import type { RecoveredDatabase, RecoveryOptions } from '../../storage/recovery/recovery.ts'
 import { setAside } from '../../storage/recovery/set-aside.ts'
 import { recoverRightTree, wrongTreeReason } from '../../storage/recovery/wrong-tree.ts'
@@ -62,14 +66,24 @@ export async function recoverStandalone(
     log.warn('the loss of the transaction log is accepted', { loss: lostLog ?? loss })
     await giveUpSnapshots(options, lostSnapshots, last)
   }
+  const { exactAt, database } = recovered
+  if (exactAt !== undefined) {
+    const reason = inexactReason(exactAt, last)
+    if (!isAccepted) throw new StorageError('lostWrites', dirs.logs, undefined, reason)
+    await setAside(options, `${reason}; the loss has been accepted`)
+    // Some znodes have these zxids already, so no new write may get one of them.
+    database.lastZxid = exactAt
+    const snapshot = await installDatabase(options, database)
+    recovered = { ...recovered, lastZxid: exactAt, exactAt: undefined, snapshot }
+  }
   if (recovered.digestVerdict === 'wrong') {
     const reason = wrongTreeReason(last)
     if (!isMarked) throw new StorageError('wrongTree', dirs.snapshots, undefined, reason)
     await setAside(options, `${reason}; the file recover has accepted it`)
-    recovered = { ...recovered, snapshot: await installDatabase(options, recovered.database) }
+    recovered = { ...recovered, snapshot: await installDatabase(options, database) }
   }
   await records.acceptLoss(last)
-  const lastLogged = await LastLogged.open(options, last)
+  const lastLogged = await LastLogged.open(options, exactAt ?? last)
   await records.forgetVoters()
   await recordLogLocation(options)
   // Remove the file `recover` even if it wasn't needed. If the file stayed, a later start would

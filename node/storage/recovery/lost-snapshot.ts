@@ -30,6 +30,11 @@ export function lostSnapshotReason({ name }: SnapshotFile, last: Zxid): string {
   return `${name} does not load, and the other files end at ${hex(last)}`
 }
 
+/** See `RecoveredDatabase.exactAt`. */
+export function inexactReason(exactAt: Zxid, last: Zxid): string {
+  return `the snapshot has parts of the writes up to zxid ${hex(exactAt)}, but the log ends at ${hex(last)}`
+}
+
 /** Moves the snapshots away, once their loss is recorded elsewhere or has been accepted. */
 export async function giveUpSnapshots(
   options: RecoveryOptions,

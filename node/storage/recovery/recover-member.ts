@@ -14,7 +14,12 @@ import { checkSnapshot } from '../snapshots/snapshot.ts'
 import { StorageError } from '../storage-error.ts'
 import { discardAll } from './discard.ts'
 import { findLostLog } from './lost-log.ts'
-import { findLostSnapshots, giveUpSnapshots, lostSnapshotReason } from './lost-snapshot.ts'
+import {
+  findLostSnapshots,
+  giveUpSnapshots,
+  inexactReason,
+  lostSnapshotReason,
+} from './lost-snapshot.ts'
 import { loadSnapshot, type RecoveredDatabase, type RecoveryOptions } from './recovery.ts'
 import { setAside } from './set-aside.ts'
 import { cutLogs, removeSnapshotsAfter } from './truncate.ts'
@@ -39,6 +44,8 @@ export async function recoverMember(
       if (!records.isIncomplete) await forgetHole(disk, dirs.snapshots)
       await records.compareWith(recovered.lastZxid)
       await recordLostSnapshots(options, records, recovered.lastZxid)
+      const { exactAt, lastZxid } = recovered
+      if (exactAt !== undefined) await records.lose(inexactReason(exactAt, lastZxid), exactAt)
       await recordLogLocation(options)
       return { ...recovered, holeUpTo: records.holeAfter(recovered.lastZxid) }
     } catch (error) {

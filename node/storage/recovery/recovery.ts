@@ -112,6 +112,11 @@ export interface RecoveredDatabase {
   /** Whether the tree has passed the last of those comparisons. A wrong tree must not be served. */
   readonly digestVerdict: DigestCheck['verdict']
   /**
+   * Set if the log ends before this zxid, although the fuzzy snapshot contains changes up to it. The
+   * tree may then have only a part of a transaction, and must not be served as it is.
+   */
+  readonly exactAt?: Zxid | undefined
+  /**
    * True if the marker `initialize` was there, with which an administrator declares the member to
    * be new.
    */
@@ -374,9 +379,10 @@ class Replay {
   }
 
   result(): RecoveredDatabase {
-    const { database, file } = this.#base
+    const { database, file, digest } = this.#base
     return {
       database,
+      ...(digest !== null && digest.zxid > database.lastZxid && { exactAt: digest.zxid }),
       lastZxid: database.lastZxid,
       snapshot: file,
       txnsReplayed: this.#txns,
