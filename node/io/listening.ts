@@ -15,6 +15,7 @@ import { listen, type RunningServer } from './http/http-listen.ts'
 import type { RecentLog } from './log/recent-log.ts'
 import { ClientListener } from './net/client-listener.ts'
 import { type AddressListener, MovingPort } from './net/moving-port.ts'
+import { withSuperUserSessions } from './net/super-user-sessions.ts'
 import { EXIT_ADMIN, EXIT_UNEXPECTED } from './process/exit-codes.ts'
 import type { MemberSettings } from './process/member-config.ts'
 import type { TlsPort } from './tls/acceptor.ts'
@@ -192,9 +193,10 @@ async function startAdmin(
     gateway,
   }
   try {
-    const running = await fromPort(isLaptop, admin.address.port, port =>
-      startAdminServer(options, adminAddress(member, port)),
-    )
+    const running = await fromPort(isLaptop, admin.address.port, port => {
+      const { tls, ...address } = adminAddress(member, port)
+      return startAdminServer(options, { ...address, tls: tls && withSuperUserSessions(tls, server) })
+    })
     if (!isLoopback(admin.address.host)) {
       log.info('other machines can reach the AdminServer', WHAT_IS_OPEN)
     }

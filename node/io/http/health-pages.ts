@@ -63,6 +63,8 @@ export function healthPage(
         // Tells the operator that this member restricts users to their subtrees, which earlier
         // versions don't.
         confinesUsers: pod.loginRevision && true,
+        // Tells the operator that it needn't use the client port (net/super-user-sessions.ts).
+        hasSuperUserSessions: true,
         // The operator replaces a CA in steps, and after each step waits until all members have
         // loaded the new certificates.
         certificates: view.certificate('members')?.fingerprints,

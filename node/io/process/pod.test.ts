@@ -208,6 +208,7 @@ test('probes get a status: ready means serving in a quorum', () => {
   const space = { freeBytes: 5000, snapshotBytes: 7 }
   const pod = { id: 4, settings: () => 'abc', space: () => space }
   deepEqual(JSON.parse(healthPage('/pod', view(true, 'follower'), pod)?.body ?? ''), {
+    hasSuperUserSessions: true,
     id: 4,
     zxid: '0x500000003',
     lastSeenConfig: '0x500000002',

@@ -78,6 +78,8 @@ export interface Listener {
   readonly secure: boolean
   /** If true, the port allows only sessions, reads and watches. */
   readonly isReadOnly?: boolean
+  /** If true, the port serves only the super user. */
+  readonly isForSuperUser?: boolean
 }
 
 /** The kind of watch to set: a data watch, a child watch, or both. */

@@ -11,7 +11,7 @@ import type { Id } from '../../../lib/wire/records/data.ts'
 import { type AuthRequest, authRequest } from '../../../lib/wire/records/proto.ts'
 import type { ClientSasl } from '../../auth/sasl.ts'
 import type { AuthOutcome } from '../../auth/schemes.ts'
-import type { Connection } from '../connections/connection.ts'
+import type { Connection, Listener } from '../connections/connection.ts'
 import { PauseReason } from '../connections/pause-reason.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { countReply, sendHeader } from '../requests/replies.ts'
@@ -34,15 +34,23 @@ const FAILED: AuthOutcome = { outcome: 'failed' }
 type MissingAuth = Failure<'plaintext' | 'loginRequired'>
 const NEEDS_TLS: MissingAuth = { kind: 'plaintext', text: 'TLS is required' }
 const NEEDS_LOGIN: MissingAuth = { kind: 'loginRequired', text: 'no id of an enforced scheme' }
+const NEEDS_SUPER_USER: MissingAuth = {
+  kind: 'loginRequired',
+  text: 'this port is only for the super user',
+}
+
+/** If a port serves only the super user, returns why it refuses everyone else. */
+export function onlySuperUser({ config }: Pipeline, listener: Listener): MissingAuth | undefined {
+  if (listener.isForSuperUser === true) return NEEDS_SUPER_USER
+  return config.client.tlsRequired && !listener.secure ? NEEDS_TLS : undefined
+}
 
 /** Returns why a connection must authenticate before it is served, or undefined if it needn't. */
 export function missingAuth(pipeline: Pipeline, connection: Connection): MissingAuth | undefined {
-  const { auth, client } = pipeline.config
-  const { ids } = connection
-  if (client.tlsRequired && !connection.listener.secure && !ids.some(id => id.scheme === 'super')) {
-    return NEEDS_TLS
-  }
-  const { enabled, schemes } = auth.enforce
+  const { ids, listener } = connection
+  const refusal = onlySuperUser(pipeline, listener)
+  if (refusal !== undefined && !ids.some(id => id.scheme === 'super')) return refusal
+  const { enabled, schemes } = pipeline.config.auth.enforce
   if (!enabled || ids.some(id => schemes.includes(id.scheme))) return undefined
   return NEEDS_LOGIN
 }
@@ -52,10 +60,11 @@ export function refuseWithoutAuth(
   connection: Connection,
   xid: number,
   type: number,
-  { kind, text }: MissingAuth,
+  missing: MissingAuth,
 ): void {
+  const { kind, text } = missing
   const schemes = pipeline.config.auth.enforce.schemes.join(' or ')
-  const detail = kind === 'plaintext' ? text : `a login with ${schemes} is required`
+  const detail = missing === NEEDS_LOGIN ? `a login with ${schemes} is required` : text
   // Unlike applications, the tools begin a session by asking for an ACL. Any client that was
   // refused may come back to close its session.
   const isProbe = type === OpCode.getAcl || type === OpCode.closeSession

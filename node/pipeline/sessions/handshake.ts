@@ -8,6 +8,7 @@ import { LOCAL_OWNER } from '../../sessions/tracker.ts'
 import { type Connection, ConnectionPhase } from '../connections/connection.ts'
 import type { WantedSession } from '../limits/connection-throttle.ts'
 import type { Pipeline } from '../pipeline.ts'
+import { onlySuperUser } from '../security/auth-requests.ts'
 import { completeHandshake, refuseEndedSession, refuseSession } from './attach.ts'
 import { openLocalSession, reattachLocalSession } from './local-sessions.ts'
 
@@ -105,12 +106,12 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
 }
 
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
-  const { client, sessions } = pipeline.config
-  // If TLS is required, a plaintext client is allowed only if it authenticates as the super user.
+  const { sessions } = pipeline.config
+  // On some ports, a client is allowed only if it authenticates as the super user.
   // But a client needs a session before it can authenticate. So give it a local session at first,
   // which needs no transaction. A client that never authenticates then writes nothing to the log.
   const isOnTrial =
-    client.tlsRequired && !connection.listener.secure && pipeline.role !== 'readOnly'
+    onlySuperUser(pipeline, connection.listener) !== undefined && pipeline.role !== 'readOnly'
   if (sessions.localEnabled || isOnTrial) openLocalSession(pipeline, connection, timeoutMs)
   else pipeline.roleStages.newSession(pipeline, connection, timeoutMs)
 }
@@ -132,11 +133,10 @@ function refusalOf(
   if (pipeline.role === 'readOnly' && request.readOnly !== true) {
     return { kind: 'readOnly', text: 'read-only mode' }
   }
-  // Don't let a plaintext connection resume a session, because anyone who knows the session id
-  // could take the session from a client that uses TLS.
-  if (pipeline.config.client.tlsRequired && !listener.secure && request.sessionId !== 0n) {
-    return { kind: 'plaintext', text: 'TLS is required' }
-  }
+  // A port for the super user resumes no session, because anyone who knows the session id could
+  // take the session from a client of another port.
+  const refusal = request.sessionId === 0n ? undefined : onlySuperUser(pipeline, listener)
+  if (refusal !== undefined) return refusal
   if (
     !pipeline.limits.connectRequests.admit(wantedSession(pipeline, request), pipeline.time.nowMs)
   ) {
