@@ -129,7 +129,10 @@ test('a refused reconfiguration and one without an outcome have different errors
   const refusing = await withCredentials({
     reconfig: () => Promise.resolve({ ok: false, reason: 'newConfigNoQuorum' }),
   })
+  await rejects(executeStep(refusing, step, CLUSTER), /zk-0 is gone/)
+  pod(refusing)
   await rejects(executeStep(refusing, step, CLUSTER), /zk-0 refuses: newConfigNoQuorum/)
   const silent = await withCredentials({ reconfig: () => Promise.reject(new Error('reset')) })
+  pod(silent)
   await rejects(executeStep(silent, step, CLUSTER), /outcome unknown/)
 })

@@ -26,6 +26,7 @@ import type { Pki } from '../ports/pki.ts'
 import { applyAll } from './apply.ts'
 import { writeCertificates } from './certificates.ts'
 import {
+  credentialsForPod,
   credentialsManifest,
   newPassword,
   passwordOf,
@@ -233,7 +234,7 @@ async function passLead(
   step: Extract<Step, { step: 'passLead' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
-  const as = await requireOperatorCredentials(ports.kube, cluster)
+  const as = await requireCredentials(ports.kube, cluster, step.from.name)
   const refusal = await ports.ensemble.handOver(step.from.address, as, step.to)
   if (refusal === undefined) return
   if (!step.thenRestart) throw new StepError('LeadNotPassed', `${step.from.name}: ${refusal}`)
@@ -245,12 +246,12 @@ async function reconfigure(
   step: Extract<Step, { step: 'reconfig' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
-  const { address, old } = step.leader
+  const { name, address, old } = step.leader
   const asked =
     old === undefined
       ? ports.ensemble.reconfig(
           address,
-          await requireOperatorCredentials(ports.kube, cluster),
+          await requireCredentials(ports.kube, cluster, name),
           step,
         )
       : ports.old.reconfig(old.place, await oldCredentials(ports.kube, old, cluster), step)
@@ -268,7 +269,7 @@ async function recover(
   { member, voters, token }: Extract<Step, { step: 'recover' }>,
   cluster: ObjectMeta,
 ): Promise<void> {
-  const as = await requireOperatorCredentials(ports.kube, cluster)
+  const as = await requireCredentials(ports.kube, cluster, member.name)
   const refusal = await ports.ensemble.recover(member.address, as, voters, token)
   if (refusal !== undefined) throw new StepError('RecoverRefused', `${member.name}: ${refusal}`)
 }
@@ -282,29 +283,25 @@ async function createCredentials(
   cluster: SecretOwner,
   isReplacement: boolean,
 ): Promise<void> {
-  const known = readCredentials(await ports.kube.get(secretKey(cluster)))
+  const key = { ...KINDS.secret, namespace: cluster.namespace, name: names.secret(cluster.name) }
+  const known = readCredentials(await ports.kube.get(key))
   const password = known === undefined ? newPassword(ports.random) : passwordOf(known)
   await ports.kube.apply(credentialsManifest(cluster, password, ports.hash))
   if (known !== undefined || !isReplacement) return
   const effect = 'members learn it when they restart'
-  await reportNewPassword(ports.kube, KINDS.cluster, cluster, names.secret(cluster.name), effect)
+  await reportNewPassword(ports.kube, KINDS.cluster, cluster, key.name, effect)
 }
 
-function secretKey({ name, namespace }: ObjectMeta): ObjectKey {
-  return { ...KINDS.secret, namespace, name: names.secret(name) }
-}
-
-/** Reads the operator's own credentials. Rejects with StepError if its Secret has none. */
-export async function requireOperatorCredentials(
+/** Like `credentialsForPod`, but rejects with StepError if there are none. */
+async function requireCredentials(
   kube: KubeApi,
   cluster: ObjectMeta,
+  pod: string,
 ): Promise<Credentials> {
-  const key = secretKey(cluster)
-  const found = readCredentials(await kube.get(key))
-  if (found === undefined) {
-    throw new StepError('CredentialsMissing', `Secret ${key.name} has no digest`)
-  }
-  return found
+  const found = await credentialsForPod(kube, cluster, pod)
+  if (found !== undefined) return found
+  const secret = names.secret(cluster.name)
+  throw new StepError('CredentialsMissing', `Secret ${secret} has no digest, or ${pod} is gone`)
 }
 
 async function oldCredentials(

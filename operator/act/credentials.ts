@@ -11,12 +11,13 @@ import type { Kind } from '../api/kinds.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels, Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { textAt } from '../api/read.ts'
-import { commonLabels } from '../desired/labels.ts'
+import { annotationOf, textAt } from '../api/read.ts'
+import { Annotation, commonLabels } from '../desired/labels.ts'
 import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
+import { readMemberTls } from '../observe/tls.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
-import type { KubeApi, LiveObject } from '../ports/kube-api.ts'
+import { type KubeApi, type LiveObject, secretText } from '../ports/kube-api.ts'
 
 const USER = 'super'
 const ALPHABET = 'ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789'
@@ -55,6 +56,29 @@ export function credentialsManifest(cluster: SecretOwner, password: string, hash
 export function readCredentials(secret: LiveObject | undefined): Credentials | undefined {
   const digest = textAt(secret, 'data', 'digest')
   return digest === undefined ? undefined : { digest: textOfBase64(digest) }
+}
+
+/**
+ * Reads what the operator needs to log in to the member in a pod. Only the pod decides whether TLS
+ * is used, because a member's own answer could be forged. Returns undefined if the pod or the
+ * password is gone.
+ */
+export async function credentialsForPod(
+  kube: KubeApi,
+  { namespace, name }: ObjectMeta,
+  podName: string,
+): Promise<Credentials | undefined> {
+  const [secret, pod] = await Promise.all([
+    kube.get({ ...KINDS.secret, namespace, name: names.secret(name) }),
+    kube.get({ ...KINDS.pod, namespace, name: podName }),
+  ])
+  const login = readCredentials(secret)
+  if (login === undefined || pod === undefined) return undefined
+  const secretName = readMemberTls(pod)?.secretName
+  if (secretName === undefined || annotationOf(pod, Annotation.adminTls) !== 'true') return login
+  const tls = await kube.get({ ...KINDS.secret, namespace, name: secretName })
+  const [certificate, authorities] = [secretText(tls, 'tls.crt'), secretText(tls, 'ca.crt')]
+  return { ...login, trust: { secretName, certificate, authorities } }
 }
 
 export function passwordOf({ digest }: Credentials): string {

@@ -4,7 +4,8 @@
 import { KINDS } from '../api/kinds.ts'
 import type { ObjectMeta } from '../api/objects.ts'
 import type { PodShed } from '../plan/steps.ts'
-import { type ActPorts, requireOperatorCredentials } from './act.ts'
+import type { ActPorts } from './act.ts'
+import { credentialsForPod } from './credentials.ts'
 
 /**
  * Tells members to close client connections. If a member refuses, this function only records a
@@ -16,12 +17,12 @@ export async function shedClients(
   sheds: readonly PodShed[],
   cluster: ObjectMeta,
 ): Promise<void> {
-  if (sheds.length === 0) return
-  const as = await requireOperatorCredentials(kube, cluster)
   const { name, namespace, uid } = cluster
   const about = { ...KINDS.cluster, namespace, name, uid }
   await Promise.all(
     sheds.map(async ({ pod, address, ...request }) => {
+      const as = await credentialsForPod(kube, cluster, pod)
+      if (as === undefined) return
       const answer = await ensemble.shed(address, as, request)
       if (typeof answer === 'number') return
       const message = `shed_connections fails on ${pod}: ${answer}`

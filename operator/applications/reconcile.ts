@@ -5,7 +5,7 @@
 
 import type { Clock } from '../../lib/base/ports.ts'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import { readCredentials } from '../act/credentials.ts'
+import { credentialsForPod } from '../act/credentials.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import { annotationOf, objectAt } from '../api/read.ts'
@@ -294,18 +294,17 @@ async function serve(
 
 async function openTree(
   { kube, tree }: ApplicationPorts,
-  { meta: { namespace, name }, status }: ZkCluster,
+  { meta, status }: ZkCluster,
   members: readonly MemberPod[],
 ): Promise<TreeSession | undefined> {
   const leaders = members.filter(({ answer }) => answer?.role === 'leader' && answer.isServing)
-  const host = leaders[0]?.address
+  const [leader] = leaders
   // Make no changes while the ensemble is split, because they could go to the side whose data is
   // later discarded.
   const isSplit = status.conditions?.some(({ reason }) => reason === 'TwoEnsembles') === true
-  if (host === undefined || leaders.length > 1 || isSplit) return undefined
-  const secret = await kube.get({ ...KINDS.secret, namespace, name: names.secret(name) })
-  const credentials = readCredentials(secret)
-  return credentials && tree.open(host, credentials)
+  if (leader?.address === undefined || leaders.length > 1 || isSplit) return undefined
+  const credentials = await credentialsForPod(kube, meta, leader.pod.name)
+  return credentials && tree.open(leader.address, credentials)
 }
 
 async function finalizeNode(

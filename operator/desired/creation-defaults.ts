@@ -7,6 +7,7 @@ import { PARTS, type Part } from '../api/fields-in-use.ts'
 import type { ZkCluster } from '../api/objects.ts'
 import type { ZkClusterSpec } from '../api/types.ts'
 import { names } from './names.ts'
+import { ADMIN_TLS_KEY } from './tls.ts'
 
 interface CreationDefault {
   readonly fillIn: (spec: ZkClusterSpec) => ZkClusterSpec
@@ -30,6 +31,7 @@ const DEFAULTS: Readonly<Record<string, CreationDefault>> = {
     protects: ({ networkPolicy: { enabled, clients, clientNamespaces } }) =>
       enabled && clients === 'Labelled' && clientNamespaces === undefined ? ['network'] : undefined,
   },
+  'config.admin.portUnification': { fillIn: setting(ADMIN_TLS_KEY, 'true') },
   'config.enforceQuota': {
     fillIn: setting('enforceQuota', 'true'),
     // Restored data may have a forgotten quota, which would stop its application's writes.

@@ -116,6 +116,8 @@ export const Annotation = {
    * annotation uses plaintext.
    */
   memberTls: 'zkcluster.dev/member-tls',
+  /** Set to `true` on a pod whose AdminServer accepts TLS, which the operator must then use. */
+  adminTls: 'zkcluster.dev/admin-tls',
   /**
    * On a pod: whether TLS clients need a certificate. A pod without this annotation has no TLS port
    * for clients.

@@ -15,7 +15,7 @@ import { kerberosAnnotations, kerberosMounts, kerberosVolumes } from './kerberos
 import { Annotation, givenLabels, ZONE_LABEL } from './labels.ts'
 import { type ClaimVolume, names, type PortName, volumeName } from './names.ts'
 import type { DesiredInput } from './settings.ts'
-import { tlsMountPath, tlsSecretsOf } from './tls.ts'
+import { hasAdminTls, tlsMountPath, tlsSecretsOf } from './tls.ts'
 import { PodPath } from './zoo-cfg.ts'
 
 /** The input for building a pod, including what differs between voters and observer pools. */
@@ -53,6 +53,7 @@ export function podTemplate(pod: PodInput): ManifestPart {
         ...omitUndefined({
           [Annotation.auth]: pod.input.facts.auth,
           [Annotation.memberTls]: memberTls?.stage,
+          [Annotation.adminTls]: hasAdminTls(spec, memberTls) ? 'true' : undefined,
           [Annotation.clientTls]: clientTls?.clientAuth,
           [Annotation.plaintext]: clientTls?.plaintext === false ? 'false' : undefined,
           [Annotation.restartAsked]: restartAsked,

@@ -65,6 +65,16 @@ export function tlsMountPath(volume: TlsVolumeName): string {
  */
 const BOTH_ON_ONE_PORT = 'client.portUnification'
 
+/**
+ * The zoo.cfg key that makes the AdminServer accept TLS too, with the members' certificate. Users
+ * can't set it, so it only gets into `spec.config` as a default of new ensembles.
+ */
+export const ADMIN_TLS_KEY = 'admin.portUnification'
+
+export function hasAdminTls({ config }: ZkClusterSpec, memberTls: MemberTls | undefined): boolean {
+  return memberTls !== undefined && config[ADMIN_TLS_KEY] === 'true'
+}
+
 /** Ports for clients. Connect strings use the first one. */
 export function clientPorts({
   tls,
@@ -97,7 +107,8 @@ export function tlsConfig(
           ...tlsStoreSettings('ssl.', TlsVolume.clients, clients.clientAuth !== 'none'),
         }),
     ...(memberTls === undefined
-      ? {}
+      ? // Without a certificate, the AdminServer would stay closed.
+        ADMIN_TLS_KEY in config && { [ADMIN_TLS_KEY]: 'false' }
       : {
           ...(memberTls.stage === 'required' ? {} : { portUnification: 'true' }),
           ...(memberTls.stage === 'accepted' ? {} : { sslQuorum: 'true' }),

@@ -40,11 +40,7 @@ import type {
   ShadowAnswer,
 } from '../ports/ensemble-api.ts'
 import { reconfigure } from './reconfig-session.ts'
-
-interface MemberPorts {
-  readonly admin: number
-  readonly client: number
-}
+import { adminRoute, type MemberPorts } from './super-user.ts'
 
 const TIMEOUT_MS = 2000
 /**
@@ -103,16 +99,20 @@ export class MemberClient implements EnsembleApi {
   }
 
   reconfig(host: string, as: Credentials, change: Reconfiguration): Promise<ReconfigOutcome> {
-    return reconfigure(host, this.#ports.client, as, change)
+    return reconfigure(host, this.#ports, as, change)
   }
 
   handOver(host: string, as: Credentials, to: number | undefined): Promise<string | undefined> {
     return this.#command(host, as, `/commands/hand_over${to === undefined ? '' : `?to=${to}`}`)
   }
 
-  shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
-    const admin = printHostPort({ host, port: this.#ports.admin })
-    return askToShedClients(admin, `digest ${as.digest}`, shedRequestBody(request))
+  async shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
+    try {
+      const { url, tls } = adminRoute(host, this.#ports.admin, as)
+      return await askToShedClients(url, `digest ${as.digest}`, shedRequestBody(request), tls)
+    } catch (error) {
+      return String(error)
+    }
   }
 
   async describeDisk(host: string): Promise<DiskAnswer | undefined> {
@@ -147,7 +147,8 @@ export class MemberClient implements EnsembleApi {
   async #command(host: string, as: Credentials, path: string): Promise<string | undefined> {
     try {
       const auth = `digest ${as.digest}`
-      const { status, text } = await askHttp(this.#url(host, path), COMMAND_TIMEOUT_MS, auth)
+      const { url, tls } = adminRoute(host, this.#ports.admin, as)
+      const { status, text } = await askHttp(url + path, COMMAND_TIMEOUT_MS, auth, undefined, tls)
       return errorIn(text) ?? (status === 200 ? undefined : `status ${status}`)
     } catch (error) {
       return String(error)

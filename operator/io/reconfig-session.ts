@@ -5,10 +5,10 @@
 
 import type { ZkClient } from '../../client/client.ts'
 import { ZkError, type ZkErrorCode } from '../../client/errors.ts'
-import type { ConnectOptions } from '../../client/io/connect.ts'
 import { runInShortSession } from '../../client/io/short-session.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { Credentials, ReconfigOutcome, Reconfiguration } from '../ports/ensemble-api.ts'
+import { type MemberPorts, sessionRoute } from './super-user.ts'
 
 const CONNECT_MS = 10_000
 
@@ -26,13 +26,13 @@ const UNANSWERED: readonly ZkErrorCode[] = [
  */
 export async function reconfigure(
   host: string,
-  port: number,
+  ports: MemberPorts,
   credentials: Credentials,
   { joining, leaving, ifVersion: fromConfig }: Reconfiguration,
 ): Promise<ReconfigOutcome> {
-  const options = { ...asSuperUser(credentials), connectTimeoutMs: CONNECT_MS }
+  const { place, options } = await sessionRoute(host, ports, credentials)
   try {
-    await runInShortSession({ host, port }, options, async client => {
+    await runInShortSession(place, { ...options, connectTimeoutMs: CONNECT_MS }, async client => {
       await client.reconfig({ joining, leaving, fromConfig })
       await sync(client)
     })
@@ -54,8 +54,4 @@ async function sync(client: ZkClient): Promise<void> {
   client.on('state', () => lost.abort())
   if (client.state !== 'connected') return
   await client.sync(CONFIG_PATH, { signal: lost.signal }).catch(() => {})
-}
-
-export function asSuperUser({ digest }: Credentials): ConnectOptions {
-  return { auth: [{ scheme: 'digest', auth: digest }] }
 }

@@ -14,7 +14,7 @@ import { KINDS } from '../api/kinds.ts'
 import { OLD_ENSEMBLE_CLIENT } from '../migration/io/old-ensemble-client.ts'
 import { GuardedClient } from './guarded-client.ts'
 import { combineMemberAnswers, MemberClient } from './member-client.ts'
-import { asSuperUser } from './reconfig-session.ts'
+import { asSuperUser } from './super-user.ts'
 import { TreeClient } from './tree-client.ts'
 
 const HOST = '127.0.0.1'
@@ -22,6 +22,10 @@ const AS = { digest: 'super:secret' }
 const config = {
   'DigestAuthenticationProvider.superDigest': `super:${createHash('sha1').update(AS.digest).digest('base64')}`,
   enforceQuota: true,
+}
+
+function openTree(address: string) {
+  return new TreeClient({ admin: 0, client: Number(address.split(':')[1]) }).open(HOST, AS)
 }
 
 async function recorder(t: TestContext) {
@@ -172,7 +176,7 @@ test('a reconfiguration that was decided on another version is refused', async (
 test('znodes get their ACLs and hard quotas, and a removal takes nothing else along', async () => {
   await using server = await startServer({ config })
   await using zk = await connect(server.connectString, asSuperUser(AS))
-  const tree = new TreeClient(Number(server.connectString.split(':')[1])).open(HOST, AS)
+  const tree = openTree(server.connectString)
   const anyone = (perms: number) => [{ scheme: 'world', id: 'anyone', perms }]
   const perms = (...paths: string[]) =>
     Promise.all(paths.map(async path => (await zk.getAcl(path)).acl[0]?.perms))
@@ -210,7 +214,7 @@ test('a subtree with a value and a list above the default jute.maxbuffer is mana
   await Promise.all(
     Array.from({ length: 300 }, (_, i) => zk.create(`/pinot/${i}`.padEnd(10_000, 's'))),
   )
-  const tree = new TreeClient(Number(server.connectString.split(':')[1])).open(HOST, AS)
+  const tree = openTree(server.connectString)
   try {
     await tree.ensure('/pinot', [{ scheme: 'world', id: 'anyone', perms: 1 }])
     deepEqual(await tree.setQuota('/pinot', { znodes: 999, bytes: 9 << 20 }), {

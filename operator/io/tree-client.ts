@@ -26,7 +26,7 @@ import {
   TreeError,
   type TreeSession,
 } from '../ports/tree-api.ts'
-import { asSuperUser } from './reconfig-session.ts'
+import { type MemberPorts, sessionRoute } from './super-user.ts'
 
 const SESSION_MS = 10_000
 /**
@@ -42,21 +42,22 @@ const DELETE_MS = 10_000
 const READ_ONLY: readonly Grant[] = [{ scheme: 'world', id: 'anyone', perms: Perms.read }]
 
 export class TreeClient implements TreeApi {
-  readonly #port: number
+  readonly #ports: MemberPorts
 
-  constructor(port: number = PORTS.client) {
-    this.#port = port
+  constructor(ports: MemberPorts = PORTS) {
+    this.#ports = ports
   }
 
   open(host: string, credentials: Credentials, beforeWrite: () => void = () => {}): TreeSession {
-    const options = { ...asSuperUser(credentials), sessionTimeoutMs: SESSION_MS }
     let client: Promise<ZkClient> | undefined
     /** Set after the first timeout, so that further calls fail at once. */
     let lost: TreeError | undefined
     const run = async <T>(work: (zk: Znodes) => Promise<T>): Promise<T> => {
       if (lost !== undefined) throw lost
       try {
-        client ??= connect(printHostPort({ host, port: this.#port }), options)
+        client ??= sessionRoute(host, this.#ports, credentials).then(({ place, options }) =>
+          connect(printHostPort(place), { ...options, sessionTimeoutMs: SESSION_MS }),
+        )
         return await work(announcingWrites(await client, beforeWrite))
       } catch (error) {
         if (!(error instanceof ZkError)) throw error

@@ -31,6 +31,7 @@ const BY_ANNOTATION: ReadonlyMap<string, Heading> = new Map([
   [Annotation.restartedAt, RESTART],
   [Annotation.credentials, { name: "the operator's password", topic: 'other' }],
   [Annotation.memberTls, MEMBER_TLS],
+  [Annotation.adminTls, MEMBER_TLS],
   [Annotation.clientTls, CLIENT_TLS],
   [Annotation.plaintext, CLIENT_TLS],
   [Annotation.krb5Conf, KERBEROS],

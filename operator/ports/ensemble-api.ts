@@ -154,9 +154,19 @@ export interface DiskAnswer {
   readonly token?: string | undefined
 }
 
-/** Digest credentials of the operator, `user:password`. */
+/** What the operator needs to log in to one member. */
 export interface Credentials {
+  /** `user:password` */
   readonly digest: string
+  /** Set if the member's AdminServer has TLS. The password then goes only to a verified member. */
+  readonly trust?: MemberTrust
+}
+
+/** The public content of the Secret that a member uses for TLS with other members, as PEM. */
+export interface MemberTrust {
+  readonly secretName: string
+  readonly certificate: string
+  readonly authorities: string
 }
 
 export interface Reconfiguration {

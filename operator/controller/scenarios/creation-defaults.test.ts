@@ -1,12 +1,13 @@
 /** The safe defaults that only new ensembles get. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict'
 import { test } from 'node:test'
+import { credentialsForPod } from '../../act/credentials.ts'
 import { annotationOf, listAt, objectAt, textAt } from '../../api/read.ts'
 import { selectorMatches } from '../../api/selectors.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { observeFields } from '../../observe/fields-in-use.ts'
 import { observedIn } from '../../plan/testing/observed.ts'
-import { assertHealthy, existing, SEED, settled, steps } from '../testing/scenario-helpers.ts'
+import { assertHealthy, existing, SEED, settled, steps, voters } from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const stagesOf = ({ kube }: TestWorld) => [
@@ -34,6 +35,23 @@ test('a new ensemble starts with TLS between members and with quotas, without a 
   match((await observedIn(world)).zooCfg ?? '', /^session.passwords=secretUntilRollback$/m)
   ok(!steps(world).some(step => step.endsWith('restartPod')))
   ok(listAt(world.cluster, 'status', 'creationDefaults').includes('tls.members'))
+})
+
+test('only a new ensemble gets TLS on its AdminServer, and the password then always uses it', async () => {
+  const members = { tls: { members: {} } }
+  for (const [world, expected] of [
+    [await settled(), 'zk-managed-tls'],
+    [await fromPreviousRelease(members), undefined],
+    [await settled({ tls: { members: { enabled: false } } }), undefined],
+  ] as const) {
+    const { meta } = (await observedIn(world)).cluster
+    equal((await credentialsForPod(world.kube, meta, 'zk-0'))?.trust?.secretName, expected)
+    // The model reports a password that goes in plaintext to a member with TLS.
+    world.edit({ voters: 5, restartedAt: '2027-01-01T00:00:00Z' })
+    await settle(world)
+    equal(voters(world).length, 5)
+    equal(/^admin.portUnification=true$/m.test((await observedIn(world)).zooCfg ?? ''), !!expected)
+  }
 })
 
 test('an ensemble that starts with an image of 0.8.0 keeps the public session passwords', async () => {

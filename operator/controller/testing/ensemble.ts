@@ -30,6 +30,7 @@ import type {
 import type { Certificate } from '../../ports/pki.ts'
 import { HiddenFaults } from './hidden-faults.ts'
 import { type Links, understand } from './links.ts'
+import { TestPki } from './pki.ts'
 
 /** The content of a member's PVC, or of the pod's own disk if the pod has no PVC. */
 export interface Disk {
@@ -554,7 +555,7 @@ export class TestEnsemble implements EnsembleApi {
     voters: readonly number[] | undefined,
   ): Promise<string | undefined> {
     const process = this.#running().find(each => each.address === host)
-    if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
+    if (process === undefined || !this.#logsIn(process, as)) return Promise.resolve('who is that?')
     const { disk } = process
     this.recoveries.push(process.pod)
     // A real recovery derives its epoch from the clock. Use a similarly large epoch, so that the
@@ -574,6 +575,20 @@ export class TestEnsemble implements EnsembleApi {
     return Promise.resolve(undefined)
   }
 
+  /** Whether the operator can connect to a member, and the member accepts its password. */
+  #logsIn({ pod, links, certificates, operator }: Process, { digest, trust }: Credentials): boolean {
+    if (links.hasAdminTls === true && trust === undefined) {
+      this.violations.push(`${pod} has TLS, but gets the operator's password in plaintext`)
+    }
+    if (trust !== undefined) {
+      const pki = new TestPki()
+      const [own] = certificates ?? []
+      const isTrusted = !own || pki.read(trust.authorities).some(ca => pki.isIssuedBy(own, ca))
+      if (links.hasAdminTls !== true || trust.certificate === '' || !isTrusted) return false
+    }
+    return operator?.digest === digest
+  }
+
   #spaceOf({ disk, diskBytes }: Process): DiskSpace {
     const snapshotBytes = disk.hasData ? this.snapshotBytes : 0
     const freeBytes = (diskBytes() ?? DISK_BYTES) - snapshotBytes
@@ -590,7 +605,7 @@ export class TestEnsemble implements EnsembleApi {
     const refuse = (reason: string): Promise<ReconfigOutcome> =>
       Promise.resolve({ ok: false, reason })
     if (leader === undefined || leader.address !== host) return refuse('CONNECTIONLOSS')
-    if (leader.operator?.digest !== as.digest) return refuse('NOAUTH')
+    if (!this.#logsIn(leader, as)) return refuse('NOAUTH')
     const config = leader.disk.config!
     if (config.version !== ifVersion) return refuse('BADVERSION')
     const kept = printDynamicFile(config)
@@ -626,7 +641,7 @@ export class TestEnsemble implements EnsembleApi {
     const { leader } = this
     if (this.handOverFails) return Promise.resolve('unknown command')
     if (leader === undefined || leader.address !== host) return Promise.resolve('it does not lead')
-    if (leader.operator?.digest !== as.digest) return Promise.resolve('who is that?')
+    if (!this.#logsIn(leader, as)) return Promise.resolve('who is that?')
     const successor = this.#syncedVoters(leader).find(
       each => each !== leader && (to === undefined || each.id === to),
     )
@@ -653,7 +668,7 @@ export class TestEnsemble implements EnsembleApi {
   shed(host: string, as: Credentials, request: ShedRequest): Promise<number | string> {
     const serving = this.#alive().filter(each => each.state === 'serving')
     const process = serving.find(each => each.address === host)
-    if (process?.operator?.digest !== as.digest) return Promise.resolve('who is that?')
+    if (process === undefined || !this.#logsIn(process, as)) return Promise.resolve('who is that?')
     const { percentage, exemptsOwners, unreadySeconds } = request
     if (unreadySeconds !== undefined) process.unreadyUntilMs = this.nowMs + unreadySeconds * 1000
     const targets = serving.filter(

@@ -17,6 +17,8 @@ export interface Links {
   /** The principal that the member accepts from others. */
   readonly verifies?: string | undefined
   readonly requiresProof?: boolean
+  /** Whether the AdminServer accepts TLS. */
+  readonly hasAdminTls?: boolean
 }
 
 export function linksOf(zooCfg: string): Links {
@@ -32,6 +34,7 @@ export function linksOf(zooCfg: string): Links {
     accepts: isOpenToBoth ? 'both' : opensTls ? 'tls' : 'plaintext',
     proves: principalIf('quorum.auth.learnerRequireSasl'),
     verifies: principalIf('quorum.auth.enableSasl'),
+    hasAdminTls: entries.get('admin.portUnification') === 'true',
     requiresProof: entries.get('quorum.auth.serverRequireSasl') === 'true',
   }
 }

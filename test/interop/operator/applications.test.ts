@@ -96,7 +96,7 @@ void describe('applications', () => {
 
   void test('the session of a check reads, but stops before every write', async t => {
     const open = (beforeWrite?: () => void) => {
-      const tree = new TreeClient(scene.server.port).open(
+      const tree = new TreeClient({ admin: 0, client: scene.server.port }).open(
         '127.0.0.1',
         { digest: SUPER },
         beforeWrite,

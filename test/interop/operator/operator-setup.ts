@@ -128,7 +128,7 @@ export class Scene {
     const ports: ApplicationPorts = {
       kube,
       ensemble: this.members,
-      tree: new TreeClient(this.#server?.port ?? 0),
+      tree: new TreeClient({ admin: 0, client: this.#server?.port ?? 0 }),
       random: systemRandom,
       pki: systemPki,
       clock: { wallMs: () => kube.nowMs, monotonicMs: () => kube.nowMs },
