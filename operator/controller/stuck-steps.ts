@@ -4,7 +4,7 @@
  * be a webhook that is down, another controller that undoes our change, or a mistake of our own.
  */
 import type { Plan } from '../plan/plan.ts'
-import type { StepFailure } from '../plan/status/conditions.ts'
+import type { StepFailure } from '../plan/status/finding.ts'
 import { isChangingStep } from '../plan/steps.ts'
 
 /** A few repetitions are normal, after a conflict or while an object is being deleted. */

@@ -7,7 +7,7 @@ const read = (path: string): string => readFileSync(new URL(path, import.meta.ur
 
 /** A reason is the first argument of these calls. */
 const REASON =
-  /\b(?:refusedStep|waitStep|conditionTrue|conditionFalse|conditionUnknown|StepError)\(\s*'([A-Z]\w+)'/g
+  /\b(?:refusedStep|waitStep|conditionTrue|conditionFalse|conditionUnknown|StepError|problem)\(\s*'([A-Z]\w+)'/g
 
 test('conditions.md explains every reason', () => {
   const files = globSync(
@@ -22,7 +22,9 @@ test('conditions.md explains every reason', () => {
   const steps = [...read('steps.ts').matchAll(/step: '(\w)(\w+)'/g)]
     .map(([, first = '', rest]) => first.toUpperCase() + rest)
     .filter(name => name !== 'Wait' && name !== 'Refused')
-  const reasons = new Set([...steps, ...[...source.matchAll(REASON)].map(([, reason]) => reason)])
+  const problems = read('status/health.ts') + read('status/outages.ts')
+  const found = [...source.matchAll(REASON), ...problems.matchAll(/reason: '(\w+)'/g)].map(([, name]) => name)
+  const reasons = new Set([...steps, ...found])
   ok(reasons.size > 60, 'the check found nothing to check')
   const page = read('../../docs/reference/conditions.md')
   deepEqual(

@@ -133,7 +133,7 @@ export function stoppedClusterFindings(
   if (!isStopped(observed)) return found
   const isPaused = step.step === 'refused' && step.reason === 'Paused'
   if (step.step === 'settled' || isPaused) set('Ready', 'True')
-  if (step.step !== 'refused' || isPaused) set('Degraded', 'False')
+  set('Degraded', 'False')
   const lost = withoutDisks(observed)
   if (lost.length > 0) {
     found.set('DataAtRisk', { status: 'True', reason: 'DiskLost', message: lostDisksText(lost) })

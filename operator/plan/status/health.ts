@@ -1,7 +1,4 @@
-/**
- * The list of an ensemble's problems, which the status reports beside the operator's current
- * step. These findings only affect the status, so they never delay a repair.
- */
+/** Finds the problems that keep clients from writing, or voters from stopping. */
 import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import { judgeStops } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
 import { isQuorum } from '../../../lib/wire/quorum-rule.ts'
@@ -13,7 +10,7 @@ import { names, podName } from '../../desired/names.ts'
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { lastCondition } from '../clocks.ts'
 import { isInitialized, isStopping, knownVoters, voterPods } from '../context.ts'
-import { reasonOfStep, type Step } from '../steps.ts'
+import type { Step } from '../steps.ts'
 import { drainHold } from '../stops/budget.ts'
 import { strandedVoters } from '../stops/connections.ts'
 import { stopEvidence } from '../stops/evidence.ts'
@@ -25,45 +22,10 @@ import {
   unprovenVoters,
 } from '../stops/hidden-faults.ts'
 import { moveAdvice, overrideAdvice, releaseCommand } from '../stops/ways-out.ts'
-import { conditionFalse, conditionTrue, type HealthFinding } from './finding.ts'
-import { expiredClientCertificate, missingQuorum } from './outages.ts'
-
-/** Returns the findings, the most serious first. `step` has been tried after the observation. */
-export function healthFindings(
-  observed: ObservedState,
-  step: Step,
-  hasStepFailed: boolean,
-): readonly HealthFinding[] {
-  const doneStep = hasStepFailed ? undefined : step
-  const outage = writeOutage(observed)
-  const holds = holdsFinding(observed, areDrainsHeldAfter(observed, doneStep), outage !== undefined)
-  const tree = reasonOfStep(step) === 'MemoryLimitTooLow' ? undefined : fullTree(observed)
-  // The holds come last, because their message ends with commands.
-  const all = [
-    outage ?? missingQuorum(observed),
-    expiredClientCertificate(observed),
-    tree,
-    closedRoot(observed),
-    holds,
-  ]
-  return all.filter(finding => finding !== undefined)
-}
-
-const WAITS_FOR_VOTERS: readonly string[] = [
-  'MemberStarting',
-  'MemberStopping',
-  'MemberNotReady',
-  'NotSettled',
-]
-
-/** Whether a reason only says that voters are unready, which is the consequence of an outage. */
-export function isWaitForVoter(reason: string, health: readonly HealthFinding[]): boolean {
-  const isExplained = health.some(each => each.isOutage === true && each.explainsAbsence === true)
-  return isExplained && WAITS_FOR_VOTERS.includes(reason)
-}
+import type { Problem } from './finding.ts'
 
 /** Reports that the voters' disks keep the ensemble from committing any write. */
-export function writeOutage(observed: ObservedState): HealthFinding | undefined {
+export function writeOutage(observed: ObservedState): Problem | undefined {
   if (!isInitialized(observed) || isStopping(observed)) return undefined
   const evidence = stopEvidence(observed)
   const facts = new EnsembleFacts(evidence)
@@ -77,10 +39,8 @@ export function writeOutage(observed: ObservedState): HealthFinding | undefined 
   // A voter whose volume is completely full can't even record a session or a new leader.
   const effect = hasQuorum ? 'writes fail' : 'there is no quorum, and reads and writes fail'
   return {
-    degraded: conditionTrue(
-      'CannotWrite',
-      `${effect}. ${diskSentences(observed, full).join('. ')}`,
-    ),
+    reason: 'CannotWrite',
+    message: `${effect}. ${diskSentences(observed, full).join('. ')}`,
     brief: `${effect}, because ${podNamesOf(observed, full)} cannot write to ${volumes}`,
     isOutage: true,
     explainsAbsence: !hasQuorum && observed.pods.every(({ answer }) => answer !== undefined),
@@ -88,7 +48,7 @@ export function writeOutage(observed: ObservedState): HealthFinding | undefined 
 }
 
 /** An observer's memory doesn't limit writes, and neither does that of a voter that is joining. */
-function fullTree(observed: ObservedState): HealthFinding | undefined {
+export function fullTree(observed: ObservedState): Problem | undefined {
   const voters = knownVoters(observed)
   const full = voterPods(observed).filter(
     pod => pod.answer?.isTreeFull === true && voters.some(({ id }) => id === pod.id),
@@ -100,10 +60,10 @@ function fullTree(observed: ObservedState): HealthFinding | undefined {
   const brief = `the data has reached the memory limit of ${podNamesOf(observed, smallest)}, so writes that add data fail`
   const remedy =
     'Reads, deletes and locks still work. Raise spec.resources.limits.memory or delete znodes, as described in docs/troubleshooting/memory.md'
-  return { degraded: conditionTrue('OutOfMemory', `${brief}. ${remedy}`), brief }
+  return { reason: 'OutOfMemory', message: `${brief}. ${remedy}`, brief }
 }
 
-function closedRoot({ cluster, isEarlierRootClosed }: ObservedState): HealthFinding | undefined {
+export function closedRoot({ cluster, isEarlierRootClosed }: ObservedState): Problem | undefined {
   const { meta, spec } = cluster
   if (isEarlierRootClosed !== true || spec.stopped) return undefined
   const kubectl = (...words: readonly string[]): string => kubectlCommand(meta.namespace, ...words)
@@ -113,7 +73,7 @@ function closedRoot({ cluster, isEarlierRootClosed }: ObservedState): HealthFind
   const hasLogins = (spec.auth ?? spec.kerberos) !== undefined
   const brief = `/ is still closed by an earlier ZkCluster${hasLogins ? '' : ', and nobody has a login'}`
   const message = `${brief}. To keep it closed, set auth.closeRoot again, and create the users. To open it to all clients: for znode in / /zookeeper /zookeeper/quota; do ${open}; done`
-  return { degraded: conditionTrue('RootClosed', message), brief }
+  return { reason: 'RootClosed', message, brief }
 }
 
 /** The status describes the budget as it is, which isn't always what the operator wants. */
@@ -128,11 +88,12 @@ function areDrainsHeldAfter(observed: ObservedState, step: Step | undefined): bo
 }
 
 /** Reports the voters that may not stop, the drains that are held, and the ways out of both. */
-function holdsFinding(
+export function heldStops(
   observed: ObservedState,
-  areDrainsHeld: boolean,
+  doneStep: Step | undefined,
   areDisksNamed: boolean,
-): HealthFinding | undefined {
+): Problem | undefined {
+  const areDrainsHeld = areDrainsHeldAfter(observed, doneStep)
   const refused = lastingSince(observed) === undefined ? [] : refusedVoters(observed)
   if (refused.length === 0 && !areDrainsHeld) return undefined
   const reasons = refused.flatMap(verdict => verdict.reasons)
@@ -167,10 +128,10 @@ function holdsFinding(
     .join(' ')
   const cause = refused.length > 0 ? briefFaultText(observed, reasons) : undefined
   const because = areDisksNamed ? '' : `, because ${drains.cause ?? cause}`
-  const finding =
-    refused.length > 0 && !isOnlyPlannedWork(observed) ? conditionTrue : conditionFalse
   return {
-    degraded: finding('UnsafeToStop', message.charAt(0).toLowerCase() + message.slice(1)),
+    reason: 'UnsafeToStop',
+    message: message.charAt(0).toLowerCase() + message.slice(1),
+    isHarmless: refused.length === 0 || isOnlyPlannedWork(observed),
     brief: `${areDrainsHeld ? 'drains are held' : 'it is unsafe to stop some voters'}${because}`,
     explainsAbsence:
       refused.length > 0 && observed.pods.every(pod => pod.isReady || stranded?.pods.includes(pod)),

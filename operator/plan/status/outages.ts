@@ -8,7 +8,7 @@ import { ageMs, lastCondition } from '../clocks.ts'
 import { isInitialized, isStopping, joinWithAnd, knownVoters, voterPods } from '../context.ts'
 import { problemSuffix, quorumSize, servingLeader, unknownLeaderReason } from '../gate.ts'
 import { neededDecision } from '../recovery/recover.ts'
-import { conditionTrue, type HealthFinding } from './finding.ts'
+import type { Problem } from './finding.ts'
 import { podNameOf } from './pod-names.ts'
 
 /** This is longer than an election, and leaves time to report the outage within a minute. */
@@ -20,7 +20,7 @@ interface Voter {
 }
 
 /** Reports an ensemble that has no leader. Its running voters aren't ready, but aren't to blame. */
-export function missingQuorum(observed: ObservedState): HealthFinding | undefined {
+export function missingQuorum(observed: ObservedState): Problem | undefined {
   if (!isInitialized(observed) || isStopping(observed) || servingLeader(observed)) return undefined
   // These have messages of their own, with the choice that an administrator has to make.
   if (observed.split !== undefined || neededDecision(observed) !== undefined) return undefined
@@ -50,9 +50,9 @@ export function missingQuorum(observed: ObservedState): HealthFinding | undefine
       : lost.length > margin
         ? 'Get these pods running again, and keep their PVCs'
         : "Check the voters' logs, and that they can reach each other on ports 2888 and 3888"
-  const message = `${[brief, ...details].join('; ')}. ${remedy}`
   return {
-    degraded: conditionTrue('NoQuorum', message),
+    reason: 'NoQuorum',
+    message: `${[brief, ...details].join('; ')}. ${remedy}`,
     brief: nodes.length > 0 ? `${brief}: bring back ${joinWithAnd(nodes)}` : brief,
     isOutage: true,
     explainsAbsence: true,
@@ -98,7 +98,7 @@ function names(voters: readonly Voter[]): string {
 }
 
 /** The members stay ready with an expired certificate, because their probes don't use TLS. */
-export function expiredClientCertificate(observed: ObservedState): HealthFinding | undefined {
+export function expiredClientCertificate(observed: ObservedState): Problem | undefined {
   const { clientCertificate: found, nowMs, pods } = observed
   if (found === undefined || nowMs < found.untilMs) return undefined
   const isOutage = pods.every(pod => pod.clientTls?.plaintext === false)
@@ -107,6 +107,5 @@ export function expiredClientCertificate(observed: ObservedState): HealthFinding
   const remedy = observed.certificatesForClients
     ? 'The operator renews it, unless it is paused or may not write the Secret'
     : 'Renew it, and the members load it without a restart'
-  const message = `${brief}. ${remedy}`
-  return { degraded: conditionTrue('CertificateExpired', message), brief, isOutage }
+  return { reason: 'CertificateExpired', message: `${brief}. ${remedy}`, brief, isOutage }
 }

@@ -1,6 +1,6 @@
 /** What users and alerts read in the status of a cluster and of its pools. */
 
-import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
+import { deepEqual, equal, match, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Zxid } from '../../../lib/wire/ids.ts'
 import { type ZkClusterStatus } from '../../api/types.ts'
@@ -40,8 +40,8 @@ import {
   spec,
   status,
 } from '../testing/cases.ts'
-import { conditionFindings, type StepFailure, toConditions } from './conditions.ts'
-import { type ConditionFinding, conditionFalse, conditionTrue } from './finding.ts'
+import { conditionFindings, toConditions } from './conditions.ts'
+import { type ConditionFinding, conditionFalse, conditionTrue, type StepFailure } from './finding.ts'
 import { clusterStatus, poolStatus } from './status.ts'
 
 const DEADLINE = spec({ update: { progressDeadlineSeconds: 700 } })
@@ -178,6 +178,16 @@ test('a skipped step hides no other problem', () => {
   })
   equal(finding('Degraded', failure)(STUCK(HEALTHY)), 'True Refused')
   equal(finding('Ready', failure)(HEALTHY), 'False Refused')
+})
+
+test('an outage comes first, and a skipped step neither hides nor renames it', () => {
+  const failure = { reason: 'Refused', message: 'a Service is refused', isSkipped: true }
+  const observed = all(LEADERLESS, since(60, 'QuorumAvailable', 'False'))(HEALTHY)
+  const degraded = (state: ObservedState) =>
+    conditionFindings(state, planOf(state), failure).get('Degraded')
+  equal(degraded(observed)?.reason, 'NoQuorum')
+  equal(degraded(STUCK(observed))?.reason, 'VolumeNotGrown')
+  match(degraded(STUCK(observed))?.message ?? '', /^the ensemble is down.*pool is full.*a Service/)
 })
 
 test('a condition keeps its time until its status changes, and its message is bounded', () => {

@@ -41,9 +41,9 @@ import { faultSince } from '../stops/hidden-faults.ts'
 import { hasLostFiles } from '../storage/last-copy.ts'
 import { smallestClaimCapacity } from '../storage/volumes.ts'
 import { voterMissingSince } from '../voters/missing-voters.ts'
-import { conditionFindings, type StepFailure, settledText, toConditions } from './conditions.ts'
-import type { ConditionFinding, HealthFinding } from './finding.ts'
-import { healthFindings, isWaitForVoter } from './health.ts'
+import { conditionFindings, isWaitForVoter, settledText, toConditions } from './conditions.ts'
+import type { ConditionFinding, Problem, StepFailure } from './finding.ts'
+import { findProblems } from './problems.ts'
 
 export function clusterStatus(
   observed: ObservedState,
@@ -59,12 +59,12 @@ export function clusterStatus(
   const setAside = setAsideData(observed)
   const host = clientHost(plan.desired.input)
   const port = connectPort(plan.desired.input.cluster.spec)
-  const health = healthFindings(observed, plan.step, failure !== undefined)
-  const findings = conditionFindings(observed, plan, failure, health)
+  const problems = findProblems(observed, plan, failure)
+  const findings = conditionFindings(observed, plan, failure, problems)
   return {
     observedGeneration: generation,
     conditions: toConditions(findings, cluster.status.conditions ?? [], generation, nowMs),
-    summary: summaryOf(observed, plan, failure, health, findings),
+    summary: summaryOf(observed, plan, failure, problems, findings),
     ...(initialized ? { initialized } : {}),
     voters: committed === undefined ? (cluster.status.voters ?? 0) : votersOf(committed).length,
     readyVoters: voterPods(observed).filter(
@@ -120,19 +120,19 @@ function summaryOf(
   observed: ObservedState,
   { step }: Plan,
   failure: StepFailure | undefined,
-  health: readonly HealthFinding[],
+  problems: readonly Problem[],
   findings: ReadonlyMap<string, ConditionFinding>,
 ): string {
   const isQuiet =
     failure === undefined && step.step === 'settled' && observed.migration === undefined
-  const isCauseSaid = reasonOfStep(step) === 'UnsafeToStop' && health.length > 0
+  const briefs = problems.flatMap(({ brief }) => brief ?? [])
+  const isCauseSaid = reasonOfStep(step) === 'UnsafeToStop' && briefs.length > 0
   const doing = isCauseSaid ? 'the change of the ensemble waits' : step.message
-  const isConsequence = failure === undefined && isWaitForVoter(reasonOfStep(step), health)
+  const isConsequence = failure === undefined && isWaitForVoter(reasonOfStep(step), problems)
   const work = isQuiet || isConsequence ? [] : [failure?.message ?? doing]
-  const briefs = health.map(({ brief }) => brief)
   const degraded = findings.get('Degraded')
   const text =
-    [...briefs, ...work].join('; ') ||
+    [...new Set([...briefs, ...work])].join('; ') ||
     (degraded?.status === 'True' ? degraded.message : quietText(observed, findings))
   return text.length > SUMMARY_MAX ? `${text.slice(0, SUMMARY_MAX - 1)}…` : text
 }

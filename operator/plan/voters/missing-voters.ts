@@ -7,7 +7,7 @@ import { podName } from '../../desired/names.ts'
 import type { ObservedState } from '../../ports/observed.ts'
 import { elapsedMs } from '../clocks.ts'
 import { joinWithAnd, refusedPod, voterSetOf } from '../context.ts'
-import { type ConditionFinding, conditionTrue } from '../status/finding.ts'
+import { type Problem, problem } from '../status/finding.ts'
 
 /** Kubernetes normally creates a StatefulSet's missing pod within a second. */
 const CREATION_MS = 60_000
@@ -25,13 +25,13 @@ export function voterMissingSince(observed: ObservedState): string | undefined {
   return observed.cluster.status.voterMissingSince ?? formatTime(observed.nowMs)
 }
 
-/** Returns the finding for the condition Degraded if a voter has had no pod for too long. */
-export function unreplacedVoters(observed: ObservedState): ConditionFinding | undefined {
+/** Reports voters that have had no pod for too long. */
+export function unreplacedVoters(observed: ObservedState): Problem | undefined {
   const [set, since] = [voterSetOf(observed), voterMissingSince(observed)]
   if (set === undefined || since === undefined) return undefined
   if (elapsedMs(observed, since) < CREATION_MS) return undefined
   const refusal = refusedPod(observed, set)
-  if (refusal !== undefined) return conditionTrue('MemberRefused', refusal)
-  const problem = `Kubernetes has not created ${joinWithAnd(missingPods(observed))} since ${since}`
-  return conditionTrue('MemberMissing', `${problem}: see the events of StatefulSet ${set.name}`)
+  if (refusal !== undefined) return problem('MemberRefused', refusal)
+  const text = `Kubernetes has not created ${joinWithAnd(missingPods(observed))} since ${since}`
+  return problem('MemberMissing', `${text}: see the events of StatefulSet ${set.name}`)
 }
