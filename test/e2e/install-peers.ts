@@ -4,6 +4,7 @@
  */
 import { basename, dirname } from 'node:path'
 import { buildSync } from 'esbuild'
+import { apachePeer } from '../interop/peers/apache.ts'
 import { azuriteEntry } from '../interop/peers/azurite.ts'
 import { kazooPython } from '../interop/peers/kazoo.ts'
 import { kerberosPeer } from '../interop/peers/kerberos.ts'
@@ -11,9 +12,10 @@ import { s3Programs } from '../interop/peers/s3.ts'
 
 const PEERS_FOLDER = 'test/interop/peers'
 /** These files of the folder install nothing themselves. */
-const HELPERS: readonly string[] = ['cache.ts', 'command.ts']
+const HELPERS: readonly string[] = ['cache.ts', 'command.ts', 'maven.ts']
 
 export const INSTALLERS: Readonly<Record<string, () => Promise<unknown>>> = {
+  'apache.ts': apachePeer,
   'azurite.ts': azuriteEntry,
   'kazoo.ts': kazooPython,
   'kerberos.ts': kerberosPeer,

@@ -14,12 +14,13 @@ import { buildId } from '../../../tools/source-digest.ts'
 import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { poll } from '../../interop/harness/wait.ts'
 import { clustersIn, has, isArchiving } from '../harness/backups.ts'
-import { apply, awaitSettled, command, kubectl } from '../harness/kube.ts'
+import { apply, awaitSettled, command, kubectl, read } from '../harness/kube.ts'
 import {
   awaitCondition,
   removeEnsemble,
   replaced,
   STEP_MS,
+  tlsStages,
   uids,
   valuesOf,
   zkIn,
@@ -34,6 +35,7 @@ import {
   patch,
   ready,
   underLoad,
+  VOTERS,
 } from '../harness/scenario-setup.ts'
 
 const PREVIOUS_CHART = join(process.env['E2E_STATE'] ?? '', 'previous', 'zk-operator')
@@ -96,6 +98,14 @@ async function assertRuns(version: string): Promise<void> {
   )
 }
 
+/** Returns the names of all voter pods that have been scheduled so far, by their uid. */
+async function scheduledVoters(): Promise<ReadonlyMap<string, string>> {
+  type Events = { items: readonly { involvedObject: { uid: string; name: string } }[] }
+  const { items } = await read<Events>('events', '--field-selector', 'reason=Scheduled')
+  const all = items.map(({ involvedObject: { uid, name } }) => [uid, name] as const)
+  return new Map(all.filter(([, name]) => new RegExp(`^${NAME}-\\d$`).test(name)))
+}
+
 /** Waits under load until `change` has replaced all voters with this version. */
 async function moveTo(version: string, clients: string, change: () => Promise<unknown>) {
   const old = await uids()
@@ -132,8 +142,14 @@ void describe('the previous release', () => {
     await zk('create', '/before', 'from the previous release')
   })
 
-  void test('is upgraded with helm; clients notice nothing, and the data stays', async () => {
+  void test('is upgraded with helm and one restart; clients notice nothing', async () => {
+    const earlier = await scheduledVoters()
     await moveTo(CURRENT, 'upgrade', () => follow('2. Upgrade the operator'))
+    const started = [...(await scheduledVoters())].filter(([uid]) => !earlier.has(uid))
+    assert.deepEqual(started.map(([, name]) => name).sort(), [0, 1, 2].map(i => `${NAME}-${i}`))
+    const restarts = '-o=jsonpath={.items[*].status.containerStatuses[0].restartCount}'
+    assert.equal(await kubectl('get', 'pods', '-l', `${VOTERS},zkcluster.dev/role=voter`, restarts), '0 0 0')
+    assert.deepEqual(await tlsStages(), [], 'an existing ensemble keeps its plaintext')
     await zk('create', '/between', 'from this release')
   })
 
@@ -146,6 +162,15 @@ void describe('the previous release', () => {
       await patch({ image: null })
     }
     await assertRuns(CURRENT)
+  })
+
+  void test('adds voters to a new ensemble that runs the previous image', async t => {
+    t.after(() => kubectl('delete', 'zk', 'pinned'))
+    const spec = { image: `${REPOSITORY}:${PREVIOUS}`, storage: { whenDeleted: 'Delete' } }
+    for (const voters of [1, 3]) {
+      await createEnsemble({ ...spec, voters, update: { minReadySeconds: 1 } }, 'pinned')
+      await awaitSettled('pinned', voters, 2 * STEP_MS)
+    }
   })
 
   void test('creates an ensemble with the defaults of this release', async () => {

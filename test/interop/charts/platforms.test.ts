@@ -40,6 +40,11 @@ test('variables, annotations of claims and a mesh become fields, and no number n
   equal('voters' in rest || 'stopped' in rest, false)
 })
 
+test('a second operator stands by unless you turn it off', async () => {
+  const objects = await render('op', 'zk-operator', ['crds.install=false'])
+  equal(objects.find(({ kind }) => kind === 'Deployment')?.spec?.['replicas'], 2)
+})
+
 test('only several operators get a budget and are spread', async () => {
   for (const count of [1, 2]) {
     const text = JSON.stringify(
