@@ -195,7 +195,10 @@ async function startAdmin(
   try {
     const running = await fromPort(isLaptop, admin.address.port, port => {
       const { tls, ...address } = adminAddress(member, port)
-      return startAdminServer(options, { ...address, tls: tls && withSuperUserSessions(tls, server) })
+      return startAdminServer(options, {
+        ...address,
+        tls: tls && withSuperUserSessions(tls, server),
+      })
     })
     if (!isLoopback(admin.address.host)) {
       log.info('other machines can reach the AdminServer', WHAT_IS_OPEN)

@@ -249,11 +249,7 @@ async function reconfigure(
   const { name, address, old } = step.leader
   const asked =
     old === undefined
-      ? ports.ensemble.reconfig(
-          address,
-          await requireCredentials(ports.kube, cluster, name),
-          step,
-        )
+      ? ports.ensemble.reconfig(address, await requireCredentials(ports.kube, cluster, name), step)
       : ports.old.reconfig(old.place, await oldCredentials(ports.kube, old, cluster), step)
   const outcome = await asked.catch(
     (error: unknown) => ({ ok: false, reason: `outcome unknown, ${String(error)}` }) as const,

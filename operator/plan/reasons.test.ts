@@ -23,7 +23,9 @@ test('conditions.md explains every reason', () => {
     .map(([, first = '', rest]) => first.toUpperCase() + rest)
     .filter(name => name !== 'Wait' && name !== 'Refused')
   const problems = read('status/health.ts') + read('status/outages.ts')
-  const found = [...source.matchAll(REASON), ...problems.matchAll(/reason: '(\w+)'/g)].map(([, name]) => name)
+  const found = [...source.matchAll(REASON), ...problems.matchAll(/reason: '(\w+)'/g)].map(
+    ([, name]) => name,
+  )
   const reasons = new Set([...steps, ...found])
   ok(reasons.size > 60, 'the check found nothing to check')
   const page = read('../../docs/reference/conditions.md')

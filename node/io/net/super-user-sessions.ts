@@ -19,7 +19,10 @@ export function withSuperUserSessions(port: TlsPort, member: Server): TlsPort {
       onSecure: socket => {
         if (socket.servername !== SESSION_SERVER_NAME) return handlers.onSecure(socket)
         const address = javaAddress(socket.remoteAddress ?? '')
-        serveClient(member, listener, socket.setNoDelay(), { address, port: socket.remotePort ?? 0 })
+        serveClient(member, listener, socket.setNoDelay(), {
+          address,
+          port: socket.remotePort ?? 0,
+        })
       },
     })
 }

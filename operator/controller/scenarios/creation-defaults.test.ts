@@ -7,7 +7,14 @@ import { selectorMatches } from '../../api/selectors.ts'
 import { Annotation } from '../../desired/labels.ts'
 import { observeFields } from '../../observe/fields-in-use.ts'
 import { observedIn } from '../../plan/testing/observed.ts'
-import { assertHealthy, existing, SEED, settled, steps, voters } from '../testing/scenario-helpers.ts'
+import {
+  assertHealthy,
+  existing,
+  SEED,
+  settled,
+  steps,
+  voters,
+} from '../testing/scenario-helpers.ts'
 import { TestWorld } from '../testing/simulated-cluster.ts'
 
 const stagesOf = ({ kube }: TestWorld) => [

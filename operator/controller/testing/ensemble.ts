@@ -576,7 +576,10 @@ export class TestEnsemble implements EnsembleApi {
   }
 
   /** Whether the operator can connect to a member, and the member accepts its password. */
-  #logsIn({ pod, links, certificates, operator }: Process, { digest, trust }: Credentials): boolean {
+  #logsIn(
+    { pod, links, certificates, operator }: Process,
+    { digest, trust }: Credentials,
+  ): boolean {
     if (links.hasAdminTls === true && trust === undefined) {
       this.violations.push(`${pod} has TLS, but gets the operator's password in plaintext`)
     }

@@ -94,12 +94,24 @@ function storageProblems(observed: ObservedState, degraded: readonly string[]): 
   const shortages = voterPods(observed).flatMap(pod => spaceShortage(observed, pod) ?? [])
   const { ephemeral } = observed.cluster.spec.storage
   return [
-    problem('Ephemeral', ephemeral && 'data is lost with the pods: storage.ephemeral is true', storage),
+    problem(
+      'Ephemeral',
+      ephemeral && 'data is lost with the pods: storage.ephemeral is true',
+      storage,
+    ),
     problem('VolumeNotGrown', expansionProblem(observed), [...storage, ...degraded]),
-    problem('Moving', listed('PVCs that still have to move to the new StorageClass', moving), storage),
+    problem(
+      'Moving',
+      listed('PVCs that still have to move to the new StorageClass', moving),
+      storage,
+    ),
     problem('Growing', listed('PVCs are being expanded', growing), storage),
     problem('TooSmall', listed('PVCs are smaller than the spec requests', small), storage),
-    problem('CannotWrite', faulty.length > 0 && diskSentences(observed, faulty).join('. '), storage),
+    problem(
+      'CannotWrite',
+      faulty.length > 0 && diskSentences(observed, faulty).join('. '),
+      storage,
+    ),
     problem('LittleRoom', shortages.length > 0 && joinWithAnd(shortages), storage),
   ]
 }
@@ -123,8 +135,13 @@ function dataProblems(observed: ObservedState, degraded: readonly string[]): Fou
 }
 
 /** Returns `what: a and b`, or undefined if there are no objects. */
-export function listed(what: string, objects: readonly { readonly name: string }[]): string | undefined {
-  return objects.length === 0 ? undefined : `${what}: ${joinWithAnd(objects.map(each => each.name))}`
+export function listed(
+  what: string,
+  objects: readonly { readonly name: string }[],
+): string | undefined {
+  return objects.length === 0
+    ? undefined
+    : `${what}: ${joinWithAnd(objects.map(each => each.name))}`
 }
 
 /** A missing Secret is reported at once, even while the operator is busy with another change. */
@@ -137,14 +154,18 @@ function missingSecret(observed: ObservedState, { desired }: Plan): string | und
 function refusedRollback(observed: ObservedState, { desired }: Plan): string | undefined {
   const downgrade = downgradeText(observed, desired.input)
   const down = voterPods(observed).find(pod => isCrashing(observed, pod))
-  return downgrade && down && `${downgrade}; ${down.name} does not become ready${problemSuffix(down)}`
+  return (
+    downgrade && down && `${downgrade}; ${down.name} does not become ready${problemSuffix(down)}`
+  )
 }
 
 function unreadyMember(observed: ObservedState): string | undefined {
   const pod =
     voterPods(observed).find(each => !each.isReady && isUnreadyTooLong(observed, each)) ??
     observed.pods.find(each => isCrashing(observed, each))
-  return pod && `${pod.name} does not become ready${problemSuffix(pod) || strandedSuffix(observed, pod)}`
+  return (
+    pod && `${pod.name} does not become ready${problemSuffix(pod) || strandedSuffix(observed, pod)}`
+  )
 }
 
 function pausedVotersText(observed: ObservedState): string | undefined {
@@ -161,7 +182,9 @@ function setAsideText(observed: ObservedState): string | undefined {
     ({ pod, folders }) =>
       `${pod} keeps data that the ensemble does not serve in ${joinWithAnd(folders)}; `,
   )
-  return all.length === 0 ? undefined : `${all.join('')}see docs/troubleshooting/quorum-lost.md#set-aside-data`
+  return all.length === 0
+    ? undefined
+    : `${all.join('')}see docs/troubleshooting/quorum-lost.md#set-aside-data`
 }
 
 /** Prefers the leader's report, because the leader knows which voter has the least memory. */

@@ -41,7 +41,12 @@ import {
   status,
 } from '../testing/cases.ts'
 import { conditionFindings, toConditions } from './conditions.ts'
-import { type ConditionFinding, conditionFalse, conditionTrue, type StepFailure } from './finding.ts'
+import {
+  type ConditionFinding,
+  conditionFalse,
+  conditionTrue,
+  type StepFailure,
+} from './finding.ts'
 import { clusterStatus, poolStatus } from './status.ts'
 
 const DEADLINE = spec({ update: { progressDeadlineSeconds: 700 } })

@@ -14,13 +14,7 @@ import { API_VERSION } from '../../../lib/kubernetes/zk-cluster.ts'
 import { until } from '../../interop/harness/wait.ts'
 import { apachePeer } from '../../interop/peers/apache.ts'
 import { apply, awaitSettled, command, IMAGES, kubectl, type Pod, read } from '../harness/kube.ts'
-import {
-  awaitCondition,
-  removeEnsemble,
-  STEP_MS,
-  valuesOf,
-  zkIn,
-} from '../harness/members.ts'
+import { awaitCondition, removeEnsemble, STEP_MS, valuesOf, zkIn } from '../harness/members.ts'
 import {
   createEnsemble,
   installOperator,
@@ -123,7 +117,8 @@ void describe('the safe defaults', () => {
     const off = { tls: { members: { enabled: false } }, storage: { ephemeral: true } }
     await createEnsemble({ voters: 1, ...UNPROTECTED, ...off }, PLAINTEXT)
     await awaitSettled(PLAINTEXT, 1, READY_MS)
-    for (const name of [PLAINTEXT, NAME]) await zkIn('default', `${name}-0`, 'create', '/secret', name)
+    for (const name of [PLAINTEXT, NAME])
+      await zkIn('default', `${name}-0`, 'create', '/secret', name)
     const stranger = await startStranger('refused', NAME, 3)
     const intruder = await startStranger('admitted', PLAINTEXT, 1)
     assert.equal(await readSecretZnode(intruder, STEP_MS), PLAINTEXT)
@@ -135,6 +130,13 @@ void describe('the safe defaults', () => {
       await until(`${metadata.name} refuses the stranger`, hasRefused, STEP_MS, 1000)
     }
     await assert.rejects(readSecretZnode(stranger, 5000), { code: 'connectionLoss' })
+  })
+
+  void test('zk report needs no login in a pod, although a znode is protected', async () => {
+    await zkIn('default', `${NAME}-0`, 'create', '/protected', 'x', 'digest:ann:hash:cdrwa')
+    const pack = `kubectl exec ${NAME}-0 -c zookeeper -- node /app/bin/zk report --output -`
+    const names = await command('bash', '-o', 'pipefail', '-c', `${pack} | tar -tz`)
+    process.stdout.write(names)
   })
 
   void test("after all nodes were drained in turn, writes survive the leader's node", async () => {

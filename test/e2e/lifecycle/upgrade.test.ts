@@ -146,11 +146,19 @@ void describe('the previous release', () => {
     const earlier = await scheduledVoters()
     await moveTo(CURRENT, 'upgrade', () => follow('2. Upgrade the operator'))
     const started = [...(await scheduledVoters())].filter(([uid]) => !earlier.has(uid))
-    assert.deepEqual(started.map(([, name]) => name).sort(), [0, 1, 2].map(i => `${NAME}-${i}`))
+    assert.deepEqual(
+      started.map(([, name]) => name).sort(),
+      [0, 1, 2].map(i => `${NAME}-${i}`),
+    )
     const restarts = '-o=jsonpath={.items[*].status.containerStatuses[0].restartCount}'
-    assert.equal(await kubectl('get', 'pods', '-l', `${VOTERS},zkcluster.dev/role=voter`, restarts), '0 0 0')
+    assert.equal(
+      await kubectl('get', 'pods', '-l', `${VOTERS},zkcluster.dev/role=voter`, restarts),
+      '0 0 0',
+    )
     assert.deepEqual(await tlsStages(), [], 'an existing ensemble keeps its plaintext')
     await zk('create', '/between', 'from this release')
+    // From now on, the members tell callers without a login less about themselves.
+    await zk('create', '/protected', 'x', 'digest:ann:hash:cdrwa')
   })
 
   void test('a typo in spec.image does not reach the archiver', async () => {
@@ -184,6 +192,7 @@ void describe('the previous release', () => {
       await follow('Roll back')
       const held = await awaitStatus(NAME, status => has(status, 'Degraded', 'DowngradeRefused'))
       assert.ok(held.version?.endsWith(buildId()), `members keep their build: ${held.version}`)
+      await awaitCondition('FaultTolerant', 'True', /3 of 3 voters are synced/)
       await follow('Roll back', 1)
     })
     assert.equal(await zk('get', '/between'), 'from this release')
