@@ -44,7 +44,7 @@ export function findProblems(
   plan: Plan,
   failure: StepFailure | undefined,
 ): readonly Problem[] {
-  const { step, desired } = plan
+  const { step } = plan
   const unwritable = writeOutage(observed)
   const outage = unwritable ?? missingQuorum(observed)
   const holds = heldStops(observed, failure ? undefined : step, unwritable !== undefined)
