@@ -10,14 +10,8 @@ spec:
     limits: {memory: 2Gi}
   storage:
     data: {size: 20Gi}
-  placement:
-    separateNodes: Required
   networkPolicy:
     clients: Labelled
-  tls:
-    members: {}
-  update:
-    canarySeconds: 120
   backup:
     destination:
       url: s3://backups/apps/zk

@@ -262,7 +262,7 @@ void describe('the manual', () => {
         sed 's|region: .*|endpoint: ${s3.endpoint}|; s|cpu: "1"|cpu: 100m|' ${file} > adapted.yaml
         ${commands.replace(file, 'adapted.yaml')}`)
       await awaitStatus('zk', isArchiving)
-      await patch({ update: { canarySeconds: null, minReadySeconds: 1 } })
+      await patch({ update: { minReadySeconds: 1 } })
     })
 
     void test('shows its load, and the pod with an address', async () => {
@@ -374,10 +374,10 @@ void describe('the manual', () => {
       const fields = [
         'backup.destination.url',
         'resources.limits.memory',
-        'placement.separateNodes',
+        'networkPolicy.clients',
       ]
       const path = `-o=jsonpath=${fields.map(field => `{.spec.${field}}`).join(' ')}`
-      assert.equal(await kubectl('get', 'zk/zk', path), 's3://backups/apps/zk 2Gi Required')
+      assert.equal(await kubectl('get', 'zk/zk', path), 's3://backups/apps/zk 2Gi Labelled')
     })
   })
 
