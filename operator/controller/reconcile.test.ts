@@ -167,6 +167,7 @@ test('the autoscaler does not overwrite a later change of its pool', async () =>
 test('a member gets the whole request to shed clients, and its refusal becomes an event', async t => {
   const { ports, kube, add } = bare()
   add(KINDS.secret, 'zk-operator', {}, { data: secretData({ digest: 'super:x' }) })
+  add(KINDS.pod, 'zk-1', {}, {})
   const shed = t.mock.method(ports.ensemble, 'shed', async () => 'no')
   const request = { percentage: 5, exemptsOwners: true, unreadySeconds: 7 }
   await shedClients(ports, [{ pod: 'zk-1', address: 'there', ...request }], CLUSTER)
@@ -436,6 +437,7 @@ test('a change of the trusted CAs keeps the key and the annotations of the Secre
 test('a recovery reaches its member with the voters and the token, and a refusal is an error', async t => {
   const { ports, add } = bare()
   add(KINDS.secret, 'zk-operator', {}, { data: secretData({ digest: 'super:x' }) })
+  add(KINDS.pod, 'zk-1', {}, {})
   const { mock } = t.mock.method(ports.ensemble, 'recover', async () => 'no')
   const member = { name: 'zk-1', uid: 'u', address: 'there', isReady: false }
   await rejects(

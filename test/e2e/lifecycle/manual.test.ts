@@ -371,11 +371,7 @@ void describe('the manual', () => {
       await awaitSettled('zk', 3, CHANGE_MS)
       assert.match(await kubectl('get', 'service/zk', 'zkobservers/zk'), /LoadBalancer.*Pinned/s)
       assert.match(await kubectl('get', 'networkpolicy/zk', '-o=yaml'), /analytics/)
-      const fields = [
-        'backup.destination.url',
-        'resources.limits.memory',
-        'networkPolicy.clients',
-      ]
+      const fields = ['backup.destination.url', 'resources.limits.memory', 'networkPolicy.clients']
       const path = `-o=jsonpath=${fields.map(field => `{.spec.${field}}`).join(' ')}`
       assert.equal(await kubectl('get', 'zk/zk', path), 's3://backups/apps/zk 2Gi Labelled')
     })

@@ -136,7 +136,9 @@ void describe('the safe defaults', () => {
     await zkIn('default', `${NAME}-0`, 'create', '/protected', 'x', 'digest:ann:hash:cdrwa')
     const pack = `kubectl exec ${NAME}-0 -c zookeeper -- node /app/bin/zk report --output -`
     const names = await command('bash', '-o', 'pipefail', '-c', `${pack} | tar -tz`)
-    process.stdout.write(names)
+    for (const file of ['1/log.jsonl', '1/settings.json', '2/metrics.json', '3/metrics.json']) {
+      assert.ok(names.includes(`/members/${file}`), file)
+    }
   })
 
   void test("after all nodes were drained in turn, writes survive the leader's node", async () => {

@@ -74,7 +74,8 @@ async function launch(t: TestContext) {
     'ssl.quorum.trustStore.location': folder,
     'ssl.quorum.trustStore.type': 'PEM',
   }
-  const members = await launchMembers(t, Array(3).fill({ ...OURS, cfg }))
+  const plan = { ...OURS, cfg }
+  const members = await launchMembers(t, [plan, plan, plan])
   const answers = await awaitAnswers(members, isSettled)
   const leader = members[answers.findIndex(each => each.role === 'leader')]!
   const { version } = parseMembership(answers[0]?.membership ?? '', true)
