@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import type { AddressInfo } from 'node:net'
+import type { AddressInfo, Socket } from 'node:net'
 import { createServer as createTcpServer } from 'node:net'
 import type { TestContext } from 'node:test'
 import { test } from 'node:test'
@@ -65,7 +65,7 @@ void test('a client waits for servers longer than a request may take', async () 
 })
 
 void test('a first answer that comes just too late gives an error, not a closed client', async t => {
-  const server = createTcpServer(async socket => {
+  const answerLate = async (socket: Socket): Promise<void> => {
     const next = async () => (await once(socket, 'data'))[0] as Buffer
     await next()
     // The length, the protocol version, the timeout, the session id, and an empty password.
@@ -84,7 +84,8 @@ void test('a first answer that comes just too late gives an error, not a closed 
       socket.write(reply)
     }
     socket.end()
-  })
+  }
+  const server = createTcpServer(socket => void answerLate(socket))
   t.after(() => server.close())
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo

@@ -208,6 +208,8 @@ void test('failed leaders do not count against a member that has never failed', 
     await failed.server.kill()
     await page.getByText(`Member ${failed.id} is down.`).first().waitFor()
     await scene.ensemble.awaitLeader(failed)
+    // Later on, it is true that a restarted member doesn't serve yet.
+    if (i === 0) doesNotMatch(said(), /do(es)? not serve|behind the leader/)
     if (i === 2) {
       await page.getByText(/keeps losing its leader|dropping out/).waitFor()
       doesNotMatch(await page.getByRole('main').innerText(), /dropping out/)
@@ -220,7 +222,7 @@ void test('failed leaders do not count against a member that has never failed', 
   await failed.server.kill()
   await card(page, failed).getByText('Down').waitFor()
   equal(await crashes.count(), 1)
-  doesNotMatch(said(), /dropping out|accepts no new connections|do(es)? not serve|is behind/)
+  doesNotMatch(said(), /dropping out|accepts no new connections/)
 })
 
 void test('the last report is marked as outdated when all members are dead', async t => {
