@@ -1,15 +1,21 @@
 /** An ephemeral znode exists exactly as long as its session. */
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { type SessionId, sessionId } from '../../../lib/wire/ids.ts'
+import { ENDING_TIMEOUT_MS } from '../../../node/sessions/tracker.ts'
 import type { Answer } from '../clients/history.ts'
 import type { LogFacts, Machine } from '../machine/machine.ts'
 import { Violation } from '../violation.ts'
 import type { Property } from './property.ts'
 
+interface Made {
+  readonly path: string
+  readonly session: SessionId
+}
+
 export class Ephemerals implements Property {
   readonly name = 'ephemeral znodes live as long as their session'
   checks = 0
-  #made: { readonly path: string; readonly session: SessionId }[] = []
+  #made: Made[] = []
   readonly #closed = new Set<bigint>()
   /** Members may still wait for these to expire. */
   readonly #left = new Set<SessionId>()
@@ -36,7 +42,10 @@ export class Ephemerals implements Property {
   isAtRest(machines: readonly Machine[]): boolean {
     return machines.every(({ serving }) => {
       const sessions = serving?.pipeline.database.sessions
-      return sessions !== undefined && [...this.#left].every(session => !sessions.has(session))
+      if (sessions === undefined) return false
+      // A new leader must still finish closing a session whose znodes its predecessor has deleted.
+      const isEnding = ({ session }: Made): boolean => sessions.get(session) === ENDING_TIMEOUT_MS
+      return [...this.#left].every(session => !sessions.has(session)) && !this.#made.some(isEnding)
     })
   }
 
