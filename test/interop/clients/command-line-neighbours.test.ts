@@ -8,6 +8,7 @@ import { after, test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
 import { AdminClient } from '../../../lib/base/io/admin-client.ts'
+import { askIdentity } from '../../../lib/wire/admin-identity.ts'
 import { readMemberReport } from '../../../lib/wire/member-report.ts'
 import { Authority, LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
@@ -62,6 +63,11 @@ for (const [name, kind, cfg, gap] of [
       const { text, exitCode } = await said(own, line, wrong)
       match(text, gap, line)
       equal(exitCode, 1, text)
+    }
+    // Apache's AdminServer is slow to answer its first requests, and zk skips a silent one.
+    for (const address of kind === APACHE ? adminsOf(own).split(',') : []) {
+      const ask = () => askIdentity(new AdminClient(address))
+      await until('it says who it is', async () => !!(await ask())?.electionPorts.length, 30_000)
     }
     const knobs = { isNamed: true }
     for (const command of ['hand-over', 'recover']) {
