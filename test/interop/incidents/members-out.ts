@@ -79,6 +79,9 @@ export const MEMBERS_OUT: Readonly<Record<string, Incident>> = {
       await site.machineOf(site.sick).drop([opening])
     },
     first: 'Member $sick is running, but accepts no new connections.*firewall',
+    // A page that was already connected to that member learns of it only from the self-checks.
+    onPage:
+      '(Member $sick is running, but accepts no new|cannot open a new connection to member $sick).*firewall',
   },
   'rolling-restarts': {
     plant: async site => {
