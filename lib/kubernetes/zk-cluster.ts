@@ -29,12 +29,6 @@ export const PORTS = {
   dashboard: 8090,
 } as const
 
-/**
- * A TLS client that asks the AdminServer for this server name gets ZooKeeper's protocol instead of
- * HTTP. No host can have the name (RFC 2606).
- */
-export const SESSION_SERVER_NAME = 'sessions.zkcluster.invalid'
-
 /** Keys for the timeouts between members, with the values that members use by default. */
 export const DEFAULT_TIMES = { tickTime: 2000, initLimit: 10, syncLimit: 5 } as const
 

@@ -11,11 +11,11 @@ import type { Kind } from '../api/kinds.ts'
 import { KINDS } from '../api/kinds.ts'
 import type { Labels, Manifest } from '../api/manifest.ts'
 import type { ObjectMeta } from '../api/objects.ts'
-import { annotationOf, textAt } from '../api/read.ts'
+import { annotationOf, secretOf, textAt } from '../api/read.ts'
 import { Annotation, commonLabels } from '../desired/labels.ts'
 import { ownerReferenceTo } from '../desired/manifest.ts'
 import { names } from '../desired/names.ts'
-import { readMemberTls } from '../observe/tls.ts'
+import { TlsVolume } from '../desired/tls.ts'
 import type { Credentials } from '../ports/ensemble-api.ts'
 import { type KubeApi, type LiveObject, secretText } from '../ports/kube-api.ts'
 
@@ -74,7 +74,7 @@ export async function credentialsForPod(
   ])
   const login = readCredentials(secret)
   if (login === undefined || pod === undefined) return undefined
-  const secretName = readMemberTls(pod)?.secretName
+  const secretName = secretOf(pod, TlsVolume.members)
   if (secretName === undefined || annotationOf(pod, Annotation.adminTls) !== 'true') return login
   const tls = await kube.get({ ...KINDS.secret, namespace, name: secretName })
   const [certificate, authorities] = [secretText(tls, 'tls.crt'), secretText(tls, 'ca.crt')]

@@ -54,3 +54,9 @@ export function conditionOf(object: unknown, type: string): JsonObject | undefin
 export function controllerUid(object: Manifest): string | undefined {
   return object.metadata.ownerReferences?.find(owner => owner.controller)?.uid
 }
+
+/** Returns the name of the Secret behind a volume of a pod or of a pod template. */
+export function secretOf(pod: unknown, volume: string): string | undefined {
+  const found = listAt(pod, 'spec', 'volumes').find(each => textAt(each, 'name') === volume)
+  return textAt(found, 'secret', 'secretName')
+}

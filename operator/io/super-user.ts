@@ -6,8 +6,8 @@ import { ZkError } from '../../client/errors.ts'
 import type { ConnectOptions } from '../../client/io/connect.ts'
 import { askHttp } from '../../lib/base/io/query-member.ts'
 import { plainErrorText } from '../../lib/base/tls-failure.ts'
-import { SESSION_SERVER_NAME } from '../../lib/kubernetes/zk-cluster.ts'
 import { type HostPort, printHostPort } from '../../lib/wire/config-string.ts'
+import { SESSION_SERVER_NAME } from '../../lib/wire/session-server-name.ts'
 import type { Credentials, MemberTrust } from '../ports/ensemble-api.ts'
 
 export interface MemberPorts {

@@ -4,7 +4,7 @@ import { KERBEROS_STAGES, type KerberosSetup } from '../api/kerberos-setup.ts'
 import { KINDS } from '../api/kinds.ts'
 import { MEMBER_TLS_STAGES, type MemberTls } from '../api/member-tls.ts'
 import type { ZkCluster } from '../api/objects.ts'
-import { listAt, objectAt, textAt } from '../api/read.ts'
+import { objectAt, secretOf, textAt } from '../api/read.ts'
 import { CLIENT_AUTH_MODES } from '../api/tls-fields.ts'
 import type { ClientTls } from '../api/types.ts'
 import { KEYTAB_VOLUME } from '../desired/kerberos.ts'
@@ -50,11 +50,6 @@ export function readKerberos(pod: unknown): KerberosSetup | undefined {
   const [word, principal = ''] = said.split(' ')
   const stage = KERBEROS_STAGES.find(each => each === word)
   return { secretName, krb5Conf, members: stage && { stage, principal } }
-}
-
-function secretOf(pod: unknown, volume: string): string | undefined {
-  const found = listAt(pod, 'spec', 'volumes').find(each => textAt(each, 'name') === volume)
-  return textAt(found, 'secret', 'secretName')
 }
 
 /**

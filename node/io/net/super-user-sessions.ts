@@ -2,7 +2,7 @@
  * Lets the super user open sessions through the AdminServer's TLS. The operator uses this to keep
  * its password off the client port, which has no TLS in most ensembles.
  */
-import { SESSION_SERVER_NAME } from '../../../lib/kubernetes/zk-cluster.ts'
+import { SESSION_SERVER_NAME } from '../../../lib/wire/session-server-name.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { Listener } from '../../pipeline/connections/connection.ts'
 import type { Server } from '../../server.ts'

@@ -215,7 +215,7 @@ function slowMembers(observed: ObservedState): Problem | undefined {
  */
 const CRASH_MS = 600_000
 
-/** A crash loop is reported at once, because the progress deadline is only meant for slow starts. */
+/** A crash loop is reported at once, because the progress deadline is meant for slow starts. */
 function isCrashing({ nowMs }: ObservedState, { isReady, crashedMs }: ObservedPod): boolean {
   return !isReady && crashedMs !== undefined && nowMs - crashedMs < CRASH_MS
 }
