@@ -1,6 +1,7 @@
 /** Finds the `jute.maxbuffer` that restored data needs. A backup doesn't record that setting. */
-import { Field } from '../node/tree/columns.ts'
+
 import type { DataTree } from '../node/tree/data-tree.ts'
+import { Field } from '../node/tree/memory/columns.ts'
 
 const DEFAULT_MAX_BUFFER = 0xfffff
 /** What a `setData` request has besides its path and its value: header, two lengths and version. */

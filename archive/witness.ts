@@ -6,8 +6,8 @@
 import { type Zxid, zxid } from '../lib/wire/ids.ts'
 import { CONFIG_PATH } from '../lib/wire/paths.ts'
 import type { TreeTarget } from '../node/storage/snapshots/tree-stream.ts'
-import { Field } from '../node/tree/columns.ts'
 import type { Database } from '../node/tree/database.ts'
+import { Field } from '../node/tree/memory/columns.ts'
 
 /** Identifies the transaction that wrote a znode. */
 export interface WitnessTxn {

@@ -5,7 +5,7 @@
 
 import { errorMessageOf } from '../lib/base/error-message.ts'
 import { RingQueue } from '../lib/base/ring.ts'
-import type { BodySink, RequestFrames } from '../lib/wire/client-frames.ts'
+import type { BodySink, RequestFrames } from '../lib/wire/frames/client-frames.ts'
 import { nextXid } from '../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../lib/wire/reader.ts'
 import type { Writer } from '../lib/wire/writer.ts'

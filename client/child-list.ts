@@ -4,7 +4,7 @@
  * arrives. Each getChildren request keeps the names of only some buckets, and a long list is
  * requested several times until all buckets are covered.
  */
-import { FrameCutter } from '../lib/wire/frame.ts'
+import { FrameCutter } from '../lib/wire/frames/frame.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../lib/wire/reader.ts'
 import { Writer } from '../lib/wire/writer.ts'

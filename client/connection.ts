@@ -1,5 +1,9 @@
 /** The current connection of a session: its messages, and how long each side has been silent. */
-import { AnswerFrames, type AnswerHandler, RequestFrames } from '../lib/wire/client-frames.ts'
+import {
+  AnswerFrames,
+  type AnswerHandler,
+  RequestFrames,
+} from '../lib/wire/frames/client-frames.ts'
 import { Xid } from '../lib/wire/opcodes.ts'
 
 /**

@@ -1,7 +1,6 @@
 /** The credentials of a client, which it must send again on each new connection. */
 import type { Hash, Random } from '../lib/base/ports.ts'
 import type { GssapiClientStart } from '../lib/kerberos/sasl-gssapi.ts'
-import type { RequestFrames } from '../lib/wire/client-frames.ts'
 import {
   CLIENT_SASL_SERVICE,
   DigestMd5Client,
@@ -9,6 +8,7 @@ import {
   type SaslSide,
 } from '../lib/wire/digest-md5.ts'
 import { ErrorCode } from '../lib/wire/errors.ts'
+import type { RequestFrames } from '../lib/wire/frames/client-frames.ts'
 import { Xid } from '../lib/wire/opcodes.ts'
 import type { Reader } from '../lib/wire/reader.ts'
 import { OPERATIONS } from '../lib/wire/records/operations.ts'

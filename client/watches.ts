@@ -2,7 +2,7 @@
  * Keeps track of a client's watches. It finds the watches that an event triggers, and restores the
  * watches on a new connection.
  */
-import type { RequestFrames } from '../lib/wire/client-frames.ts'
+import type { RequestFrames } from '../lib/wire/frames/client-frames.ts'
 import { EventType, Xid } from '../lib/wire/opcodes.ts'
 import { parentOf } from '../lib/wire/paths.ts'
 import type { Stat } from '../lib/wire/records/data.ts'

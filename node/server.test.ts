@@ -12,8 +12,8 @@ import { NO_LOG, type TestMember, testConfig } from './pipeline/testing/member.t
 import type { Server } from './server.ts'
 import { MemoryDisk } from './storage/memory-disk.ts'
 import { newDatabase } from './storage/testing/fixtures.ts'
-import { Field } from './tree/columns.ts'
 import type { Database } from './tree/database.ts'
+import { Field } from './tree/memory/columns.ts'
 
 /** Returns a member over a new database, and the one with which it started. */
 async function replaced(): Promise<{

@@ -3,8 +3,9 @@
  * `ArchiveMaintenance`, which makes full copies and checks the store. It reports their combined
  * status.
  */
-import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
+
 import { hex } from '../../lib/wire/ids.ts'
+import type { ArchiverStatus } from '../../lib/wire/status/archiver-status.ts'
 import { CLOCK_SKEW_MS } from '../catalog.ts'
 import { timeText } from '../target.ts'
 import {

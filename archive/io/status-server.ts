@@ -1,7 +1,7 @@
 /** The archiver's HTTP port (backups.md "Status and metrics"). It never exposes znode data. */
 import { createServer, type IncomingMessage } from 'node:http'
-import { type ArchiverStatus, BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
 import type { HostPort } from '../../lib/wire/config-string.ts'
+import { type ArchiverStatus, BACKUP_GAUGES } from '../../lib/wire/status/archiver-status.ts'
 import { listen, type RunningServer } from '../../node/io/http/http-listen.ts'
 import { isSameSecret } from '../../node/io/http/secrets.ts'
 import type { Archiver } from './archiver.ts'

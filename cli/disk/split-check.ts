@@ -8,7 +8,7 @@ import { standaloneText } from '../../lib/verdicts/findings/diagnose.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { memberListText } from '../../node/zab/disks/disk-text.ts'
 import { isForeignEnsemble } from '../../node/zab/disks/ensemble-id.ts'
-import { twoLeadersText } from '../status.ts'
+import { twoLeadersText } from '../status/status.ts'
 import { isServing, type ReportedDisk } from './recovery-text.ts'
 
 /** A server that is running, but doesn't report what is on its disk. */

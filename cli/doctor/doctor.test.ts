@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { DAY_MS } from '../../lib/base/amounts.ts'
 import { type Finding, mergeDiagnoses } from '../../lib/verdicts/findings/finding.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { type EnsembleStatus, judgeEnsembleStatus, type MemberReplies } from '../status.ts'
-import { diagnoseStatus } from '../status-findings.ts'
+import { type EnsembleStatus, judgeEnsembleStatus, type MemberReplies } from '../status/status.ts'
+import { diagnoseStatus } from '../status/status-findings.ts'
 import {
   checkBalance,
   checkCertificate,

@@ -17,12 +17,12 @@ import {
   joinNames,
 } from '../../lib/verdicts/findings/finding.ts'
 import { WATCHES_REMEDY } from '../../lib/verdicts/findings/members.ts'
-import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
-import type { MemoryShortage } from '../../lib/wire/failure-kinds.ts'
-import { shouldHaveClients } from '../../lib/wire/slow-members.ts'
+import type { AdminAnswer } from '../../lib/wire/status/admin-answers.ts'
+import type { MemoryShortage } from '../../lib/wire/status/failure-kinds.ts'
+import { shouldHaveClients } from '../../lib/wire/status/slow-members.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
-import type { EnsembleStatus, MemberStatus } from '../status.ts'
-import { adminGapText, nameOf } from '../status-findings.ts'
+import type { EnsembleStatus, MemberStatus } from '../status/status.ts'
+import { adminGapText, nameOf } from '../status/status-findings.ts'
 import { checkReportedAcls } from './lost-acls.ts'
 import type { ServerSettings } from './znodes.ts'
 

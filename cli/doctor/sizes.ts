@@ -1,7 +1,7 @@
 /** The check of `zk doctor` for values and lists of children that are close to `jute.maxbuffer`. */
 import { formatBytes, formatCount } from '../../lib/base/amounts.ts'
 import type { Finding } from '../../lib/verdicts/findings/finding.ts'
-import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
+import type { AdminAnswer } from '../../lib/wire/status/admin-answers.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 
 /** A size or a counter is reported once it reaches this share of its limit. */

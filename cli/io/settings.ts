@@ -4,7 +4,7 @@
  */
 import type { ConnectOptions, KerberosOptions, TlsOptions } from '../../client/io/index.ts'
 import type { HttpsSettings } from '../../lib/base/io/admin-client.ts'
-import { PROBE_TLS } from '../../lib/wire/refusals.ts'
+import { PROBE_TLS } from '../../lib/wire/status/refusals.ts'
 import { ConfigFindings } from '../../node/config/problems.ts'
 import { parseProperties } from '../../node/config/properties.ts'
 import { JAAS_KEY, SaslSections } from '../../node/config/sasl-users.ts'

@@ -13,7 +13,7 @@ import { formatCount } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { parseMembership, printHostPort } from '../../lib/wire/config-string.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
-import { SIZE_PROBE_PATH } from '../../lib/wire/refusals.ts'
+import { SIZE_PROBE_PATH } from '../../lib/wire/status/refusals.ts'
 import { CommandError } from '../errors.ts'
 import { DEFAULT_MAX_BUFFER, type SizedWrite } from '../request-size.ts'
 

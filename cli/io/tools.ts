@@ -3,11 +3,11 @@
  * its code only when it runs.
  */
 import { parseIntegerArgument } from '../argument-values.ts'
-import { formatClusterStatus } from '../cluster-status.ts'
 import type { CommandArgs, CommandResult } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import { choiceOption, flagOption, valueOption } from '../options.ts'
-import { statusExitCode } from '../status.ts'
+import { formatClusterStatus } from '../status/cluster-status.ts'
+import { statusExitCode } from '../status/status.ts'
 import { BACKUP_TOOLS } from './backups/backup-tools.ts'
 import type { Tool } from './tool.ts'
 

@@ -5,7 +5,7 @@ import type { SubtreeJob } from '../../client/subtree/job.ts'
 import { startServer } from '../../node/io/dev/testing.ts'
 import { progressText } from '../progress.ts'
 import type { WritingJob } from '../request-size.ts'
-import { writeZnodes } from '../transfer.ts'
+import { writeZnodes } from '../transfer/transfer.ts'
 
 const ACL = OPEN
 const ASKED = { operation: 'multi', path: undefined }

@@ -5,9 +5,9 @@ import {
   type Finding,
   mergeDiagnoses,
 } from '../../lib/verdicts/findings/finding.ts'
-import type { AdminAnswer } from '../../lib/wire/admin-answers.ts'
-import type { EnsembleStatus } from '../status.ts'
-import { diagnoseStatus } from '../status-findings.ts'
+import type { AdminAnswer } from '../../lib/wire/status/admin-answers.ts'
+import type { EnsembleStatus } from '../status/status.ts'
+import { diagnoseStatus } from '../status/status-findings.ts'
 import { redactedJson, redactLog, redactText } from './redact.ts'
 
 /** What the summary needs to know about one member or other program. */

@@ -8,9 +8,9 @@ import {
   linesOf,
 } from '../../lib/verdicts/findings/finding.ts'
 import { describeRefusals } from '../../lib/verdicts/findings/refusals.ts'
-import { type AdminAnswer, asList, asNumber, asText } from '../../lib/wire/admin-answers.ts'
-import { isRoutineElection } from '../../lib/wire/apache-sentences.ts'
-import { nameOf } from '../status-findings.ts'
+import { type AdminAnswer, asList, asNumber, asText } from '../../lib/wire/status/admin-answers.ts'
+import { isRoutineElection } from '../../lib/wire/status/apache-sentences.ts'
+import { nameOf } from '../status/status-findings.ts'
 import type { ReportEvidence, ReportSubject } from './evidence.ts'
 import { redactText } from './redact.ts'
 

@@ -7,8 +7,8 @@ import {
   type TLSSocket,
 } from 'node:tls'
 import { plainErrorText } from '../../lib/base/tls-failure.ts'
-import { type LinkFailure, linkFailureOfError } from '../../lib/wire/failure-kinds.ts'
-import { saysNotAllowed, srvrMode } from '../../lib/wire/srvr.ts'
+import { type LinkFailure, linkFailureOfError } from '../../lib/wire/status/failure-kinds.ts'
+import { saysNotAllowed, srvrMode } from '../../lib/wire/status/srvr.ts'
 import type { Server, ServerMode } from '../strategy.ts'
 
 /**

@@ -4,7 +4,7 @@
  */
 import type { HostPort, Member, Membership } from '../../lib/wire/config-string.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
-import type { SrvrMode } from '../../lib/wire/srvr.ts'
+import type { SrvrMode } from '../../lib/wire/status/srvr.ts'
 
 /** The answer to `srvr`. */
 export interface OldMemberState {

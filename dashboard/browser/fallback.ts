@@ -3,7 +3,7 @@
  * unreachable.
  */
 
-import type { Member } from '../../lib/wire/live.ts'
+import type { Member } from '../../lib/wire/status/live.ts'
 import { fallbackMembers } from '../state/ensemble.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { parseRoute, urlHashOf } from '../state/route.ts'

@@ -1,6 +1,6 @@
 /** The WebSocket to `/live`, which reconnects whenever it breaks. */
 
-import type { ExpiryRow } from '../../lib/wire/expired-sessions.ts'
+import type { ExpiryRow } from '../../lib/wire/status/expired-sessions.ts'
 import {
   type EphemeralRow,
   type LiveAnswer,
@@ -12,7 +12,7 @@ import {
   type TopAnswer,
   type TopQuestion,
   type WatchRow,
-} from '../../lib/wire/live.ts'
+} from '../../lib/wire/status/live.ts'
 import {
   addChartSample,
   applyLiveMessage,

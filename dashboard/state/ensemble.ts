@@ -3,12 +3,12 @@
 import { escapeText } from '../../lib/base/escape-text.ts'
 import { imbalanceText } from '../../lib/base/rebalance.ts'
 import { capitalize, joinNames } from '../../lib/verdicts/findings/finding.ts'
-import type { Member } from '../../lib/wire/live.ts'
+import type { Member } from '../../lib/wire/status/live.ts'
 import {
   type DelayFinding,
   mergedFindings,
   shouldHaveClients,
-} from '../../lib/wire/slow-members.ts'
+} from '../../lib/wire/status/slow-members.ts'
 import { headlineOf, isChangingRole, liveFindings, memberNameOf } from './findings.ts'
 import type { LiveEnsembleState } from './live.ts'
 import { countQuorum } from './quorum.ts'

@@ -4,7 +4,7 @@ import { diagnose, reportedSplitText } from '../../lib/verdicts/findings/diagnos
 import { type Finding, linesOf, mergeDiagnoses } from '../../lib/verdicts/findings/finding.ts'
 import { SLOW_FLUSH_MS } from '../../lib/verdicts/findings/members.ts'
 import type { MemberSigns, MemberState } from '../../lib/verdicts/findings/signs.ts'
-import type { Member } from '../../lib/wire/live.ts'
+import type { Member } from '../../lib/wire/status/live.ts'
 import { type ChartSample, isComplete, type LiveEnsembleState } from './live.ts'
 import { formatFigure } from './load.ts'
 import { stopVerdicts, wouldBeQuorum } from './quorum.ts'

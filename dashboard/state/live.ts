@@ -5,7 +5,7 @@ import {
   type LiveMessage,
   type LiveSelfChecks,
   type Member,
-} from '../../lib/wire/live.ts'
+} from '../../lib/wire/status/live.ts'
 
 export interface LiveEnsembleState {
   /**

@@ -1,7 +1,7 @@
 /** The metrics of the chart, as columns of numbers. */
 
 import { formatBytes } from '../../lib/base/amounts.ts'
-import type { Member } from '../../lib/wire/live.ts'
+import type { Member } from '../../lib/wire/status/live.ts'
 import type { ChartSample } from './live.ts'
 
 export interface Metric {

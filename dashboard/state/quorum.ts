@@ -3,8 +3,8 @@
 import type { EnsembleEvidence, MemberEvidence } from '../../lib/verdicts/ok-to-stop/facts.ts'
 import { judgeStops, type StopVerdicts } from '../../lib/verdicts/ok-to-stop/verdict.ts'
 import { parseMembership } from '../../lib/wire/config-string.ts'
-import type { Member, Role } from '../../lib/wire/live.ts'
-import { readSelfChecks } from '../../lib/wire/self-check.ts'
+import type { Member, Role } from '../../lib/wire/status/live.ts'
+import { readSelfChecks } from '../../lib/wire/status/self-check.ts'
 import { readVoterLists } from '../../lib/wire/voter-list.ts'
 import type { LiveEnsembleState } from './live.ts'
 

@@ -1,6 +1,6 @@
 import { equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ZnodeSizes } from '../../lib/wire/live.ts'
+import type { ZnodeSizes } from '../../lib/wire/status/live.ts'
 import { member } from '../testing/members.ts'
 import { requestMaxBytes, sizeWarning } from './sizes.ts'
 

@@ -1,7 +1,7 @@
 /** Compares the largest value and the largest list of children with `jute.maxbuffer`. */
 import { formatBytes } from '../../lib/base/amounts.ts'
 import type { Finding } from '../../lib/verdicts/findings/finding.ts'
-import type { Member, ZnodeSizes } from '../../lib/wire/live.ts'
+import type { Member, ZnodeSizes } from '../../lib/wire/status/live.ts'
 
 /** The default of `jute.maxbuffer`, in servers and in Java clients. */
 export const DEFAULT_MAX_BUFFER = 0xfffff

@@ -1,4 +1,4 @@
-import type { Member, Role } from '../../lib/wire/live.ts'
+import type { Member, Role } from '../../lib/wire/status/live.ts'
 
 /** Returns a healthy member of an ensemble that has committed 0x42 transactions. */
 export function member(id: number, role: Role, changes: Partial<Member> = {}): Member {

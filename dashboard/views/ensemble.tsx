@@ -4,8 +4,8 @@ import { formatDuration } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { NEAR_LIMIT } from '../../lib/verdicts/findings/capacity.ts'
 import { capitalize } from '../../lib/verdicts/findings/finding.ts'
-import type { LiveEvent, Member, MemoryFigures, Role } from '../../lib/wire/live.ts'
-import { isCutLink } from '../../lib/wire/slow-members.ts'
+import type { LiveEvent, Member, MemoryFigures, Role } from '../../lib/wire/status/live.ts'
+import { isCutLink } from '../../lib/wire/status/slow-members.ts'
 import { dashboardUrlOf } from '../browser/fallback.ts'
 import {
   delayFindingsOf,

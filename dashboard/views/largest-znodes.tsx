@@ -1,7 +1,7 @@
 /** Meters for the largest value and the largest list of children. */
 import type { JSX } from 'preact'
 import { formatBytes } from '../../lib/base/amounts.ts'
-import type { Member } from '../../lib/wire/live.ts'
+import type { Member } from '../../lib/wire/status/live.ts'
 import {
   combineSizeReports,
   DEFAULT_MAX_BUFFER,

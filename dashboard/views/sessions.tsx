@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { formatDuration } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
-import type { WatchKind } from '../../lib/wire/live.ts'
+import type { WatchKind } from '../../lib/wire/status/live.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { clockTime } from '../state/load.ts'
 import { urlHashOf } from '../state/route.ts'

@@ -11,7 +11,7 @@ import {
   type LoadRates,
   NO_USER,
   shownPath,
-} from '../../lib/wire/top.ts'
+} from '../../lib/wire/status/top.ts'
 import type { LiveLink } from '../browser/live-link.ts'
 import { useRemembered } from '../browser/remembered.ts'
 import { formatFigure } from '../state/load.ts'

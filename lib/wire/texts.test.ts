@@ -1,11 +1,11 @@
 /** The small text formats. */
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { BACKUP_GAUGES } from './archiver-status.ts'
 import { decodeBase64, encodeBase64, isBase64 } from './base64.ts'
 import { digestUserName, isDigestId } from './digest-id.ts'
 import { isLostAcl, LOST_ACL_ENTRY, lostZnodesText, orLostAcl } from './lost-acl.ts'
 import { parseQuota, printQuota } from './quota-text.ts'
+import { BACKUP_GAUGES } from './status/archiver-status.ts'
 
 test('base64 is read with and without padding', () => {
   for (const length of [0, 1, 2, 3, 256]) {

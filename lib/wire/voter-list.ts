@@ -2,10 +2,11 @@
  * The voters that one member counts. Members and tools compare these lists. They have no addresses,
  * because those differ harmlessly between members, for example behind NAT.
  */
-import { type AdminAnswer, asList, asNumber, asText } from './admin-answers.ts'
+
 import type { Membership } from './config-string.ts'
 import { hexDigits, type PeerId } from './ids.ts'
 import { type QuorumRule, quorumRule } from './quorum-rule.ts'
+import { type AdminAnswer, asList, asNumber, asText } from './status/admin-answers.ts'
 
 export interface VoterList {
   readonly rule: QuorumRule

@@ -3,7 +3,7 @@
  * commands.
  */
 import { hex } from '../../lib/wire/ids.ts'
-import { type DelayFinding, describeDelayFinding } from '../../lib/wire/slow-members.ts'
+import { type DelayFinding, describeDelayFinding } from '../../lib/wire/status/slow-members.ts'
 import { type AdminCommand, adminCommand, withOnlyDetails } from './command.ts'
 import type { JsonObject } from './json.ts'
 import type { AdminView } from './view.ts'

@@ -2,8 +2,8 @@
  * The metrics about refusals, crashes and lost roles. Their only label is a kind from a fixed list,
  * so no client can add a time series.
  */
-import { JOIN_TROUBLES } from '../../lib/wire/failure-kinds.ts'
-import { ALL_REFUSAL_KINDS } from '../../lib/wire/refusals.ts'
+import { JOIN_TROUBLES } from '../../lib/wire/status/failure-kinds.ts'
+import { ALL_REFUSAL_KINDS } from '../../lib/wire/status/refusals.ts'
 import { joinProblemOf } from './problem-fields.ts'
 import type { AdminView } from './view.ts'
 

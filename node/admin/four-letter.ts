@@ -8,14 +8,14 @@ import {
 } from '../../lib/base/java-format.ts'
 import { sortInSlices, type TextPieces } from '../../lib/base/time-slicer.ts'
 import { hex, hexDigits } from '../../lib/wire/ids.ts'
-import { identityLine } from '../../lib/wire/member-identity.ts'
+import { identityLine } from '../../lib/wire/status/member-identity.ts'
 import {
   ADMIN_HTTPS_LINE,
   ADMIN_PORT_FIELD,
   ADMIN_PORT_WORD,
   INSTANCE_FIELD,
   NO_MNTR_LINE,
-} from '../../lib/wire/srvr.ts'
+} from '../../lib/wire/status/srvr.ts'
 import { operationName } from '../pipeline/ops/table.ts'
 import { ARGUMENT_MISSING } from '../pipeline/ports.ts'
 import { ANSWER_PIECE_LENGTH, AsciiLines } from './ascii-lines.ts'

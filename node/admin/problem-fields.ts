@@ -6,11 +6,15 @@ import { formatBytes } from '../../lib/base/amounts.ts'
 import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { ADDRESS_REMEDIES } from '../../lib/verdicts/findings/addresses.ts'
 import { remedyOfLinkFailure } from '../../lib/verdicts/ok-to-stop/reasons.ts'
-import type { ProblemFields } from '../../lib/wire/admin-fields.ts'
-import type { Failure, JoinTroubleKind, MemoryShortage } from '../../lib/wire/failure-kinds.ts'
-import { refusalSeriesFields } from '../../lib/wire/refusals.ts'
-import { linkFailureOf } from '../../lib/wire/self-check.ts'
-import { crashFields, roleLossFields } from '../../lib/wire/setbacks.ts'
+import type { ProblemFields } from '../../lib/wire/status/admin-fields.ts'
+import type {
+  Failure,
+  JoinTroubleKind,
+  MemoryShortage,
+} from '../../lib/wire/status/failure-kinds.ts'
+import { refusalSeriesFields } from '../../lib/wire/status/refusals.ts'
+import { linkFailureOf } from '../../lib/wire/status/self-check.ts'
+import { crashFields, roleLossFields } from '../../lib/wire/status/setbacks.ts'
 import { DETAILS_HIDDEN, type Visibility } from './details.ts'
 import type { AdminView, MemoryView } from './view.ts'
 

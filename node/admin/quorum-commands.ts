@@ -1,14 +1,14 @@
 /** AdminServer commands about the ensemble: leader, observers, voters, the state of Zab. */
 
 import { hostAndPort } from '../../lib/base/java-format.ts'
+import { printDiskReport } from '../../lib/wire/disk-report.ts'
+import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
 import type {
   AddressFields,
   DisksFields,
   ObserverFields,
   ZabStateFields,
-} from '../../lib/wire/admin-fields.ts'
-import { printDiskReport } from '../../lib/wire/disk-report.ts'
-import { counterOf, epochOf, hex } from '../../lib/wire/ids.ts'
+} from '../../lib/wire/status/admin-fields.ts'
 import type { ObserverLink } from '../member/ports.ts'
 import { lastWriteTime } from '../zab/disks/disk-text.ts'
 import { stateToken } from '../zab/disks/recovery.ts'

@@ -1,16 +1,16 @@
 /** From the state of consensus to what the operator, `zk` and monitoring read. */
 import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
+import { parseMembership } from '../../lib/wire/config-string.ts'
+import { type DiskReport, parseDiskReport } from '../../lib/wire/disk-report.ts'
+import { makeZxid, zxid } from '../../lib/wire/ids.ts'
 import {
   type AdminAnswer,
   readDisks,
   readObservers,
   unlistedObservers,
-} from '../../lib/wire/admin-answers.ts'
-import { parseMembership } from '../../lib/wire/config-string.ts'
-import { type DiskReport, parseDiskReport } from '../../lib/wire/disk-report.ts'
-import { makeZxid, zxid } from '../../lib/wire/ids.ts'
-import { readMemberReport } from '../../lib/wire/member-report.ts'
+} from '../../lib/wire/status/admin-answers.ts'
+import { readMemberReport } from '../../lib/wire/status/member-report.ts'
 import { testConfig } from '../pipeline/testing/member.ts'
 import type { PeerDescription } from '../zab/peer-description.ts'
 import { runCommand } from './commands.ts'

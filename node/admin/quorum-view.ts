@@ -3,7 +3,7 @@
  * member's consensus state.
  */
 import { findMember, type Member, printMembership } from '../../lib/wire/config-string.ts'
-import type { StayOutKind } from '../../lib/wire/failure-kinds.ts'
+import type { StayOutKind } from '../../lib/wire/status/failure-kinds.ts'
 import type { QuorumConfig } from '../config/config.ts'
 import type { Ensemble } from '../member/ensemble.ts'
 import type { AdminQuestion } from '../zab/disks/survey.ts'

@@ -12,8 +12,8 @@ import { clientsNeedCertificate } from '../config/client-certificates.ts'
 import type { Config } from '../config/config.ts'
 import type { Pipeline } from '../pipeline/pipeline.ts'
 import type { AclInUse } from '../tree/acl-table.ts'
-import { Field } from '../tree/columns.ts'
 import { type DataTree, ROOT } from '../tree/data-tree.ts'
+import { Field } from '../tree/memory/columns.ts'
 import type { Requester, TreeRight } from './view.ts'
 
 type Member = Pick<Pipeline, 'config' | 'database' | 'schemes'>

@@ -7,6 +7,8 @@ import type { Metrics, Summary } from '../../lib/base/metrics.ts'
 import type { LogLevel } from '../../lib/base/ports.ts'
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
 import type { ServerStats } from '../../lib/base/server-stats.ts'
+import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
+import { type LostAcls } from '../../lib/wire/lost-acl.ts'
 import type {
   AddressTroubleKind,
   DiskTroubleKind,
@@ -14,12 +16,10 @@ import type {
   JoinTroubleKind,
   MemoryShortage,
   StayOutKind,
-} from '../../lib/wire/failure-kinds.ts'
-import type { PeerId, SessionId, Zxid } from '../../lib/wire/ids.ts'
-import type { WatchKind } from '../../lib/wire/live.ts'
-import { type LostAcls } from '../../lib/wire/lost-acl.ts'
-import type { Crash } from '../../lib/wire/setbacks.ts'
-import type { MemberLoadRanking } from '../../lib/wire/top.ts'
+} from '../../lib/wire/status/failure-kinds.ts'
+import type { WatchKind } from '../../lib/wire/status/live.ts'
+import type { Crash } from '../../lib/wire/status/setbacks.ts'
+import type { MemberLoadRanking } from '../../lib/wire/status/top.ts'
 import type { EnsembleDelays } from '../member/health/delay-monitor.ts'
 import type { RoleLosses } from '../member/health/role-losses.ts'
 import type { ObserverLink } from '../member/ports.ts'

@@ -1,7 +1,7 @@
 /** Lists watches as their clients have set them, and not as the two watch tables store them. */
-import type { WatchKind } from '../../lib/wire/live.ts'
-import { type Watcher, WatchMode, type WatchTable } from '../tree/watch-table.ts'
-import type { Watches } from '../tree/watches.ts'
+import type { WatchKind } from '../../lib/wire/status/live.ts'
+import { type Watcher, WatchMode, type WatchTable } from '../tree/watches/watch-table.ts'
+import type { Watches } from '../tree/watches/watches.ts'
 import { upToInitialSize } from './lazy-collections.ts'
 import type { KindOfWatch } from './view.ts'
 

@@ -4,7 +4,7 @@
  * the next leader, to decide whether a slow leader should hand over, and to report slow members to
  * administrators.
  */
-import type { DelayReport, LinkReport } from '../../lib/wire/delay-frame.ts'
+import type { DelayReport, LinkReport } from '../../lib/wire/frames/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { meanOf } from './samples.ts'
 

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { DelayFinding } from '../../lib/wire/slow-members.ts'
+import type { DelayFinding } from '../../lib/wire/status/slow-members.ts'
 import { areClientsBetterOffElsewhere, ClientEvacuation } from './evacuation.ts'
 import { LastingConditions } from './lasting-conditions.ts'
 import { reportsOf, VOTERS } from './testing/reports.ts'

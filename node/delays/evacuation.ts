@@ -2,7 +2,7 @@
  * Decides when a follower or observer that keeps pausing sends its clients to the other members.
  */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { type DelayFinding, shouldHaveClients } from '../../lib/wire/slow-members.ts'
+import { type DelayFinding, shouldHaveClients } from '../../lib/wire/status/slow-members.ts'
 import type { DelayReports } from './estimate.ts'
 
 /**

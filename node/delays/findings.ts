@@ -1,6 +1,6 @@
 /** Names the members and links that are to blame for slow requests. */
 import type { PeerId } from '../../lib/wire/ids.ts'
-import type { DelayFinding } from '../../lib/wire/slow-members.ts'
+import type { DelayFinding } from '../../lib/wire/status/slow-members.ts'
 import {
   cpuDelayMs,
   type DelayReports,

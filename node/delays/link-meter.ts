@@ -1,5 +1,5 @@
 /** Measures the round trips to one other member. Times are those of the monotonic clock. */
-import type { LinkReport } from '../../lib/wire/delay-frame.ts'
+import type { LinkReport } from '../../lib/wire/frames/delay-frame.ts'
 import { LossCounter } from './loss.ts'
 import { meanOf, RecentSamples } from './samples.ts'
 

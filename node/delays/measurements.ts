@@ -3,7 +3,11 @@
  * the measurements that the other members report (decision 20). Voters ping each other, and an
  * observer pings its leader.
  */
-import { type DelayFrame, type DelayReport, encodeDelayFrame } from '../../lib/wire/delay-frame.ts'
+import {
+  type DelayFrame,
+  type DelayReport,
+  encodeDelayFrame,
+} from '../../lib/wire/frames/delay-frame.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
 import { type DelayReports, linkBetween, NEAR_MS } from './estimate.ts'
 import { DELAY_WINDOW_MS, LinkMeter, type RecentRoundTrips } from './link-meter.ts'

@@ -11,9 +11,9 @@
 import type { Alarm, Clock, Log } from '../../lib/base/ports.ts'
 import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
 import { findMember, type HostPort, type Membership } from '../../lib/wire/config-string.ts'
-import { FrameCutter } from '../../lib/wire/frame.ts'
+import { FrameCutter } from '../../lib/wire/frames/frame.ts'
+import { NOTIFICATION_MAX_BYTES } from '../../lib/wire/frames/notification.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
-import { NOTIFICATION_MAX_BYTES } from '../../lib/wire/notification.ts'
 import { JuteError } from '../../lib/wire/reader.ts'
 import {
   ANONYMOUS_OBSERVER_ID,
@@ -22,7 +22,7 @@ import {
   InitialVersion,
   readInitialMessage,
 } from '../../lib/wire/records/quorum.ts'
-import { PORT_TEST_ID } from '../../lib/wire/self-check-messages.ts'
+import { PORT_TEST_ID } from '../../lib/wire/status/self-check-messages.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import {
   distinctAddresses,

@@ -13,8 +13,8 @@ import type { AuthSchemes } from '../auth/schemes.ts'
 import type { Config } from '../config/config.ts'
 import type { Session } from '../sessions/tracker.ts'
 import type { Database } from '../tree/database.ts'
-import { DigestCheck, DigestLog } from '../tree/digest-check.ts'
-import type { Watches } from '../tree/watches.ts'
+import { DigestCheck, DigestLog } from '../tree/digests/digest-check.ts'
+import type { Watches } from '../tree/watches/watches.ts'
 import type { TxnEntry } from '../zab/inputs.ts'
 import {
   Connection,

@@ -7,10 +7,10 @@ import { OpCode } from '../../lib/wire/opcodes.ts'
 import { createRecord } from '../../lib/wire/records/create.ts'
 import { OPEN_ACL } from '../../lib/wire/records/data.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
-import { Field } from './columns.ts'
 import { type ContinuationVerdict, TreeComparison } from './continuation.ts'
 import { NOT_FOUND, ROOT } from './data-tree.ts'
 import { Database } from './database.ts'
+import { Field } from './memory/columns.ts'
 import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
 function history(seed: number, count: number): readonly Txn[] {

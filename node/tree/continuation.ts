@@ -2,9 +2,9 @@
 import { epochOf, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { parentOf } from '../../lib/wire/paths.ts'
 import type { Stat } from '../../lib/wire/records/data.ts'
-import { CREATED_CHILDREN_MAX, Field } from './columns.ts'
 import { type DataTree, NOT_FOUND, ROOT } from './data-tree.ts'
 import type { Database } from './database.ts'
+import { CREATED_CHILDREN_MAX, Field } from './memory/columns.ts'
 
 /**
  * The number of znodes that are compared. A sample is enough, because different ensembles differ

@@ -16,13 +16,13 @@ import type {
   SingleTxn,
   Txn,
 } from '../../lib/wire/records/txn.ts'
-import { Field } from './columns.ts'
 import { DataTree, NOT_FOUND, ROOT, type TreeOptions } from './data-tree.ts'
-import { isSystemPath } from './digest.ts'
+import { isSystemPath } from './digests/digest.ts'
 import { type AnyPath, EncodedPath } from './encoded-path.ts'
 import { isClientWrite, newestStatChange, SYSTEM_ZNODE_COUNT } from './last-write.ts'
+import { Field } from './memory/columns.ts'
 import { ownerWords } from './owner.ts'
-import { Watches } from './watches.ts'
+import { Watches } from './watches/watches.ts'
 import type { OnZnodeMoved } from './znodes.ts'
 
 /**

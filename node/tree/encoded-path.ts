@@ -1,6 +1,6 @@
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../lib/wire/utf8.ts'
 import { bytesInRange, dataViewOf, EMPTY_DATA_VIEW } from '../../lib/wire/views.ts'
-import { hashBytes } from './path-index.ts'
+import { hashBytes } from './memory/path-index.ts'
 
 /**
  * A path, either as a string or as bytes. Hot code passes the bytes that it already has, and other

@@ -3,7 +3,7 @@
  * of them outgrows `jute.maxbuffer`. Small znodes aren't tracked, so writing one costs only a
  * comparison.
  */
-import { type Columns, Field } from './columns.ts'
+import { type Columns, Field } from './memory/columns.ts'
 
 /** Smaller values aren't tracked. This is under 2 % of the default `jute.maxbuffer`. */
 export const LARGE_VALUE_BYTES: number = 16 << 10

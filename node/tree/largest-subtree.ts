@@ -2,8 +2,9 @@
  * Finds the subtree that uses most of the memory. It samples znodes, so that the search itself
  * needs little memory.
  */
-import { Field } from './columns.ts'
+
 import type { DataTree } from './data-tree.ts'
+import { Field } from './memory/columns.ts'
 import { znodeBytes } from './znodes.ts'
 
 const SAMPLES = 500

@@ -6,8 +6,8 @@ import { int64FromWords, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import { CONFIG_PATH } from '../../lib/wire/paths.ts'
 import type { TxnBody } from '../../lib/wire/records/txn.ts'
-import { Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
+import { Field } from './memory/columns.ts'
 
 /** The number of built-in znodes: the root, /zookeeper and its two children. */
 export const SYSTEM_ZNODE_COUNT = 4

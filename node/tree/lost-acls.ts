@@ -1,6 +1,6 @@
 import { LOST_ACL, LOST_ACL_PATHS_MAX, type LostAcls } from '../../lib/wire/lost-acl.ts'
-import { Field } from './columns.ts'
 import { type DataTree, ROOT } from './data-tree.ts'
+import { Field } from './memory/columns.ts'
 
 /** Finds the znodes whose ACL is lost. A tree that has none is not scanned. */
 export function findLostAcls(tree: DataTree, pathsMax: number = LOST_ACL_PATHS_MAX): LostAcls {

@@ -3,7 +3,7 @@ import { SteadyMap } from '../../lib/base/steady-map.ts'
 import { highWord, lowWord, type SessionId } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { CreateTxn } from '../../lib/wire/records/create.ts'
-import { IdList, type IdPositions } from './id-lists.ts'
+import { IdList, type IdPositions } from './memory/id-lists.ts'
 
 export const OwnerKind = { persistent: 0, ephemeral: 1, container: 2, ttl: 3 } as const
 export type OwnerKind = (typeof OwnerKind)[keyof typeof OwnerKind]

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { highWord, lowWord, type Zxid } from '../../lib/wire/ids.ts'
-import { DigestLog } from './digest-check.ts'
+import { DigestLog } from './digests/digest-check.ts'
 import { OwnerKind, ownerKind, TTL_MS_MAX, ttlOf, ttlOwnerHigh } from './owner.ts'
 
 test('the meaning of a stored owner depends on the enabled features', () => {

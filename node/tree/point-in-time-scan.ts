@@ -1,5 +1,5 @@
 import { Writer } from '../../lib/wire/writer.ts'
-import { ZnodeMarks } from './columns.ts'
+import { ZnodeMarks } from './memory/columns.ts'
 import { writeSnapshotNode } from './snapshot-node.ts'
 import type { Znodes } from './znodes.ts'
 

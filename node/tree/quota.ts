@@ -12,7 +12,7 @@ import {
 } from '../../lib/wire/quota-text.ts'
 import { utf8Bytes } from '../../lib/wire/utf8.ts'
 import { bytesInRange } from '../../lib/wire/views.ts'
-import { Field } from './columns.ts'
+import { Field } from './memory/columns.ts'
 import type { Znodes } from './znodes.ts'
 
 /** The limit that a change would exceed. */

@@ -3,9 +3,9 @@ import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { TestRandom } from '../../lib/base/testing/random.ts'
 import type { Txn } from '../../lib/wire/records/txn.ts'
-import { Columns, Field } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
 import { Database } from './database.ts'
+import { Columns, Field } from './memory/columns.ts'
 import { Model, RandomTxns, TREE_OPTIONS } from './testing/model.ts'
 
 /** A value that a znode keeps for life and that no other znode has. */

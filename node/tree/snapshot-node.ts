@@ -7,9 +7,9 @@ import { JuteError, type Reader } from '../../lib/wire/reader.ts'
 import { copyRange } from '../../lib/wire/views.ts'
 import type { Writer } from '../../lib/wire/writer.ts'
 import { readStoredAclId } from './acl-table.ts'
-import { Field, NO_PARENT } from './columns.ts'
 import type { DataTree } from './data-tree.ts'
-import type { Slabs } from './slabs.ts'
+import { Field, NO_PARENT } from './memory/columns.ts'
+import type { Slabs } from './memory/slabs.ts'
 import { NOT_FOUND, type Znodes } from './znodes.ts'
 
 /**

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { type Membership, parseMembership, votersOf } from '../../lib/wire/config-string.ts'
+import { SenderState } from '../../lib/wire/frames/notification.ts'
+import { PacketStream } from '../../lib/wire/frames/packet-stream.ts'
 import { epochOf, hex, zxid } from '../../lib/wire/ids.ts'
-import { SenderState } from '../../lib/wire/notification.ts'
-import { PacketStream } from '../../lib/wire/packet-stream.ts'
 import {
   encodeAckEpoch,
   encodeLearnerInfo,

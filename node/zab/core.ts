@@ -6,7 +6,6 @@
  */
 import { type Membership, printMembership } from '../../lib/wire/config-string.ts'
 import type { DiskReport, RecoveryDecision } from '../../lib/wire/disk-report.ts'
-import { counterOf, makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import {
   type LeaderContactReport,
   NO_LEADER_CONTACT_REPORT,
@@ -14,7 +13,8 @@ import {
   NOTIFICATION_VERSION,
   type Notification,
   type SenderState,
-} from '../../lib/wire/notification.ts'
+} from '../../lib/wire/frames/notification.ts'
+import { counterOf, makeZxid, type PeerId, type Zxid, zxid } from '../../lib/wire/ids.ts'
 import {
   PacketType,
   ProtocolFeature,

@@ -6,8 +6,8 @@
  */
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { Lineage } from '../../lib/wire/disk-report.ts'
+import type { Notification } from '../../lib/wire/frames/notification.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
-import type { Notification } from '../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
 import type { AlarmName, LinkId, TxnEntry } from './inputs.ts'
 

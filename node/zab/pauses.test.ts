@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { type Notification, SenderState } from '../../lib/wire/frames/notification.ts'
 import { type PeerId, zxid } from '../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import type { Effect } from './effects.ts'
 import { AlarmName, type PeerInput } from './inputs.ts'
 import { DEFAULT_ZAB_OPTIONS, type ZabOptions } from './options.ts'

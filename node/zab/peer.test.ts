@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as fc from 'fast-check'
 import { printMembership } from '../../lib/wire/config-string.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/frames/notification.ts'
 import { makeZxid, type Zxid, zxid } from '../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../lib/wire/notification.ts'
 import {
   encodeAckEpoch,
   encodeLeaderInfo,

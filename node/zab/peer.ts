@@ -11,8 +11,8 @@
  */
 import { invariant } from '../../lib/base/invariant.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
+import { type Notification, SenderState } from '../../lib/wire/frames/notification.ts'
 import { epochOf, hex, type PeerId, type Zxid } from '../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../lib/wire/notification.ts'
 import { isQuorumOfAll } from '../../lib/wire/quorum-rule.ts'
 import { epochZxid, PeerCore, type RoleExit } from './core.ts'
 import { foreignMemberText } from './disks/disk-text.ts'

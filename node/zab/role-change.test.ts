@@ -1,10 +1,10 @@
 import { deepEqual, equal, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { DiskReport } from '../../lib/wire/disk-report.ts'
+import type { Notification } from '../../lib/wire/frames/notification.ts'
+import { NO_VOTE } from '../../lib/wire/frames/notification.ts'
 import type { Zxid } from '../../lib/wire/ids.ts'
 import { makeZxid, NO_ZXID } from '../../lib/wire/ids.ts'
-import type { Notification } from '../../lib/wire/notification.ts'
-import { NO_VOTE } from '../../lib/wire/notification.ts'
 import {
   encodeAckEpoch,
   encodeDesignatedLeader,

@@ -12,19 +12,19 @@ import {
 import { omitUndefined } from '../../lib/base/omit-undefined.ts'
 import { type ShedRequest, shedRequestBody } from '../../lib/base/rebalance.ts'
 import { PORTS } from '../../lib/kubernetes/zk-cluster.ts'
+import { printHostPort } from '../../lib/wire/config-string.ts'
+import type { Zxid } from '../../lib/wire/ids.ts'
 import {
   type AdminAnswer,
   asList,
   asNumber,
   monitorP99,
   readDisks,
-} from '../../lib/wire/admin-answers.ts'
-import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
-import { printHostPort } from '../../lib/wire/config-string.ts'
-import type { Zxid } from '../../lib/wire/ids.ts'
-import { collectMemberReport, type MemberReport } from '../../lib/wire/member-report.ts'
-import { readSelfChecks } from '../../lib/wire/self-check.ts'
-import type { SrvrMode } from '../../lib/wire/srvr.ts'
+} from '../../lib/wire/status/admin-answers.ts'
+import type { ArchiverStatus } from '../../lib/wire/status/archiver-status.ts'
+import { collectMemberReport, type MemberReport } from '../../lib/wire/status/member-report.ts'
+import { readSelfChecks } from '../../lib/wire/status/self-check.ts'
+import type { SrvrMode } from '../../lib/wire/status/srvr.ts'
 import { objectAt } from '../api/read.ts'
 import type {
   Credentials,

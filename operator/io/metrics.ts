@@ -1,6 +1,6 @@
 /** The operator's own metrics, for Prometheus. */
 import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom-client'
-import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
+import { BACKUP_GAUGES } from '../../lib/wire/status/archiver-status.ts'
 import type { ZkClusterStatus } from '../api/types.ts'
 
 /**

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, partialDeepStrictEqual } from 'node:assert/strict'
 import { test } from 'node:test'
 import { KubeError } from '../../lib/kubernetes/errors.ts'
-import { readMemberReport } from '../../lib/wire/member-report.ts'
+import { readMemberReport } from '../../lib/wire/status/member-report.ts'
 import { KINDS, type Kind } from '../api/kinds.ts'
 import { type ObjectRef } from '../api/manifest.ts'
 import { formatTime } from '../api/time.ts'

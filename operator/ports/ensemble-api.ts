@@ -4,10 +4,10 @@
  */
 
 import type { ShedRequest } from '../../lib/base/rebalance.ts'
-import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
-import type { SelfCheck } from '../../lib/wire/self-check.ts'
-import type { DelayFinding } from '../../lib/wire/slow-members.ts'
+import type { ArchiverStatus } from '../../lib/wire/status/archiver-status.ts'
+import type { SelfCheck } from '../../lib/wire/status/self-check.ts'
+import type { DelayFinding } from '../../lib/wire/status/slow-members.ts'
 
 export type MemberRole = 'leader' | 'follower' | 'observer' | 'looking'
 

@@ -4,9 +4,9 @@
  */
 
 import type { OldEnsemble } from '../../client/migration/old-ensemble.ts'
-import type { ArchiverStatus } from '../../lib/wire/archiver-status.ts'
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId } from '../../lib/wire/ids.ts'
+import type { ArchiverStatus } from '../../lib/wire/status/archiver-status.ts'
 import type { AuthStage } from '../api/auth-fields.ts'
 import type { ClaimSettings } from '../api/claim-settings.ts'
 import type { Part } from '../api/fields-in-use.ts'

@@ -1,5 +1,5 @@
 import { invariant } from '../../lib/base/invariant.ts'
-import { AnswerFrames } from '../../lib/wire/client-frames.ts'
+import { AnswerFrames } from '../../lib/wire/frames/client-frames.ts'
 import { Connection, type Transport } from '../../node/pipeline/connections/connection.ts'
 import { take } from '../../node/pipeline/testing/client.ts'
 import type { TestMember } from '../../node/pipeline/testing/member.ts'

@@ -3,7 +3,7 @@
  * records, unknown operations, and random bytes.
  */
 import type { TestRandom } from '../../lib/base/testing/random.ts'
-import { RequestFrames } from '../../lib/wire/client-frames.ts'
+import { RequestFrames } from '../../lib/wire/frames/client-frames.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
 import type { RawAcl } from '../../lib/wire/records/data.ts'
 import * as proto from '../../lib/wire/records/proto.ts'

@@ -6,9 +6,9 @@ import {
   JOIN_TROUBLES,
   MEMORY_SHORTAGES,
   STAY_OUT_KINDS,
-} from '../../lib/wire/failure-kinds.ts'
-import { REFUSAL_KINDS } from '../../lib/wire/refusals.ts'
-import { CRASH_KINDS } from '../../lib/wire/setbacks.ts'
+} from '../../lib/wire/status/failure-kinds.ts'
+import { REFUSAL_KINDS } from '../../lib/wire/status/refusals.ts'
+import { CRASH_KINDS } from '../../lib/wire/status/setbacks.ts'
 
 test('the reference lists every kind that a member can report', () => {
   const page = readFileSync(

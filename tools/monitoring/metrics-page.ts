@@ -2,7 +2,7 @@
 import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { METRIC_KINDS } from '../../lib/base/metric-names.ts'
-import { BACKUP_GAUGES } from '../../lib/wire/archiver-status.ts'
+import { BACKUP_GAUGES } from '../../lib/wire/status/archiver-status.ts'
 import { FAILURE_METRICS } from '../../node/admin/failure-metrics.ts'
 import { STOP_GAUGES } from '../../node/admin/ok-to-stop.ts'
 import { DELAY_GAUGES, MNTR_GAUGES, STATE_GAUGES } from '../../node/admin/own-metrics.ts'

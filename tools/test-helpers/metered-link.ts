@@ -1,7 +1,7 @@
 /** A link to a server on loopback that can be slow or break, and that counts what it carries. */
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net'
-import { FrameCutter } from '../../lib/wire/frame.ts'
+import { FrameCutter } from '../../lib/wire/frames/frame.ts'
 
 /** The first four bytes of HTTP and of four-letter words read as a higher length. */
 const FRAME_MAX_BYTES = 500_000_000

@@ -19,8 +19,8 @@ import {
   SERIES_PAUSE_MS,
 } from '../../disk/deletions.ts'
 import { CommandError } from '../../errors.ts'
-import { hasSequenceSuffix } from '../../transfer.ts'
-import { missingParents, znodeExists } from '../../transfer-plan.ts'
+import { hasSequenceSuffix } from '../../transfer/transfer.ts'
+import { missingParents, znodeExists } from '../../transfer/transfer-plan.ts'
 import { type ChrootedPath, waitForEnd } from './past-state.ts'
 
 export interface UndoMoment {

@@ -7,7 +7,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Stage } from '../../../archive/io/testing/archiver-setup.ts'
 import { op } from '../../../client/multi.ts'
 import { raiseSequenceCounters } from '../../../client/subtree/sequence.ts'
-import { UNFINISHED_ACL_ENTRY } from '../../transfer-plan.ts'
+import { UNFINISHED_ACL_ENTRY } from '../../transfer/transfer-plan.ts'
 import { PACE_CLOCK } from '../pace-clock.ts'
 import { typed } from '../testing/run.ts'
 

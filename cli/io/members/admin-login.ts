@@ -2,7 +2,7 @@
 import type { AdminServer, HttpAnswer } from '../../../lib/base/admin-server.ts'
 import { LoginWithheld, withheldLines } from '../../../lib/base/io/login-route.ts'
 import { DEFAULT_AUTH } from '../../../lib/base/io/query-member.ts'
-import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
+import type { AdminAnswer } from '../../../lib/wire/status/admin-answers.ts'
 import type { ConnectionSettings } from '../settings.ts'
 
 /** Builds the Authorization header, with a space between the scheme and the credentials. */

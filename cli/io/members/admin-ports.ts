@@ -10,14 +10,14 @@ import {
   type HttpsSettings,
 } from '../../../lib/base/io/admin-client.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
+import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import {
   type AdminIdentity,
   askIdentity,
   isSameMember,
   type MemberMarks,
-} from '../../../lib/wire/admin-identity.ts'
-import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
-import { type MemberIdentity, readIdentity } from '../../../lib/wire/member-identity.ts'
+} from '../../../lib/wire/status/admin-identity.ts'
+import { type MemberIdentity, readIdentity } from '../../../lib/wire/status/member-identity.ts'
 import {
   ADMIN_HTTPS_LINE,
   ADMIN_PORT_FIELD,
@@ -26,8 +26,8 @@ import {
   NO_MNTR_LINE,
   saysNotServing,
   srvrField,
-} from '../../../lib/wire/srvr.ts'
-import type { AdminPlace } from '../../status.ts'
+} from '../../../lib/wire/status/srvr.ts'
+import type { AdminPlace } from '../../status/status.ts'
 import { resolveToOwnAddresses } from '../report/local-machine.ts'
 import type { MemberAddress } from './member-address.ts'
 import { askWord } from './probes.ts'

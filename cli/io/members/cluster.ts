@@ -9,10 +9,14 @@ import { hasErrorReason, ignoreKubeError, KubeError } from '../../../lib/kuberne
 import { findAccount, SERVICE_ACCOUNT_DIR } from '../../../lib/kubernetes/io/account.ts'
 import { ApiServer } from '../../../lib/kubernetes/io/api-server.ts'
 import { API_VERSION, PORTS } from '../../../lib/kubernetes/zk-cluster.ts'
-import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
-import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
-import { type ClusterReport, type ClusterStatus, clusterStatus } from '../../cluster-status.ts'
+import type { AdminAnswer } from '../../../lib/wire/status/admin-answers.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/status/member-report.ts'
 import { CommandError } from '../../errors.ts'
+import {
+  type ClusterReport,
+  type ClusterStatus,
+  clusterStatus,
+} from '../../status/cluster-status.ts'
 
 /** The timeouts are shorter than the operator's, because a user is waiting. */
 const TIMEOUTS = { callMs: 5000, retryForMs: 5000 }

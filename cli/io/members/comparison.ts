@@ -7,15 +7,15 @@ import type { ConnectOptions } from '../../../client/io/index.ts'
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import type { NamedEnsemble } from '../../../lib/verdicts/findings/comparison.ts'
 import { listsInUse } from '../../../lib/verdicts/lists.ts'
-import { type AdminAnswer, asText } from '../../../lib/wire/admin-answers.ts'
 import {
   type Membership,
   printHostPort,
   tryParseMembership,
 } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { readSelfChecks } from '../../../lib/wire/self-check.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { type AdminAnswer, asText } from '../../../lib/wire/status/admin-answers.ts'
+import { readSelfChecks } from '../../../lib/wire/status/self-check.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { readVoterLists, voterListOf } from '../../../lib/wire/voter-list.ts'
 import {
   type EnsembleStatus,
@@ -24,7 +24,7 @@ import {
   type MemberReplies,
   type StatusContext,
   stateFromReplies,
-} from '../../status.ts'
+} from '../../status/status.ts'
 import type { MemberAddress } from './member-address.ts'
 import { isSameEnsemble } from './same-ensemble.ts'
 

@@ -14,9 +14,9 @@ import {
   isProblem,
   mergeDiagnoses,
 } from '../../../lib/verdicts/findings/finding.ts'
-import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
 import { isWithin } from '../../../lib/wire/paths.ts'
+import type { AdminAnswer } from '../../../lib/wire/status/admin-answers.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
@@ -41,8 +41,8 @@ import {
   type SizeSources,
   skipCheckIfDenied,
 } from '../../doctor/znodes.ts'
-import type { EnsembleStatus, MemberStatus } from '../../status.ts'
-import { diagnoseStatus } from '../../status-findings.ts'
+import type { EnsembleStatus, MemberStatus } from '../../status/status.ts'
+import { diagnoseStatus } from '../../status/status-findings.ts'
 import { measureMaxBuffer } from '../size-probe.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth, askWithLogin } from './admin-login.ts'

@@ -1,8 +1,8 @@
 import { doesNotMatch, equal, match } from 'node:assert/strict'
 import { test } from 'node:test'
 import { LineLog } from '../../../lib/base/line-log.ts'
-import { judgeEnsembleStatus } from '../../status.ts'
-import { statusText } from '../../status-text.ts'
+import { judgeEnsembleStatus } from '../../status/status.ts'
+import { statusText } from '../../status/status-text.ts'
 import { quoteLatestWarning, withLeaderWarnings } from './latest-warning.ts'
 
 test('a member that is out for an unknown reason is quoted, and no suspects are listed', () => {

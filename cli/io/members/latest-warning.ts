@@ -2,8 +2,8 @@
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { formatDuration } from '../../../lib/base/amounts.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
-import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
-import type { EnsembleStatus } from '../../status.ts'
+import { type AdminAnswer, asList, asText } from '../../../lib/wire/status/admin-answers.ts'
+import type { EnsembleStatus } from '../../status/status.ts'
 import { askWithLogin } from './admin-login.ts'
 
 /** An older warning is hardly about what is wrong now. */

@@ -2,8 +2,8 @@
  * Reads the state of all members from the WebSocket `/live` of a single member. That takes one
  * connection, instead of several requests to each member.
  */
-import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
-import type { LoadFigure, LoadRanking } from '../../../lib/wire/top.ts'
+import type { LiveMessage, Member } from '../../../lib/wire/status/live.ts'
+import type { LoadFigure, LoadRanking } from '../../../lib/wire/status/top.ts'
 
 const FIRST_MESSAGE_MS = 2000
 /**

@@ -8,7 +8,7 @@ import { healthProblem, memberArguments } from '../../../node/io/process/health-
 import { environmentAsMap } from '../../../node/io/process/member-config.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
-import { adminGapText } from '../../status-findings.ts'
+import { adminGapText } from '../../status/status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './admin-login.ts'
 import { adminsOf, findEnsemble, namedAdmins, namedMembers, withAdmins } from './members.ts'

@@ -7,13 +7,6 @@ import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { AdminClient } from '../../../lib/base/io/admin-client.ts'
 import { LOCAL_SECRETS } from '../../../lib/base/io/admin-secret.ts'
-import { asText } from '../../../lib/wire/admin-answers.ts'
-import {
-  electionPortsOf,
-  identifyAll,
-  isOutside,
-  mixedEnsemblesText,
-} from '../../../lib/wire/admin-identity.ts'
 import {
   addMembershipLine,
   completeMembership,
@@ -24,7 +17,14 @@ import {
   printHostPort,
   votersOf,
 } from '../../../lib/wire/config-string.ts'
-import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
+import { asText } from '../../../lib/wire/status/admin-answers.ts'
+import {
+  electionPortsOf,
+  identifyAll,
+  isOutside,
+  mixedEnsemblesText,
+} from '../../../lib/wire/status/admin-identity.ts'
+import { saysNotServing, srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { parseProperties } from '../../../node/config/properties.ts'
 import { readText } from '../../../node/io/disk/text-file.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
@@ -37,7 +37,7 @@ import {
   type MemberStatus,
   type StatusContext,
   seenRole,
-} from '../../status.ts'
+} from '../../status/status.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import { adminAuth } from './admin-login.ts'
 import {

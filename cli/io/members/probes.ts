@@ -6,7 +6,7 @@ import type { ZkClient } from '../../../client/client.ts'
 import { type ConnectOptions, connectAsProbe } from '../../../client/io/connect.ts'
 import { askFourLetterWord, type TlsOptions } from '../../../client/io/sockets.ts'
 import { type HostPort, printHostPort } from '../../../lib/wire/config-string.ts'
-import { PROBE_TLS } from '../../../lib/wire/refusals.ts'
+import { PROBE_TLS } from '../../../lib/wire/status/refusals.ts'
 
 const CONNECT_MS = 3000
 

@@ -5,11 +5,11 @@
 import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
-import { type DisksAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
 import { parseDiskReport } from '../../../lib/wire/disk-report.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { type DisksAnswer, readDisks } from '../../../lib/wire/status/admin-answers.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
 import {
@@ -37,7 +37,7 @@ import {
   suggestVoters,
 } from '../../disk/split-check.ts'
 import { CommandError } from '../../errors.ts'
-import { adminGapText } from '../../status-findings.ts'
+import { adminGapText } from '../../status/status-findings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './admin-login.ts'
 import type { MemberAddress } from './member-address.ts'

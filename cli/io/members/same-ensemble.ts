@@ -7,8 +7,8 @@
 import { parseAddresses } from '../../../client/addresses.ts'
 import type { ZkClient } from '../../../client/client.ts'
 import type { ConnectOptions, ZkError } from '../../../client/io/index.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
-import { type MemberReplies, zxidFromReplies } from '../../status.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
+import { type MemberReplies, zxidFromReplies } from '../../status/status.ts'
 import { askWord, openProbe, tlsOptionsOf } from './probes.ts'
 
 const READ_MS = 3000

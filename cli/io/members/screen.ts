@@ -4,7 +4,7 @@
  */
 import type { ReadStream, WriteStream } from 'node:tty'
 import { escapeText } from '../../../lib/base/escape-text.ts'
-import type { TerminalSize } from '../../top.ts'
+import type { TerminalSize } from '../../status/top.ts'
 
 const ESC = '\x1b['
 /**

@@ -1,9 +1,14 @@
 /** Makes the members examine themselves, and adds the verdicts to the status. */
-import { type AdminAnswer, asNumber } from '../../../lib/wire/admin-answers.ts'
-import { readSelfChecks } from '../../../lib/wire/self-check.ts'
+import { type AdminAnswer, asNumber } from '../../../lib/wire/status/admin-answers.ts'
+import { readSelfChecks } from '../../../lib/wire/status/self-check.ts'
 import { readVoterList, type VoterLists } from '../../../lib/wire/voter-list.ts'
-import { judgeWithSelfChecks, listsOf, membershipIn } from '../../ok-to-stop.ts'
-import { type EnsembleStatus, type MemberStatus, seenRole, withVerdicts } from '../../status.ts'
+import { judgeWithSelfChecks, listsOf, membershipIn } from '../../status/ok-to-stop.ts'
+import {
+  type EnsembleStatus,
+  type MemberStatus,
+  seenRole,
+  withVerdicts,
+} from '../../status/status.ts'
 import { EXAMINATION_MS } from './comparison.ts'
 
 export async function withStopVerdicts(status: EnsembleStatus): Promise<EnsembleStatus> {

@@ -1,7 +1,7 @@
 /** `zkServer.sh status`: the role of the member that runs here. */
 
 import { isAnyHost } from '../../../lib/wire/config-string.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { memberArguments } from '../../../node/io/process/health-check.ts'
 import { environmentAsMap } from '../../../node/io/process/member-config.ts'
 import { ownPorts } from '../../../node/io/process/own-ports.ts'

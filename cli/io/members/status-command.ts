@@ -8,9 +8,9 @@ import {
   parseZxid,
   statusExitCode,
   transactionsBehind,
-} from '../../status.ts'
-import { diagnoseStatus } from '../../status-findings.ts'
-import { statusText } from '../../status-text.ts'
+} from '../../status/status.ts'
+import { diagnoseStatus } from '../../status/status-findings.ts'
+import { statusText } from '../../status/status-text.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import type { ToolContext } from '../tool.ts'
 import { adminAuth } from './admin-login.ts'

@@ -2,17 +2,17 @@
 
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { ADMIN_TIMEOUT_MS } from '../../../lib/base/io/admin-client.ts'
-import { type AdminAnswer } from '../../../lib/wire/admin-answers.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import type { Member } from '../../../lib/wire/live.ts'
-import { type LoadFigure, type LoadRanking, rankLoad } from '../../../lib/wire/top.ts'
+import { type AdminAnswer } from '../../../lib/wire/status/admin-answers.ts'
+import type { Member } from '../../../lib/wire/status/live.ts'
+import { type LoadFigure, type LoadRanking, rankLoad } from '../../../lib/wire/status/top.ts'
 import {
   isMeasured,
   loadsFromSamples,
   loadsOfMembers,
   type MemberLoad,
   type MemberSample,
-} from '../../top.ts'
+} from '../../status/top.ts'
 import type { ConnectionSettings } from '../settings.ts'
 import { adminAuth, askWithLogin } from './admin-login.ts'
 import { LiveFeed } from './live-feed.ts'

@@ -7,11 +7,11 @@ import {
   type LoadFigure,
   type LoadRanking,
   RANKED_CLIENTS_MAX,
-} from '../../../lib/wire/top.ts'
+} from '../../../lib/wire/status/top.ts'
 import { parseIntegerArgument, readChoiceOption } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
-import { formatTopTable, type MemberLoad, type TerminalSize } from '../../top.ts'
-import { rankingLines } from '../../top-ranking.ts'
+import { formatTopTable, type MemberLoad, type TerminalSize } from '../../status/top.ts'
+import { rankingLines } from '../../status/top-ranking.ts'
 import type { ToolContext } from '../tool.ts'
 import { Screen } from './screen.ts'
 import type { TopSource } from './top-sources.ts'

@@ -7,10 +7,10 @@
  */
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-client.ts'
-import { readObservers, unlistedObservers } from '../../../lib/wire/admin-answers.ts'
-import { askIdentity, haveNoVoterInCommon } from '../../../lib/wire/admin-identity.ts'
 import { printHostPort } from '../../../lib/wire/config-string.ts'
-import { collectMemberReport, type MemberReport } from '../../../lib/wire/member-report.ts'
+import { readObservers, unlistedObservers } from '../../../lib/wire/status/admin-answers.ts'
+import { askIdentity, haveNoVoterInCommon } from '../../../lib/wire/status/admin-identity.ts'
+import { collectMemberReport, type MemberReport } from '../../../lib/wire/status/member-report.ts'
 import {
   type EnsembleStatus,
   type MemberStatus,
@@ -18,7 +18,7 @@ import {
   printedReports,
   reportedRole,
   transactionsBehind,
-} from '../../status.ts'
+} from '../../status/status.ts'
 import { adminsOf } from './members.ts'
 
 /**

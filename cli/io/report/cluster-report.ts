@@ -1,26 +1,26 @@
 /** Collects the report of a ZkCluster through the Kubernetes API. */
 import { API_GROUP } from '../../../lib/kubernetes/zk-cluster.ts'
 import type { Diagnosis } from '../../../lib/verdicts/findings/finding.ts'
-import { type AdminAnswer, asText } from '../../../lib/wire/admin-answers.ts'
-import type { MemberReport } from '../../../lib/wire/member-report.ts'
+import { type AdminAnswer, asText } from '../../../lib/wire/status/admin-answers.ts'
+import type { MemberReport } from '../../../lib/wire/status/member-report.ts'
 import { shownValue } from '../../../node/config/shown-settings.ts'
 import {
   THREAD_RESUMED_EVENT,
   THREAD_SPINNING_EVENT,
   THREAD_STUCK_EVENT,
 } from '../../../node/io/watchdog/protocol.ts'
+import { checkMembers, type ExaminedMember } from '../../doctor/members.ts'
+import type { ReportSubject } from '../../report/evidence.ts'
+import { redactObject } from '../../report/redact.ts'
+import { formatStackFrames, logEntry } from '../../report/summary.ts'
 import {
   asEnsembleStatus,
   clusterOverview,
   conditionFindings,
   formatClusterStatus,
   isMeantToServe,
-} from '../../cluster-status.ts'
-import { checkMembers, type ExaminedMember } from '../../doctor/members.ts'
-import type { ReportSubject } from '../../report/evidence.ts'
-import { redactObject } from '../../report/redact.ts'
-import { formatStackFrames, logEntry } from '../../report/summary.ts'
-import type { EnsembleStatus } from '../../status.ts'
+} from '../../status/cluster-status.ts'
+import type { EnsembleStatus } from '../../status/status.ts'
 import type { ZkClusterClient } from '../members/cluster.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'
 import { collectMember } from './member-files.ts'

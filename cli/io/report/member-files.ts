@@ -2,7 +2,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
-import { type AdminAnswer, asList, asText } from '../../../lib/wire/admin-answers.ts'
+import { type AdminAnswer, asList, asText } from '../../../lib/wire/status/admin-answers.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
 import { askWithLogin } from '../members/admin-login.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'

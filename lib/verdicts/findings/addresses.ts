@@ -1,5 +1,5 @@
 /** The findings about members whose own addresses keep the other members from connecting. */
-import type { AddressTroubleKind, JoinTroubleKind } from '../../wire/failure-kinds.ts'
+import type { AddressTroubleKind, JoinTroubleKind } from '../../wire/status/failure-kinds.ts'
 import type { StopReason } from '../ok-to-stop/reasons.ts'
 import { capitalize, type Finding, inLines, joinNames } from './finding.ts'
 import { distinctMembers, type EnsembleSigns, type MemberSigns } from './signs.ts'

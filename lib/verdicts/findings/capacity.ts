@@ -1,6 +1,6 @@
 /** Findings about memory and disks that are nearly full, or will be soon. */
 import { DAY_MS, formatBytes, formatRoughTime } from '../../base/amounts.ts'
-import type { AdminAnswer } from '../../wire/admin-answers.ts'
+import type { AdminAnswer } from '../../wire/status/admin-answers.ts'
 import type { CheckName, Finding } from './finding.ts'
 import { TREE_REMEDY } from './members.ts'
 

@@ -6,7 +6,7 @@ import {
   describeDelayFinding,
   isCutLink,
   mergedFindings,
-} from '../../wire/slow-members.ts'
+} from '../../wire/status/slow-members.ts'
 import type { StopReason } from '../ok-to-stop/reasons.ts'
 import { isRefusedByFault, type StopVerdicts } from '../ok-to-stop/verdict.ts'
 import { addressFindings, isFaultOfAddress, misaddressedMembers } from './addresses.ts'

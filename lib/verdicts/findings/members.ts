@@ -1,6 +1,6 @@
 /** The findings about single members, from the most basic cause to the least. */
 import { formatCount } from '../../base/amounts.ts'
-import type { MemoryShortage } from '../../wire/failure-kinds.ts'
+import type { MemoryShortage } from '../../wire/status/failure-kinds.ts'
 import { isOutByAddress } from './addresses.ts'
 import { type CheckName, capitalize, type Finding, inLines, joinNames } from './finding.ts'
 import { refusalOfTool, remedyForTool } from './refusals.ts'

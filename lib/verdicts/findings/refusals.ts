@@ -3,7 +3,11 @@
  * ensemble itself works.
  */
 import { formatCount, formatDuration } from '../../base/amounts.ts'
-import { type RefusalKind, type RefusalSeries, SERIES_PAUSE_MS } from '../../wire/refusals.ts'
+import {
+  type RefusalKind,
+  type RefusalSeries,
+  SERIES_PAUSE_MS,
+} from '../../wire/status/refusals.ts'
 import { capitalize, type Finding, inLines, joinNames } from './finding.ts'
 import { distinctMembers, type EnsembleSigns, type MemberSigns } from './signs.ts'
 

@@ -1,6 +1,6 @@
 /** The findings about members that keep crashing or keep losing their roles. */
 import { formatDuration } from '../../base/amounts.ts'
-import type { Crash, CrashKind, RoleLoss } from '../../wire/setbacks.ts'
+import type { Crash, CrashKind, RoleLoss } from '../../wire/status/setbacks.ts'
 import { capitalize, type Finding, inLines, joinNames } from './finding.ts'
 import { distinctMembers, type EnsembleSigns, type MemberSigns } from './signs.ts'
 

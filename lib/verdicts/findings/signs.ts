@@ -1,7 +1,8 @@
 /** What a tool has seen of an ensemble. `diagnose` turns these signs into findings. */
-import type { LinkFailure } from '../../wire/failure-kinds.ts'
+
 import type { PeerId } from '../../wire/ids.ts'
-import type { Troubles } from '../../wire/troubles.ts'
+import type { LinkFailure } from '../../wire/status/failure-kinds.ts'
+import type { Troubles } from '../../wire/status/troubles.ts'
 import type { ListDifference } from '../lists.ts'
 import type { StopVerdicts } from '../ok-to-stop/verdict.ts'
 import type { NamedEnsemble } from './comparison.ts'

@@ -3,7 +3,6 @@
  * three answers, and `undefined` stands for "unknown".
  */
 import type { Membership } from '../../wire/config-string.ts'
-import type { LinkFailure } from '../../wire/failure-kinds.ts'
 import type { PeerId } from '../../wire/ids.ts'
 import {
   isQuorum,
@@ -12,6 +11,7 @@ import {
   quorumRule,
   voterWeight,
 } from '../../wire/quorum-rule.ts'
+import type { LinkFailure } from '../../wire/status/failure-kinds.ts'
 import {
   type FollowerCheck,
   linkFailureOf,
@@ -19,7 +19,7 @@ import {
   type Reach,
   type SelfCheck,
   type ServingRole,
-} from '../../wire/self-check.ts'
+} from '../../wire/status/self-check.ts'
 import type { VoterLists } from '../../wire/voter-list.ts'
 import { compareLists, type ListDifference, type ListInUse, listsInUse } from '../lists.ts'
 

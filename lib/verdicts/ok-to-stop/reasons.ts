@@ -1,7 +1,7 @@
 /** The reasons why a member may not stop, each with its remedy. */
 import { formatCount } from '../../base/amounts.ts'
-import type { LinkFailure } from '../../wire/failure-kinds.ts'
 import type { PeerId } from '../../wire/ids.ts'
+import type { LinkFailure } from '../../wire/status/failure-kinds.ts'
 import { idsText, listText } from '../lists.ts'
 import { type EnsembleFacts, hasOldAddress, type NeededConnection } from './facts.ts'
 

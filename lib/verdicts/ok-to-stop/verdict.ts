@@ -7,7 +7,7 @@
  */
 import type { PeerId } from '../../wire/ids.ts'
 import { isQuorum, loneVoterRule, type QuorumRule, voterWeight } from '../../wire/quorum-rule.ts'
-import { isFullToLastByte } from '../../wire/self-check.ts'
+import { isFullToLastByte } from '../../wire/status/self-check.ts'
 import { isSameRule } from '../../wire/voter-list.ts'
 import { type ListDifference, membersText } from '../lists.ts'
 import { canAgree, successors } from './elections.ts'

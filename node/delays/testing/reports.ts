@@ -1,5 +1,5 @@
 /** What three voters report about their delays. */
-import type { DelayReport } from '../../../lib/wire/delay-frame.ts'
+import type { DelayReport } from '../../../lib/wire/frames/delay-frame.ts'
 import type { DelayReports, IsQuorum } from '../estimate.ts'
 
 export const VOTERS: readonly number[] = [1, 2, 3]

@@ -9,7 +9,7 @@ import {
   isAnyHost,
   isLoopback,
 } from '../../../lib/wire/config-string.ts'
-import type { StartFailure } from '../../../lib/wire/self-check-codes.ts'
+import type { StartFailure } from '../../../lib/wire/status/self-check-codes.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { ConfigFindings } from '../../config/problems.ts'

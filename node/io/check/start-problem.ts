@@ -1,5 +1,5 @@
-import type { Failure } from '../../../lib/wire/failure-kinds.ts'
-import type { StartFailure } from '../../../lib/wire/self-check-codes.ts'
+import type { Failure } from '../../../lib/wire/status/failure-kinds.ts'
+import type { StartFailure } from '../../../lib/wire/status/self-check-codes.ts'
 import type { ConfigFindings } from '../../config/problems.ts'
 
 /** A finding of the checks that `zkcluster --check` and the self-check share. */

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { test } from 'node:test'
 import { WebSocket } from 'ws'
 import { connect } from '../../../client/io/index.ts'
-import type { LiveMessage, Member } from '../../../lib/wire/live.ts'
+import type { LiveMessage, Member } from '../../../lib/wire/status/live.ts'
 import { Ensemble } from '../../../test/interop/ensemble/ensemble.ts'
 import { within } from '../../../test/interop/harness/wait.ts'
 

@@ -1,7 +1,7 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Role } from '../../../lib/wire/live.ts'
-import { silentMember } from '../../../lib/wire/live-member.ts'
+import type { Role } from '../../../lib/wire/status/live.ts'
+import { silentMember } from '../../../lib/wire/status/live-member.ts'
 import { FAKE_QUORUM } from '../../admin/testing/view.ts'
 import { ensembleEvents, eventsBetween } from './live-events.ts'
 

@@ -3,7 +3,7 @@
  * with a later one.
  */
 import { formatDuration } from '../../../lib/base/amounts.ts'
-import type { EventKind, LiveEvent, Member, Role } from '../../../lib/wire/live.ts'
+import type { EventKind, LiveEvent, Member, Role } from '../../../lib/wire/status/live.ts'
 import type { MemberView, QuorumView } from '../../admin/view.ts'
 
 const ROLE_TEXTS: Readonly<Record<Exclude<Role, 'leading' | 'down'>, string>> = {

@@ -3,8 +3,13 @@ import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import type { TextPieces } from '../../../lib/base/time-slicer.ts'
 import { hex, type SessionId } from '../../../lib/wire/ids.ts'
-import type { EphemeralRow, MissingMember, SessionRow, WatchRow } from '../../../lib/wire/live.ts'
-import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/top.ts'
+import type {
+  EphemeralRow,
+  MissingMember,
+  SessionRow,
+  WatchRow,
+} from '../../../lib/wire/status/live.ts'
+import { LOAD_FIGURES, type LoadFigure } from '../../../lib/wire/status/top.ts'
 import { upToInitialSize } from '../../admin/lazy-collections.ts'
 import type { AdminView, ConnectionView, KindOfWatch, SessionWatches } from '../../admin/view.ts'
 import type { MemberClientLists, RemoteSession } from './remote-clients.ts'

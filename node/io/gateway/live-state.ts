@@ -2,15 +2,15 @@
 import type { WebSocket } from 'ws'
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { TimeSlicer } from '../../../lib/base/time-slicer.ts'
-import type { AdminAnswer } from '../../../lib/wire/admin-answers.ts'
-import { expiryRows } from '../../../lib/wire/expired-sessions.ts'
+import type { AdminAnswer } from '../../../lib/wire/status/admin-answers.ts'
+import { expiryRows } from '../../../lib/wire/status/expired-sessions.ts'
 import {
   addLiveEvent,
   type LiveEvent,
   type LiveMessage,
   type Member,
-} from '../../../lib/wire/live.ts'
-import { NEEDS_LOGIN, rankLoad } from '../../../lib/wire/top.ts'
+} from '../../../lib/wire/status/live.ts'
+import { NEEDS_LOGIN, rankLoad } from '../../../lib/wire/status/top.ts'
 import { runCommand } from '../../admin/commands.ts'
 import { EVERYTHING } from '../../admin/details.ts'
 import { evidenceFields } from '../../admin/ok-to-stop.ts'

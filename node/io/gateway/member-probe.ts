@@ -7,20 +7,20 @@ import { AdminClient, type HttpsSettings } from '../../../lib/base/io/admin-clie
 import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { hostAndPort } from '../../../lib/base/java-format.ts'
 import { standaloneText } from '../../../lib/verdicts/findings/diagnose.ts'
+import { ANY_HOST, isAnyHost, tryParseMembership } from '../../../lib/wire/config-string.ts'
 import {
   type AdminAnswer,
   type ConnectedObserver,
   readObservers,
   unlistedObservers,
-} from '../../../lib/wire/admin-answers.ts'
+} from '../../../lib/wire/status/admin-answers.ts'
 import {
   type AdminIdentity,
   haveNoVoterInCommon,
   isSameMember,
   readAdminIdentity,
-} from '../../../lib/wire/admin-identity.ts'
-import { ANY_HOST, isAnyHost, tryParseMembership } from '../../../lib/wire/config-string.ts'
-import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/live.ts'
+} from '../../../lib/wire/status/admin-identity.ts'
+import { type Member, NO_ADMIN_SERVER, type Role } from '../../../lib/wire/status/live.ts'
 import {
   type KnownMember,
   liveMemberOf,
@@ -28,13 +28,13 @@ import {
   requestCountsOf,
   roleOfMode,
   silentMember,
-} from '../../../lib/wire/live-member.ts'
+} from '../../../lib/wire/status/live-member.ts'
 import {
   collectMemberReport,
   type MemberReport,
   readMemberReport,
-} from '../../../lib/wire/member-report.ts'
-import { saysNotServing, srvrMode } from '../../../lib/wire/srvr.ts'
+} from '../../../lib/wire/status/member-report.ts'
+import { saysNotServing, srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { runCommand } from '../../admin/commands.ts'
 import { DETAILS_PARAMETER } from '../../admin/details.ts'
 import type { AdminView, HostAndPort, MemberView } from '../../admin/view.ts'

@@ -3,7 +3,7 @@
  * reported.
  */
 import type { Clock } from '../../../lib/base/ports.ts'
-import type { ConnectedObserver } from '../../../lib/wire/admin-answers.ts'
+import type { ConnectedObserver } from '../../../lib/wire/status/admin-answers.ts'
 
 /**
  * How long a member's list of its connected observers stays valid. An overloaded leader fails to

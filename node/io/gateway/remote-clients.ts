@@ -2,8 +2,8 @@
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import type { Clock } from '../../../lib/base/ports.ts'
 import type { SessionId } from '../../../lib/wire/ids.ts'
-import { type MissingMember, NO_ADMIN_SERVER, WATCH_KINDS } from '../../../lib/wire/live.ts'
-import { NEEDS_LOGIN, UNKNOWN_USER } from '../../../lib/wire/top.ts'
+import { type MissingMember, NO_ADMIN_SERVER, WATCH_KINDS } from '../../../lib/wire/status/live.ts'
+import { NEEDS_LOGIN, UNKNOWN_USER } from '../../../lib/wire/status/top.ts'
 import type { KindOfWatch } from '../../admin/view.ts'
 
 export interface RemoteSession {

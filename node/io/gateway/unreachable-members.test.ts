@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
-import { silentMember } from '../../../lib/wire/live-member.ts'
-import { SETBACKS_KEPT_MS } from '../../../lib/wire/setbacks.ts'
+import { silentMember } from '../../../lib/wire/status/live-member.ts'
+import { SETBACKS_KEPT_MS } from '../../../lib/wire/status/setbacks.ts'
 import { FAKE_QUORUM, fakeView } from '../../admin/testing/view.ts'
 import { UnreachableMembers } from './unreachable-members.ts'
 

@@ -1,7 +1,7 @@
 /** Adds what this member knows by itself to the state of a member that it can't query. */
 import type { Clock } from '../../../lib/base/ports.ts'
-import type { Member, Role } from '../../../lib/wire/live.ts'
-import { type Crash, SETBACKS_KEPT_MS } from '../../../lib/wire/setbacks.ts'
+import type { Member, Role } from '../../../lib/wire/status/live.ts'
+import { type Crash, SETBACKS_KEPT_MS } from '../../../lib/wire/status/setbacks.ts'
 import type { AdminView } from '../../admin/view.ts'
 
 interface ReportedCrashes {

@@ -2,8 +2,9 @@
  * A client inside the member. It turns HTTP requests into frames of the client protocol, so that
  * the same sessions, ACLs and limits apply.
  */
-import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
+
 import { ErrorCode, errorName } from '../../../lib/wire/errors.ts'
+import { AnswerFrames, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { nextXid, Xid } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import {

@@ -5,7 +5,7 @@
  */
 import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import type { Config } from '../../config/config.ts'
 import { isEmpty } from '../../config/image/known-places.ts'
 import { listFolder } from './list-folder.ts'

@@ -12,7 +12,7 @@ import {
   makeNonce,
   QUORUM_SASL_SERVICE,
 } from '../../../lib/wire/digest-md5.ts'
-import type { OnRefusal } from '../../../lib/wire/refusals.ts'
+import type { OnRefusal } from '../../../lib/wire/status/refusals.ts'
 import { javaAddress } from '../../auth/ip.ts'
 import {
   AcceptingExchange,

@@ -2,7 +2,7 @@
 import { createServer, type Socket } from 'node:net'
 import type { Log } from '../../../lib/base/ports.ts'
 import { ANY_HOST, type HostPort, isLoopback } from '../../../lib/wire/config-string.ts'
-import { isQuorumPortQuestion } from '../../../lib/wire/self-check-messages.ts'
+import { isQuorumPortQuestion } from '../../../lib/wire/status/self-check-messages.ts'
 import { bindHost, bindPort } from '../net/bind-host.ts'
 import { DESCRIPTORS_KEPT_FREE, FILE_DESCRIPTOR_BUDGET } from '../net/descriptors.ts'
 import type { AddressListener } from '../net/moving-port.ts'

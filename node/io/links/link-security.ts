@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net'
 import type { HostPort } from '../../../lib/wire/config-string.ts'
-import type { OnRefusal } from '../../../lib/wire/refusals.ts'
+import type { OnRefusal } from '../../../lib/wire/status/refusals.ts'
 import { lookupMember } from '../net/member-lookup.ts'
 
 /** An address to connect to. Without `ip`, Node.js tries the host's addresses in turn. */

@@ -8,8 +8,8 @@ import {
   type Membership,
   printHostPort,
 } from '../../../lib/wire/config-string.ts'
-import type { AddressTroubleKind, Failure } from '../../../lib/wire/failure-kinds.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
+import type { AddressTroubleKind, Failure } from '../../../lib/wire/status/failure-kinds.ts'
 import { systemClock } from '../clock.ts'
 import { resolveHost } from '../net/member-lookup.ts'
 

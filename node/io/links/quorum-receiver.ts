@@ -5,8 +5,8 @@
  * compressed blocks.
  */
 import zlib from 'node:zlib'
+import { PacketStream } from '../../../lib/wire/frames/packet-stream.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
-import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { JuteError, Reader } from '../../../lib/wire/reader.ts'
 import { PacketType, packetName, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { databaseTarget, TreeParser } from '../../storage/snapshots/tree-stream.ts'

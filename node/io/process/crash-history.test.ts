@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { SETBACKS_KEPT_MS, SETBACKS_MAX } from '../../../lib/wire/setbacks.ts'
+import { SETBACKS_KEPT_MS, SETBACKS_MAX } from '../../../lib/wire/status/setbacks.ts'
 import { NO_LOG } from '../../pipeline/testing/member.ts'
 import { CRASH_FILE, CrashHistory } from './crash-history.ts'
 import { EXIT_RESTART, EXIT_STORAGE, EXIT_UNEXPECTED } from './exit-codes.ts'

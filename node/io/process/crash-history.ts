@@ -13,7 +13,7 @@ import {
   type CrashKind,
   SETBACKS_KEPT_MS,
   SETBACKS_MAX,
-} from '../../../lib/wire/setbacks.ts'
+} from '../../../lib/wire/status/setbacks.ts'
 import { EXIT_RESTART, EXIT_STORAGE, EXIT_UNEXPECTED } from './exit-codes.ts'
 
 export const CRASH_FILE = 'recentCrashes'

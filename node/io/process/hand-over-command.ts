@@ -4,8 +4,8 @@
  */
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { LoginWithheld } from '../../../lib/base/io/login-route.ts'
-import { type AdminAnswer, readDisks } from '../../../lib/wire/admin-answers.ts'
-import { identifyAll, mixedEnsemblesText } from '../../../lib/wire/admin-identity.ts'
+import { type AdminAnswer, readDisks } from '../../../lib/wire/status/admin-answers.ts'
+import { identifyAll, mixedEnsemblesText } from '../../../lib/wire/status/admin-identity.ts'
 
 export interface HandOverRequest {
   /** AdminServers of the members. Those that don't say who they are are skipped. */

@@ -8,7 +8,7 @@ import { get as getHttps } from 'node:https'
 import { basename } from 'node:path'
 import { askPlainFourLetterWord } from '../../../lib/base/io/query-member.ts'
 import { type HostPort, isAnyHost, printHostPort } from '../../../lib/wire/config-string.ts'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { type OwnPorts, ownPorts } from './own-ports.ts'
 import { findProgram } from './run-program.ts'
 

@@ -2,18 +2,18 @@
 import type { Socket } from 'node:net'
 import { explainTlsError, plainErrorText } from '../../../lib/base/tls-failure.ts'
 import type { Member } from '../../../lib/wire/config-string.ts'
+import { encodeInitialMessage, InitialVersion } from '../../../lib/wire/records/quorum.ts'
 import {
   type Failure,
   type LinkFailure,
   linkFailureOfError,
-} from '../../../lib/wire/failure-kinds.ts'
-import { encodeInitialMessage, InitialVersion } from '../../../lib/wire/records/quorum.ts'
+} from '../../../lib/wire/status/failure-kinds.ts'
 import {
   PORT_TEST_ID,
   type PortAnswer,
   quorumPortQuestion,
   readPortAnswer,
-} from '../../../lib/wire/self-check-messages.ts'
+} from '../../../lib/wire/status/self-check-messages.ts'
 import type { QuorumConfig } from '../../config/config.ts'
 import { printAddresses } from '../../links/addresses.ts'
 import { dial } from '../../links/dialer.ts'

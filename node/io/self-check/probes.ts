@@ -1,8 +1,8 @@
 /** Runs the parts of a self-check that need real files and sockets. */
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { findMember, type Member } from '../../../lib/wire/config-string.ts'
-import type { PortsReach } from '../../../lib/wire/self-check.ts'
-import type { PortAnswer } from '../../../lib/wire/self-check-messages.ts'
+import type { PortsReach } from '../../../lib/wire/status/self-check.ts'
+import type { PortAnswer } from '../../../lib/wire/status/self-check-messages.ts'
 import type { Config, QuorumConfig } from '../../config/config.ts'
 import type { FileFindings, TestedPorts } from '../../member/self-check/examination.ts'
 import type { ProbeFactory } from '../../member/self-check/self-checks.ts'

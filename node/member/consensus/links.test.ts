@@ -6,13 +6,13 @@ import { makeMetrics } from '../../../lib/base/metrics.ts'
 import type { Timers } from '../../../lib/base/ports.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
 import { printMembership } from '../../../lib/wire/config-string.ts'
-import { makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
-import type { Notification } from '../../../lib/wire/notification.ts'
+import type { Notification } from '../../../lib/wire/frames/notification.ts'
 import {
   encodeNotification,
   readNotification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import { makeZxid, NO_ZXID, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import type { PingNotes } from '../../../lib/wire/records/ping-notes.ts'

@@ -11,7 +11,7 @@ import {
   describeDelayFinding,
   findingKeyOf,
   isCutLink,
-} from '../../../lib/wire/slow-members.ts'
+} from '../../../lib/wire/status/slow-members.ts'
 import {
   CPU_COUNTS_FROM_MS,
   cpuDelayMs,

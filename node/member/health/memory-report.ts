@@ -1,7 +1,7 @@
 /** Tells administrators when memory is short, and which subtree or client is the cause. */
 import { formatBytes } from '../../../lib/base/amounts.ts'
 import type { Log } from '../../../lib/base/ports.ts'
-import type { Failure, MemoryShortage } from '../../../lib/wire/failure-kinds.ts'
+import type { Failure, MemoryShortage } from '../../../lib/wire/status/failure-kinds.ts'
 import { watchesText } from '../../pipeline/memory/offenders.ts'
 import type { Pipeline } from '../../pipeline/pipeline.ts'
 import { largestSubtree, type Subtree } from '../../tree/largest-subtree.ts'

@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict'
 import { test } from 'node:test'
-import { readRoleLoss, roleLossFields } from '../../../lib/wire/setbacks.ts'
+import { readRoleLoss, roleLossFields } from '../../../lib/wire/status/setbacks.ts'
 import { RoleLosses } from './role-losses.ts'
 
 test('the epoch in which a follower joins again shows whether its leader had ended', () => {

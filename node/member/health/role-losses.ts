@@ -1,6 +1,6 @@
 /** Counts how often a member that served has lost its role unexpectedly. */
 import type { Clock } from '../../../lib/base/ports.ts'
-import { type RoleLoss, SETBACKS_KEPT_MS, SETBACKS_MAX } from '../../../lib/wire/setbacks.ts'
+import { type RoleLoss, SETBACKS_KEPT_MS, SETBACKS_MAX } from '../../../lib/wire/status/setbacks.ts'
 import type { Role } from '../../zab/effects.ts'
 
 export class RoleLosses {

@@ -10,8 +10,8 @@ import {
   type PortsReach,
   type SelfCheck,
   type ServingRole,
-} from '../../../lib/wire/self-check.ts'
-import type { WriteFailure } from '../../../lib/wire/self-check-codes.ts'
+} from '../../../lib/wire/status/self-check.ts'
+import type { WriteFailure } from '../../../lib/wire/status/self-check-codes.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
 import type { CheckExchange } from './exchange.ts'
 

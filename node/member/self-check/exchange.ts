@@ -5,8 +5,11 @@
 import type { Timers } from '../../../lib/base/ports.ts'
 import { tryParseMembership } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { SelfCheck } from '../../../lib/wire/self-check.ts'
-import { encodeSelfCheckFrame, type SelfCheckFrame } from '../../../lib/wire/self-check-messages.ts'
+import type { SelfCheck } from '../../../lib/wire/status/self-check.ts'
+import {
+  encodeSelfCheckFrame,
+  type SelfCheckFrame,
+} from '../../../lib/wire/status/self-check-messages.ts'
 import { type VoterList, type VoterLists, voterListOf } from '../../../lib/wire/voter-list.ts'
 
 /** Enough for a few retransmissions on a line between continents. */

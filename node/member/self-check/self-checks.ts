@@ -5,7 +5,7 @@
 import type { Alarm, Clock, Log, Timers } from '../../../lib/base/ports.ts'
 import type { EnsembleEvidence } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { SelfCheck } from '../../../lib/wire/self-check.ts'
+import type { SelfCheck } from '../../../lib/wire/status/self-check.ts'
 import { voterListOf } from '../../../lib/wire/voter-list.ts'
 import { type ExaminedMember, examine, otherVoters, type Probes } from './examination.ts'
 import { CheckExchange } from './exchange.ts'

@@ -1,5 +1,5 @@
 /**
- * The events that wait for one connection in shared feeds (`tree/event-feed.ts`). They are merged
+ * The events that wait for one connection in shared feeds (`tree/watches/event-feed.ts`). They are merged
  * in the order of their commits. An event that matches several watches is sent once.
  *
  * Events are looked at only when they are sent. If other output must follow them, the backlog
@@ -14,7 +14,7 @@ import {
   type EventFeed,
   type FeedCursor,
   type FeedSubscriber,
-} from '../../tree/event-feed.ts'
+} from '../../tree/watches/event-feed.ts'
 
 /** The sizes of objects on the heap, each with its slot in an array. */
 const CURSOR_BYTES = 80

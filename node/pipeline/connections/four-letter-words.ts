@@ -4,8 +4,8 @@
  */
 import { InvariantError } from '../../../lib/base/invariant.ts'
 import type { TextPieces } from '../../../lib/base/time-slicer.ts'
-import { PROBE_PROTOCOL, SIZE_PROBE_PATH } from '../../../lib/wire/refusals.ts'
-import { ADMIN_PORT_WORD } from '../../../lib/wire/srvr.ts'
+import { PROBE_PROTOCOL, SIZE_PROBE_PATH } from '../../../lib/wire/status/refusals.ts'
+import { ADMIN_PORT_WORD } from '../../../lib/wire/status/srvr.ts'
 import { decodeUtf8, encodeUtf8, utf8MaxLength } from '../../../lib/wire/utf8.ts'
 import { hasTooMuchUnreadOutput } from '../limits/unread-replies.ts'
 import type { Pipeline } from '../pipeline.ts'

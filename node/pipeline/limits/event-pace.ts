@@ -6,8 +6,8 @@
  * A writer on another member is out of reach, and must not depend on this member anyway.
  */
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
-import type { EventFeed } from '../../tree/event-feed.ts'
-import type { Watches } from '../../tree/watches.ts'
+import type { EventFeed } from '../../tree/watches/event-feed.ts'
+import type { Watches } from '../../tree/watches/watches.ts'
 import type { Connection } from '../connections/connection.ts'
 import type { MemoryBudget } from '../memory/budget.ts'
 import type { PipelinePorts } from '../ports.ts'

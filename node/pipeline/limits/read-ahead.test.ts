@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict'
 import { test } from 'node:test'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
-import { ByteStream } from '../../tree/streams.ts'
+import { ByteStream } from '../../tree/replies/streams.ts'
 import { PauseReason } from '../connections/pause-reason.ts'
 import { UNREAD_REPLIES_PAUSE_BYTES } from '../memory/policy.ts'
 import { fixedMemory } from '../memory/system-memory.ts'

@@ -5,7 +5,7 @@
  * other.
  */
 import { Writer } from '../../../lib/wire/writer.ts'
-import { ByteStream } from '../../tree/streams.ts'
+import { ByteStream } from '../../tree/replies/streams.ts'
 
 /**
  * The most bytes that the member reads ahead from one client. The count restarts whenever the

@@ -1,8 +1,8 @@
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
-import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
-import { childNamesBytes } from '../../tree/replies.ts'
+import { Field } from '../../tree/memory/columns.ts'
+import { childNamesBytes } from '../../tree/replies/replies.ts'
 import { multiReadBytes } from '../ops/multi-read.ts'
 
 /** A read whose reply is shorter than this never has to wait for memory. */

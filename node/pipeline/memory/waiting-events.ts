@@ -3,7 +3,7 @@
  * A client's events count together with its other output, and all feeds count together with the
  * output of all clients.
  */
-import type { FeedAccount } from '../../tree/event-feed.ts'
+import type { FeedAccount } from '../../tree/watches/event-feed.ts'
 import type { HeldMemory } from './held-memory.ts'
 import { FEEDS_LEAST_PART, UNREAD_REPLIES_MAX_BYTES, unreadBytesOf } from './policy.ts'
 

@@ -6,7 +6,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, STAT_BYTES } from '../../../lib/wire/records/data.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { writeMulti } from '../../../lib/wire/records/proto.ts'
-import { WatchMode } from '../../tree/watch-table.ts'
+import { WatchMode } from '../../tree/watches/watch-table.ts'
 import { NO_LOG, TestMember } from '../testing/member.ts'
 import { proposeReap } from '../writes/prepare.ts'
 

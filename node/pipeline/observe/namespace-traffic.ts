@@ -17,7 +17,7 @@ import type { TxnBody } from '../../../lib/wire/records/txn.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { bytesInRange, dataViewOf, isSameRange } from '../../../lib/wire/views.ts'
 import type { Database } from '../../tree/database.ts'
-import { hashBytes } from '../../tree/path-index.ts'
+import { hashBytes } from '../../tree/memory/path-index.ts'
 import type { QuotaExcess } from '../../tree/quota.ts'
 
 interface Namespace {

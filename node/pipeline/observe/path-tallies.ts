@@ -4,7 +4,7 @@
  * shows up, under the root of their subtree. A busy path almost always has its own slot, because it
  * is likely to be used before the table is full.
  */
-import { LOAD_FIGURES, type PathRates } from '../../../lib/wire/top.ts'
+import { LOAD_FIGURES, type PathRates } from '../../../lib/wire/status/top.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { LoadTally } from './tally.ts'
 

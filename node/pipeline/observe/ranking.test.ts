@@ -5,7 +5,11 @@ import { AddWatchMode, OpCode } from '../../../lib/wire/opcodes.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import * as proto from '../../../lib/wire/records/proto.ts'
 import { type MultiOp } from '../../../lib/wire/records/proto.ts'
-import { LOAD_MEASURING_MS, type MemberLoadRanking, shownPath } from '../../../lib/wire/top.ts'
+import {
+  LOAD_MEASURING_MS,
+  type MemberLoadRanking,
+  shownPath,
+} from '../../../lib/wire/status/top.ts'
 import { decodeUtf8, utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { TestMember } from '../testing/member.ts'

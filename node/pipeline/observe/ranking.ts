@@ -16,7 +16,7 @@ import {
   RANKED_CLIENTS_MAX,
   UNKNOWN_USER,
   type UserRates,
-} from '../../../lib/wire/top.ts'
+} from '../../../lib/wire/status/top.ts'
 import { PathTallies } from './path-tallies.ts'
 import { pathsInRequest } from './request-paths.ts'
 import { LoadTally } from './tally.ts'

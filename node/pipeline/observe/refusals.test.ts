@@ -8,7 +8,7 @@ import {
   readRefusalSeries,
   refusalSeriesFields,
   SERIES_PAUSE_MS,
-} from '../../../lib/wire/refusals.ts'
+} from '../../../lib/wire/status/refusals.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import type { TestClient } from '../testing/client.ts'
 import { JAAS_PATH, type Keys, TestMember } from '../testing/member.ts'

@@ -18,7 +18,7 @@ import {
   type RefusalSeries,
   type RefusalSource,
   SERIES_PAUSE_MS,
-} from '../../../lib/wire/refusals.ts'
+} from '../../../lib/wire/status/refusals.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { pathsInRequest } from './request-paths.ts'
 

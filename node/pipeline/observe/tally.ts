@@ -1,4 +1,4 @@
-import { LOAD_FIGURES, type LoadRates } from '../../../lib/wire/top.ts'
+import { LOAD_FIGURES, type LoadRates } from '../../../lib/wire/status/top.ts'
 
 /** Adds up the load that a client or a path has caused so far. */
 export class LoadTally implements LoadRates {

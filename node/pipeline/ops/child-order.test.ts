@@ -12,7 +12,7 @@ import { Writer } from '../../../lib/wire/writer.ts'
 import { SEED } from '../../../tools/test-helpers/seed.ts'
 import { databaseTarget, TreeParser, TreeWriter } from '../../storage/snapshots/tree-stream.ts'
 import { Database } from '../../tree/database.ts'
-import { writeChildNames } from '../../tree/replies.ts'
+import { writeChildNames } from '../../tree/replies/replies.ts'
 import { TREE_OPTIONS } from '../../tree/testing/model.ts'
 import { TestMember } from '../testing/member.ts'
 

@@ -17,7 +17,7 @@ import {
 } from '../../../lib/wire/records/path-and-data.ts'
 import { INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
 import { OwnerKind, ownerWords, TTL_MS_MAX } from '../../tree/owner.ts'
-import { writeNodeStat } from '../../tree/replies.ts'
+import { writeNodeStat } from '../../tree/replies/replies.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 import { isInvalidQuotaZnode } from './quota-znodes.ts'

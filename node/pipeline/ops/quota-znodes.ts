@@ -3,7 +3,7 @@ import { pathLimitedByQuota, QUOTA_LIMITS_NAME, QUOTA_STATS_NAME } from '../../.
 import { isValidQuotaText } from '../../../lib/wire/quota-text.ts'
 import type { PathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { bytesInRange } from '../../../lib/wire/views.ts'
-import { isSystemPath } from '../../tree/digest.ts'
+import { isSystemPath } from '../../tree/digests/digest.ts'
 
 /**
  * Whether a request would store malformed text in a quota, or give the root a quota. Only new

@@ -10,19 +10,19 @@ import type { Reader } from '../../../lib/wire/reader.ts'
 import { writeAcl } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'
 import { maskDigests, mayAccess } from '../../auth/acl.ts'
-import { Field } from '../../tree/columns.ts'
 import { type DataTree, NOT_FOUND } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
 import { EncodedPath } from '../../tree/encoded-path.ts'
+import { Field } from '../../tree/memory/columns.ts'
 import {
   writeChildNames,
   writeEphemeralPaths,
   writeNodeData,
   writeNodeStat,
-} from '../../tree/replies.ts'
-import { SharedStream } from '../../tree/shared-bytes.ts'
-import { ValueStream } from '../../tree/value-stream.ts'
-import { WatchMode } from '../../tree/watch-table.ts'
+} from '../../tree/replies/replies.ts'
+import { SharedStream } from '../../tree/replies/shared-bytes.ts'
+import { ValueStream } from '../../tree/replies/value-stream.ts'
+import { WatchMode } from '../../tree/watches/watch-table.ts'
 import type { Connection } from '../connections/connection.ts'
 import { OUTPUT_PIECE_BYTES, STREAM_OVERHEAD_BYTES } from '../connections/output.ts'
 import type { ReadHandler } from './operation.ts'

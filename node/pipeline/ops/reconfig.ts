@@ -23,7 +23,7 @@ import { isQuorumOfAll, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import { type SetDataRecord, setDataRecord } from '../../../lib/wire/records/set-data.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import type { Config } from '../../config/config.ts'
-import { writeNodeStat } from '../../tree/replies.ts'
+import { writeNodeStat } from '../../tree/replies/replies.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 

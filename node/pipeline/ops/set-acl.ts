@@ -10,7 +10,7 @@ import { invalidPathReason } from '../../../lib/wire/paths.ts'
 import { type RawAcl, readRawAcls } from '../../../lib/wire/records/data.ts'
 import type { SetAclTxn } from '../../../lib/wire/records/txn.ts'
 import { aclText, fixUpAcl, INVALID_ACL, UNREADABLE_ACL } from '../../auth/acl.ts'
-import { writeNodeStat } from '../../tree/replies.ts'
+import { writeNodeStat } from '../../tree/replies/replies.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation } from './operation.ts'
 

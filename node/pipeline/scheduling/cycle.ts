@@ -1,6 +1,6 @@
 import type { Clock } from '../../../lib/base/ports.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
-import { freeArrayNow } from '../../tree/free-array.ts'
+import { freeArrayNow } from '../../tree/memory/free-array.ts'
 
 /**
  * The current time during one `Pipeline.cycle`, which handles one I/O event. The clock is read

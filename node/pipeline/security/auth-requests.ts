@@ -4,11 +4,11 @@
  */
 import { TOKEN_MAX_BYTES } from '../../../lib/kerberos/sasl-gssapi.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
-import type { Failure } from '../../../lib/wire/failure-kinds.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import type { Id } from '../../../lib/wire/records/data.ts'
 import { type AuthRequest, authRequest } from '../../../lib/wire/records/proto.ts'
+import type { Failure } from '../../../lib/wire/status/failure-kinds.ts'
 import type { ClientSasl } from '../../auth/sasl.ts'
 import type { AuthOutcome } from '../../auth/schemes.ts'
 import type { Connection, Listener } from '../connections/connection.ts'

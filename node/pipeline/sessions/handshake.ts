@@ -1,9 +1,10 @@
 /** ConnectRequest and ConnectResponse (client.md "Handshake"). */
-import type { Failure } from '../../../lib/wire/failure-kinds.ts'
+
 import { epochOf, hex, type SessionId, sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'
 import { type ConnectRequest, connectRequest } from '../../../lib/wire/records/proto.ts'
-import type { RefusalKind } from '../../../lib/wire/refusals.ts'
+import type { Failure } from '../../../lib/wire/status/failure-kinds.ts'
+import type { RefusalKind } from '../../../lib/wire/status/refusals.ts'
 import { LOCAL_OWNER } from '../../sessions/tracker.ts'
 import { type Connection, ConnectionPhase } from '../connections/connection.ts'
 import type { WantedSession } from '../limits/connection-throttle.ts'

@@ -6,8 +6,8 @@
 import type { Alarm, Timers } from '../../../lib/base/ports.ts'
 import { RingQueue } from '../../../lib/base/ring.ts'
 import { NO_ZXID, type SessionId } from '../../../lib/wire/ids.ts'
-import { Field } from '../../tree/columns.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
+import { Field } from '../../tree/memory/columns.ts'
 import type { Pipeline, SessionCloserPort } from '../pipeline.ts'
 import { proposeEphemeralDeletion, proposeSessionEnding } from '../writes/prepare.ts'
 

@@ -5,7 +5,7 @@
 
 import { isSameBytes } from '../../../lib/base/bytes.ts'
 import { failInvariant, invariant } from '../../../lib/base/invariant.ts'
-import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { type SessionId, sessionId, zxid } from '../../../lib/wire/ids.ts'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { JuteError, type Reader } from '../../../lib/wire/reader.ts'

@@ -3,7 +3,7 @@ import type { Acl } from '../../../lib/wire/records/data.ts'
 import type { PathAndData } from '../../../lib/wire/records/path-and-data.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
 import { bytesInRange, EMPTY_DATA_VIEW, isSameRange } from '../../../lib/wire/views.ts'
-import { Field } from '../../tree/columns.ts'
+import { Field } from '../../tree/memory/columns.ts'
 import { NOT_FOUND } from '../../tree/znodes.ts'
 
 /**

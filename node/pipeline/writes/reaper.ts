@@ -1,7 +1,7 @@
 import type { Alarm, Timers } from '../../../lib/base/ports.ts'
 import type { Config } from '../../config/config.ts'
-import { Field } from '../../tree/columns.ts'
 import type { DataTree } from '../../tree/data-tree.ts'
+import { Field } from '../../tree/memory/columns.ts'
 import { ttlOf } from '../../tree/owner.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { proposeReap } from './prepare.ts'

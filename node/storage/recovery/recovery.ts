@@ -11,7 +11,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { JuteError, Reader, UNLIMITED_FIELD_BYTES } from '../../../lib/wire/reader.ts'
 import { readTxn, type Txn } from '../../../lib/wire/records/txn.ts'
 import type { Database } from '../../tree/database.ts'
-import { DigestCheck, type ExactPoint } from '../../tree/digest-check.ts'
+import { DigestCheck, type ExactPoint } from '../../tree/digests/digest-check.ts'
 import type { Compression, Disk, SnapshotMethod } from '../disk.ts'
 import {
   type DataDirs,
@@ -112,8 +112,8 @@ export interface RecoveredDatabase {
   /** Whether the tree has passed the last of those comparisons. A wrong tree must not be served. */
   readonly digestVerdict: DigestCheck['verdict']
   /**
-   * Set if the log ends before this zxid, although the fuzzy snapshot contains changes up to it. The
-   * tree may then have only a part of a transaction, and must not be served as it is.
+   * Set if the log ends before this zxid, although the fuzzy snapshot contains changes up to it.
+   * The tree may then have only a part of a transaction, and must not be served as it is.
    */
   readonly exactAt?: Zxid | undefined
   /**

@@ -15,9 +15,9 @@ import {
 } from '../../../lib/wire/reader.ts'
 import { Writer } from '../../../lib/wire/writer.ts'
 import { type AclListing, type AclTableEntry, writeAclEntry } from '../../tree/acl-table.ts'
-import { Field, ZnodeMarks } from '../../tree/columns.ts'
 import { type ChangeWitness, ROOT } from '../../tree/data-tree.ts'
 import type { Database } from '../../tree/database.ts'
+import { Field, ZnodeMarks } from '../../tree/memory/columns.ts'
 import { PointInTimeScan } from '../../tree/point-in-time-scan.ts'
 import {
   readSnapshotNode,

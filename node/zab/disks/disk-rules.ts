@@ -2,8 +2,9 @@
  * The rules for wrong and lost disks during one election (consensus.md "Wrong disks"): which
  * members may lead, which have a vote, and how long to wait for members that can't be reached.
  */
+
+import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/frames/notification.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
 import type { ElectionResult, Vote } from '../election/vote.ts'
 import { isForeignEnsemble, NO_ENSEMBLE_ID, proposedEnsembleId } from './ensemble-id.ts'

@@ -10,8 +10,9 @@
  * zkcluster members send a report about their disk, which shows what data we would lose by
  * following them. Apache members send no such report.
  */
+
+import type { Notification } from '../../../lib/wire/frames/notification.ts'
 import { counterOf, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
-import type { Notification } from '../../../lib/wire/notification.ts'
 import { isQuorum, quorumRule } from '../../../lib/wire/quorum-rule.ts'
 import {
   hasSameVoters,

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { NO_ZXID } from '../../../lib/wire/ids.ts'
 import {
   NO_LEADER_CONTACT_REPORT,
   type Notification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import { NO_ZXID } from '../../../lib/wire/ids.ts'
 import { PeerCore } from '../core.ts'
 import { DEFAULT_ZAB_OPTIONS } from '../options.ts'
 import { membership } from '../testing/configs.ts'

@@ -4,8 +4,9 @@
  * asks other members at intervals who their leader is. A new instance is created whenever this
  * member takes a role.
  */
+
+import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/frames/notification.ts'
 import { NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import type { PeerCore } from '../core.ts'
 import { type Advised, splitBrainText } from './disk-text.ts'
 import { isForeignEnsemble, isSameEnsemble } from './ensemble-id.ts'

@@ -4,8 +4,8 @@
  */
 import { findMember, isAnyHost, type Membership } from '../../../lib/wire/config-string.ts'
 import type { DiskReport } from '../../../lib/wire/disk-report.ts'
+import type { Notification } from '../../../lib/wire/frames/notification.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { Notification } from '../../../lib/wire/notification.ts'
 import type { ElectionResult, Vote } from '../election/vote.ts'
 import { type MembershipTracker, parseConfig } from '../membership/membership-tracker.ts'
 import { isForeignEnsemble } from './ensemble-id.ts'

@@ -7,8 +7,8 @@
  * over too, without a time limit.
  */
 import { type Membership, votersOf } from '../../../lib/wire/config-string.ts'
+import { type Notification, SenderState } from '../../../lib/wire/frames/notification.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { parseConfig } from '../membership/membership-tracker.ts'

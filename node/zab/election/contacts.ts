@@ -1,6 +1,7 @@
 /** Tracks which members this member can currently reach, and which of them are Apache's. */
+
+import { type Notification, SenderState } from '../../../lib/wire/frames/notification.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import { isQuorum, type QuorumRule } from '../../../lib/wire/quorum-rule.ts'
 
 /**

@@ -3,14 +3,14 @@
  * (quorum.md "Fast leader election").
  */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { hex, type PeerId } from '../../../lib/wire/ids.ts'
 import {
   type LeaderContactReport,
   NO_LEADER_CONTACT_REPORT,
   NO_VOTE,
   type Notification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import { hex, type PeerId } from '../../../lib/wire/ids.ts'
 import { isQuorum, isQuorumOfAll, loneVoterRule } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { DiskRules } from '../disks/disk-rules.ts'

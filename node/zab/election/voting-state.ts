@@ -1,7 +1,7 @@
 /** What a member keeps from one election to the next. None of it outlives the process. */
 import { invariant } from '../../../lib/base/invariant.ts'
+import { NO_VOTE } from '../../../lib/wire/frames/notification.ts'
 import { zxid } from '../../../lib/wire/ids.ts'
-import { NO_VOTE } from '../../../lib/wire/notification.ts'
 import type { ElectionResult, Vote } from './vote.ts'
 
 export class VotingState {

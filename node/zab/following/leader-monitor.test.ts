@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict'
 import { test } from 'node:test'
+import { NO_LEADER_CONTACT_REPORT } from '../../../lib/wire/frames/notification.ts'
 import { makeZxid } from '../../../lib/wire/ids.ts'
-import { NO_LEADER_CONTACT_REPORT } from '../../../lib/wire/notification.ts'
 import { withPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, ProtocolFeature } from '../../../lib/wire/records/quorum.ts'
 import { quorumPacket } from '../core.ts'

@@ -10,12 +10,13 @@
  * The learner measures time in "checks", which are the firings of its own timer. So a pause of its
  * own process doesn't count as silence of the leader.
  */
-import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
+
 import {
   NO_LEADER_CONTACT_REPORT,
   type Notification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
 import { isQuorumOfAll, loneVoterRule } from '../../../lib/wire/quorum-rule.ts'
 import { readPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'

@@ -6,14 +6,14 @@
  */
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
 import type { Membership } from '../../../lib/wire/config-string.ts'
-import { epochOf, hex, NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import {
   type LeaderContactReport,
   NO_LEADER_CONTACT_REPORT,
   NO_VOTE,
   type Notification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import { epochOf, hex, NO_ZXID, type PeerId } from '../../../lib/wire/ids.ts'
 import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import {

@@ -6,12 +6,12 @@
  */
 
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
-import { epochOf, hex, isPlausibleEpoch, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import {
   type LeaderContactReport,
   NO_LEADER_CONTACT_REPORT,
   type Notification,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import { epochOf, hex, isPlausibleEpoch, type PeerId, type Zxid } from '../../../lib/wire/ids.ts'
 import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import { JuteError } from '../../../lib/wire/reader.ts'
 import {

@@ -3,12 +3,13 @@
  * connect. In an ensemble of two voters, it also keeps the role while the oracle allows it to
  * continue alone (membership/oracle.ts).
  */
-import type { PeerId } from '../../../lib/wire/ids.ts'
+
 import {
   NO_LEADER_CONTACT_REPORT,
   type Notification,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
+import type { PeerId } from '../../../lib/wire/ids.ts'
 import { isQuorumOfAll } from '../../../lib/wire/quorum-rule.ts'
 import type { PeerCore } from '../core.ts'
 import { APPOINTED_ROUND } from '../election/vote.ts'

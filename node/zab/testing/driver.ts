@@ -1,10 +1,10 @@
 /** Drives one role of one member input by input, and describes its reactions in a line of text. */
 
 import type { Membership } from '../../../lib/wire/config-string.ts'
+import type { Notification } from '../../../lib/wire/frames/notification.ts'
+import { SenderState } from '../../../lib/wire/frames/notification.ts'
 import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
 import { counterOf, epochOf, makeZxid, NO_ZXID } from '../../../lib/wire/ids.ts'
-import type { Notification } from '../../../lib/wire/notification.ts'
-import { SenderState } from '../../../lib/wire/notification.ts'
 import type { QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import {
   encodeLearnerInfo,

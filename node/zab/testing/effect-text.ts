@@ -2,8 +2,8 @@
  * Formats the actions of a member (`Effect`) as text for the tests that use scripted-ensemble.ts.
  */
 import { unreachable } from '../../../lib/base/invariant.ts'
+import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/frames/notification.ts'
 import { hex, type PeerId } from '../../../lib/wire/ids.ts'
-import { NO_VOTE, type Notification, SenderState } from '../../../lib/wire/notification.ts'
 import { packetName } from '../../../lib/wire/records/quorum.ts'
 import type { DiskStep, Effect } from '../effects.ts'
 import type { LinkId } from '../inputs.ts'

@@ -12,6 +12,7 @@
  * consists only of its zxid.
  */
 import { invariant, unreachable } from '../../../lib/base/invariant.ts'
+import type { Notification } from '../../../lib/wire/frames/notification.ts'
 import {
   counterOf,
   epochOf,
@@ -21,7 +22,6 @@ import {
   type Zxid,
   zxid,
 } from '../../../lib/wire/ids.ts'
-import type { Notification } from '../../../lib/wire/notification.ts'
 import { PacketType, packetName, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { quorumPacket } from '../core.ts'

@@ -7,7 +7,6 @@
 import type { Random } from '../../../lib/base/ports.ts'
 import type { ShedRequest } from '../../../lib/base/rebalance.ts'
 import { textHash } from '../../../lib/base/text-hash.ts'
-import type { ArchiverStatus } from '../../../lib/wire/archiver-status.ts'
 import {
   type Membership,
   parseMembership,
@@ -16,6 +15,7 @@ import {
   votersOf,
 } from '../../../lib/wire/config-string.ts'
 import type { Zxid } from '../../../lib/wire/ids.ts'
+import type { ArchiverStatus } from '../../../lib/wire/status/archiver-status.ts'
 import { planPodStart } from '../../../node/config/pod.ts'
 import type {
   Credentials,

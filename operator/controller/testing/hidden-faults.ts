@@ -3,9 +3,14 @@
  * faults take effect in the model's elections, syncs and writes, whatever the self-checks say.
  */
 import { votersOf } from '../../../lib/wire/config-string.ts'
-import type { Failure, LinkFailure } from '../../../lib/wire/failure-kinds.ts'
-import type { PeerCheck, PortsReach, SelfCheck, ServingRole } from '../../../lib/wire/self-check.ts'
-import type { StartFailure } from '../../../lib/wire/self-check-codes.ts'
+import type { Failure, LinkFailure } from '../../../lib/wire/status/failure-kinds.ts'
+import type {
+  PeerCheck,
+  PortsReach,
+  SelfCheck,
+  ServingRole,
+} from '../../../lib/wire/status/self-check.ts'
+import type { StartFailure } from '../../../lib/wire/status/self-check-codes.ts'
 import type { Process } from './ensemble.ts'
 import { understand } from './links.ts'
 

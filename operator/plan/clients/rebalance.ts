@@ -13,7 +13,7 @@ import {
   ROUND_PAUSE_MS,
 } from '../../../lib/base/rebalance.ts'
 import { textHash } from '../../../lib/base/text-hash.ts'
-import { mergedFindings, shouldHaveClients } from '../../../lib/wire/slow-members.ts'
+import { mergedFindings, shouldHaveClients } from '../../../lib/wire/status/slow-members.ts'
 import { formatTime } from '../../api/time.ts'
 import type { RebalanceStatus } from '../../api/types.ts'
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'

@@ -2,7 +2,7 @@
  * The one list of an ensemble's problems, from which the conditions and the summary are derived.
  * Problems only affect the status, so they never delay a repair.
  */
-import { delayFindingSummary, mergedFindings } from '../../../lib/wire/slow-members.ts'
+import { delayFindingSummary, mergedFindings } from '../../../lib/wire/status/slow-members.ts'
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { ageMs, lastCondition } from '../clocks.ts'
 import {

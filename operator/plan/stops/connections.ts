@@ -1,8 +1,8 @@
 /** Finds out which new connections between the voters fail, and which voter is to blame. */
 import { EnsembleFacts } from '../../../lib/verdicts/ok-to-stop/facts.ts'
-import type { LinkFailure } from '../../../lib/wire/failure-kinds.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import { linkFailureOf } from '../../../lib/wire/self-check.ts'
+import type { LinkFailure } from '../../../lib/wire/status/failure-kinds.ts'
+import { linkFailureOf } from '../../../lib/wire/status/self-check.ts'
 import type { ObservedMember, ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { voterPods } from '../context.ts'
 import { looksHealthy, stopEvidence, voterOf } from './evidence.ts'

@@ -3,8 +3,8 @@
  * costs that voter, whereas a wrong "no" only needs the override.
  */
 import { judgeStops } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
-import { isFullToLastByte } from '../../../lib/wire/self-check.ts'
-import type { StartFailure } from '../../../lib/wire/self-check-codes.ts'
+import { isFullToLastByte } from '../../../lib/wire/status/self-check.ts'
+import type { StartFailure } from '../../../lib/wire/status/self-check-codes.ts'
 import type { ObservedPod, ObservedState, TemplatePart } from '../../ports/observed.ts'
 import { isPodOutdated } from '../context.ts'
 import { deletedClaimsOf } from '../storage/last-copy.ts'

@@ -2,7 +2,7 @@
 
 import type { EnsembleEvidence, MemberEvidence } from '../../../lib/verdicts/ok-to-stop/facts.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { SelfCheck } from '../../../lib/wire/self-check.ts'
+import type { SelfCheck } from '../../../lib/wire/status/self-check.ts'
 import {
   allMembers,
   type ObservedMember,

@@ -2,7 +2,7 @@
  * Request frames that are encoded once and sent many times. Only the xid changes, and the number in
  * the path of a new znode.
  */
-import { type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { type FieldWriter, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL, writeAcl } from '../../../lib/wire/records/data.ts'
 import type { Writer } from '../../../lib/wire/writer.ts'

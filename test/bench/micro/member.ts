@@ -3,7 +3,7 @@
 import { makeMetrics } from '../../../lib/base/metrics.ts'
 import { TestRandom } from '../../../lib/base/testing/random.ts'
 import { TimeSlicer } from '../../../lib/base/time-slicer.ts'
-import { RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { writeTxn } from '../../../lib/wire/records/txn.ts'
 import { Writer } from '../../../lib/wire/writer.ts'

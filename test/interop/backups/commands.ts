@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ArchiverStatus, CopyStatus } from '../../../lib/wire/archiver-status.ts'
+import type { ArchiverStatus, CopyStatus } from '../../../lib/wire/status/archiver-status.ts'
 import { http } from '../harness/http.ts'
 import { startLogged } from '../harness/logged-process.ts'
 import { poll } from '../harness/wait.ts'

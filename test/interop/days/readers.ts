@@ -5,7 +5,7 @@
  */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
-import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { requestFrame } from '../harness/raw-client.ts'
 

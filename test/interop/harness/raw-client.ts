@@ -6,7 +6,11 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { openSocket } from '../../../client/io/sockets.ts'
-import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import {
+  AnswerFrames,
+  type FieldWriter,
+  RequestFrames,
+} from '../../../lib/wire/frames/client-frames.ts'
 import { Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import {

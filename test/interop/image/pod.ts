@@ -5,7 +5,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { srvrMode } from '../../../lib/wire/srvr.ts'
+import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { freePorts } from '../../../tools/test-helpers/free-ports.ts'
 import { fourLetter } from '../harness/four-letter.ts'
 import { startLogged } from '../harness/logged-process.ts'

@@ -8,7 +8,7 @@ import {
   INITIAL_LIVE_STATE,
 } from '../../../dashboard/state/live.ts'
 import type { Diagnosis } from '../../../lib/verdicts/findings/finding.ts'
-import type { LiveMessage } from '../../../lib/wire/live.ts'
+import type { LiveMessage } from '../../../lib/wire/status/live.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { pause } from '../harness/wait.ts'
 import { INCIDENTS } from './incidents.ts'

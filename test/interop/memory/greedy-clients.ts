@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
-import { RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { pause } from '../harness/wait.ts'
 import type { Greed } from './greedy-requests.ts'
 

@@ -7,7 +7,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { test } from 'node:test'
-import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { type MultiOp, writeMulti } from '../../../lib/wire/records/proto.ts'
 import {

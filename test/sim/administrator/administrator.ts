@@ -1,6 +1,6 @@
 /** What the simulated administrator can do and see. */
 import { invariant } from '../../../lib/base/invariant.ts'
-import { Field } from '../../../node/tree/columns.ts'
+import { Field } from '../../../node/tree/memory/columns.ts'
 import { QUEUE, REGISTERS } from '../clients/workload.ts'
 import { type Ensemble, serverLine } from '../ensemble.ts'
 import type { SeededRandom } from '../event-scheduler.ts'

@@ -1,6 +1,11 @@
 /** A client that sends bursts of writes, and clients that follow them with persistent watches. */
-import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
+
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import {
+  AnswerFrames,
+  type FieldWriter,
+  RequestFrames,
+} from '../../../lib/wire/frames/client-frames.ts'
 import { AddWatchMode, CreateMode, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { OPEN_ACL, readStat } from '../../../lib/wire/records/data.ts'

@@ -3,7 +3,7 @@
  * return with other owners, kinds, ACLs and children while a snapshot is being written. They ignore
  * their replies, because the checks of trees and snapshots judge the result.
  */
-import { AnswerFrames, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import { AnswerFrames, RequestFrames } from '../../../lib/wire/frames/client-frames.ts'
 import { CreateMode, Perms } from '../../../lib/wire/opcodes.ts'
 import { QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import type { RawAcl } from '../../../lib/wire/records/data.ts'

@@ -6,8 +6,12 @@
  */
 
 import type { Alarm } from '../../../lib/base/ports.ts'
-import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import {
+  AnswerFrames,
+  type FieldWriter,
+  RequestFrames,
+} from '../../../lib/wire/frames/client-frames.ts'
 import { EventType, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'

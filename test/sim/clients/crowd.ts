@@ -4,8 +4,12 @@
  * completes its large request.
  */
 import { isSameBytes } from '../../../lib/base/bytes.ts'
-import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
 import { ErrorCode } from '../../../lib/wire/errors.ts'
+import {
+  AnswerFrames,
+  type FieldWriter,
+  RequestFrames,
+} from '../../../lib/wire/frames/client-frames.ts'
 import { OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { OPEN_ACL, readStat } from '../../../lib/wire/records/data.ts'

@@ -1,5 +1,9 @@
 /** Clients that keep a member busy. They ping in time and wait for ever, so none may be lost. */
-import { AnswerFrames, type FieldWriter, RequestFrames } from '../../../lib/wire/client-frames.ts'
+import {
+  AnswerFrames,
+  type FieldWriter,
+  RequestFrames,
+} from '../../../lib/wire/frames/client-frames.ts'
 import { CreateMode, OpCode, Xid } from '../../../lib/wire/opcodes.ts'
 import { OPEN_ACL } from '../../../lib/wire/records/data.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'

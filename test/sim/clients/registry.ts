@@ -6,7 +6,7 @@ import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { children2Response, type MultiOp } from '../../../lib/wire/records/proto.ts'
-import { SHARED_CHILDREN_MIN } from '../../../node/tree/reply-cache.ts'
+import { SHARED_CHILDREN_MIN } from '../../../node/tree/replies/reply-cache.ts'
 import { Violation } from '../violation.ts'
 import { operationOf } from './requests.ts'
 

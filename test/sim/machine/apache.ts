@@ -4,7 +4,7 @@
  * histories, no leases, an ack and a commit for each proposal. As a leader it chooses DIFF, TRUNC
  * or SNAP by zxids alone. (`Machine` removes our notes from its disk.)
  */
-import { encodeNotification, readNotification } from '../../../lib/wire/notification.ts'
+import { encodeNotification, readNotification } from '../../../lib/wire/frames/notification.ts'
 import {
   encodeLeaderInfo,
   encodeLearnerInfo,

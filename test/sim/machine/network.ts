@@ -6,8 +6,8 @@
 
 import type { Log } from '../../../lib/base/ports.ts'
 import { findMember, type Membership } from '../../../lib/wire/config-string.ts'
+import { PacketStream } from '../../../lib/wire/frames/packet-stream.ts'
 import { NO_ZXID, type PeerId, type Zxid, zxid } from '../../../lib/wire/ids.ts'
-import { PacketStream } from '../../../lib/wire/packet-stream.ts'
 import { UNLIMITED_FIELD_BYTES } from '../../../lib/wire/reader.ts'
 import {
   PacketType,

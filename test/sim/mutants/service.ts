@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.ts'
 export const SERVICE: readonly Mutant[] = [
   {
     name: 'events come after the replies of their turn',
-    file: 'node/tree/watches.ts',
+    file: 'node/tree/watches/watches.ts',
     find: 'watcher.notify(bytes, bytes.length, number)',
     replace: `const late = frame.bytes.slice(0, frame.length)
       void Promise.resolve().then(() => watcher.notify(late, late.length, number))`,
@@ -40,7 +40,7 @@ export const SERVICE: readonly Mutant[] = [
   },
   {
     name: 'a shared list changes while it is being sent',
-    file: 'node/tree/child-list.ts',
+    file: 'node/tree/replies/child-list.ts',
     find: 'names.isExclusive && ',
     replace: '',
     needsCrowd: true,

@@ -6,7 +6,7 @@
 import { ErrorCode } from '../../../lib/wire/errors.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { decodeUtf8 } from '../../../lib/wire/utf8.ts'
-import { Field } from '../../../node/tree/columns.ts'
+import { Field } from '../../../node/tree/memory/columns.ts'
 import { type Answer, isWrite } from '../clients/history.ts'
 import { REGISTERS } from '../clients/workload.ts'
 import type { Machine } from '../machine/machine.ts'

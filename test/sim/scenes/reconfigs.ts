@@ -5,7 +5,7 @@ import {
   encodeNotification,
   NOTIFICATION_VERSION,
   SenderState,
-} from '../../../lib/wire/notification.ts'
+} from '../../../lib/wire/frames/notification.ts'
 import { type Ensemble, serverLine } from '../ensemble.ts'
 import type { Machine } from '../machine/machine.ts'
 import { Volume } from '../machine/volume.ts'

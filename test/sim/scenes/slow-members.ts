@@ -1,6 +1,6 @@
 /** A slow member is named, and a slow leader hands over. Neither happens without a reason. */
 import { invariant } from '../../../lib/base/invariant.ts'
-import type { DelayFinding } from '../../../lib/wire/slow-members.ts'
+import type { DelayFinding } from '../../../lib/wire/status/slow-members.ts'
 import type { Ensemble } from '../ensemble.ts'
 import type { LogFacts, Machine } from '../machine/machine.ts'
 import type { Scene } from './scene-definition.ts'

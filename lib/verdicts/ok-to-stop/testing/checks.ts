@@ -1,5 +1,5 @@
 import type { PeerId } from '../../../wire/ids.ts'
-import type { SelfCheck } from '../../../wire/self-check.ts'
+import type { SelfCheck } from '../../../wire/status/self-check.ts'
 
 /** The self-checks of voters with which nothing is wrong. */
 export function healthyChecks(voters: readonly PeerId[], leader: PeerId): readonly SelfCheck[] {

@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net'
 import { Archiver, type ArchiverOptions } from '../../../../archive/io/archiver.ts'
 import type { ObjectStore } from '../../../../archive/store.ts'
-import type { ArchiverStatus } from '../../../../lib/wire/archiver-status.ts'
+import type { ArchiverStatus } from '../../../../lib/wire/status/archiver-status.ts'
 import { PLAINTEXT } from '../../../../node/io/links/link-security.ts'
 import type { World } from '../../event-scheduler.ts'
 import { Connection, type SimEnsemble } from './ensemble.ts'
