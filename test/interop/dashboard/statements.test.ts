@@ -14,7 +14,7 @@ import { type Client, ok } from '../harness/client.ts'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
 import { startServer } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
-import { Site } from '../incidents/site.ts'
+import { IncidentSite } from '../incidents/site.ts'
 import { Scene, TIMEOUT_MS } from './browser-setup.ts'
 
 /** Reports every statement that enters the page, also one that is replaced before it is drawn. */
@@ -265,7 +265,7 @@ void test('a member that comes back with another password asks for a login', asy
 const skip = checkNamespaceSupport() ?? checkDiskSupport() ?? false
 
 void test('a leader that drops new connections is shown with a warning', { skip }, async t => {
-  await using site = new Site(false)
+  await using site = new IncidentSite(false)
   await site.start({ syncLimit: 15 })
   const zk = await site.session(site.other)
   const pages: Recorded[] = []

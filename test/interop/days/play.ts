@@ -13,10 +13,10 @@ import {
 } from './clients.ts'
 import type { Outcome, Step } from './compare.ts'
 import type { Day, Operation, Program, Role } from './day.ts'
-import { addressOf, type Side, Site } from './site.ts'
+import { addressOf, DaySite, type Side } from './site.ts'
 
 export async function play(day: Day, side: Side): Promise<Outcome> {
-  const site = await Site.prepare(day, side)
+  const site = await DaySite.prepare(day, side)
   const hosts = site.voters.map(addressOf)
   const applications = await startApplications(site.machines.clientPrefix, hosts, day.workload)
   const shift = new Shift(site, applications)
@@ -50,10 +50,10 @@ interface Circumstances {
 class Shift {
   readonly steps: Step[] = []
   doing = 'starting'
-  readonly #site: Site
+  readonly #site: DaySite
   readonly #applications: Clients<Report>
 
-  constructor(site: Site, applications: Clients<Report>) {
+  constructor(site: DaySite, applications: Clients<Report>) {
     this.#site = site
     this.#applications = applications
   }

@@ -29,7 +29,7 @@ export function addressOf({ id, port }: Member): string {
   return `${hostOf(id, 1)}:${port}`
 }
 
-export class Site {
+export class DaySite {
   readonly ensemble: Ensemble
   readonly machines: Machines
   readonly disks: SmallDisks
@@ -38,7 +38,11 @@ export class Site {
   /** The members in service, each with the function that lifts its CPU limit. */
   readonly #inService = new Map<Member, () => void>()
 
-  private constructor(day: Day, side: Side, parts: Pick<Site, 'ensemble' | 'machines' | 'disks'>) {
+  private constructor(
+    day: Day,
+    side: Side,
+    parts: Pick<DaySite, 'ensemble' | 'machines' | 'disks'>,
+  ) {
     this.ensemble = parts.ensemble
     this.machines = parts.machines
     this.disks = parts.disks
@@ -46,7 +50,7 @@ export class Site {
     this.#side = side
   }
 
-  static async prepare(day: Day, side: Side): Promise<Site> {
+  static async prepare(day: Day, side: Side): Promise<DaySite> {
     const plans = [false, false, false, true].map(joins => ({ kind: side.kind, joins }))
     const machines = new Machines(plans.map(() => day.memoryMb))
     const disks = new SmallDisks(DISK_BYTES)
@@ -64,7 +68,7 @@ export class Site {
     }
     const options = { route: machines, disks, cfg, jvm: KNOWS_SUPER, hasClientPortKey: true }
     const ensemble = await Ensemble.prepare(plans, options)
-    return new Site(day, side, { ensemble, machines, disks })
+    return new DaySite(day, side, { ensemble, machines, disks })
   }
 
   get voters(): readonly Member[] {

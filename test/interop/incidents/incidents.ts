@@ -7,19 +7,19 @@ import { hostOf } from '../faults/cables.ts'
 import { MEMBERS_OUT } from './members-out.ts'
 import { type Incident, keepDoing, restart, runOn, voters } from './planting.ts'
 import { REFUSED_CLIENTS } from './refused-clients.ts'
-import type { Site } from './site.ts'
+import type { IncidentSite } from './site.ts'
 
 const from = ({ id }: Member): string => `ip saddr ${hostOf(id, 1)}`
 const dataOf = ({ dataDir }: Member): string => join(dataDir, 'version-2')
 
-async function keepWriting(site: Site, bytes: number = 100): Promise<void> {
+async function keepWriting(site: IncidentSite, bytes: number = 100): Promise<void> {
   const zk = await site.session(site.leader)
   keepDoing(site, 1, () => zk.setData('/', new Uint8Array(bytes)).then(() => pause(100)))
 }
 
 /** Keeps `count` sessions open on each of the members, from the machine that `prefix` leads to. */
 async function leakSessions(
-  site: Site,
+  site: IncidentSite,
   prefix: readonly string[],
   members: readonly Member[],
   count: number,

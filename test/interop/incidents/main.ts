@@ -2,6 +2,7 @@
 import { resolve } from 'node:path'
 import { readOptions } from '../../../lib/base/io/options.ts'
 import { bundleMember } from '../../../tools/runner/bundle-member.ts'
+import { runCasesAndExit } from '../harness/run-cases.ts'
 import { COMPARISONS } from './comparisons.ts'
 import { INCIDENTS } from './incidents.ts'
 import { play } from './play.ts'
@@ -29,20 +30,7 @@ const cases = [
 // Each case starts four members and runs `zk` several times.
 process.env['ZKCLUSTER_ENTRY'] ??= await bundleMember('build/incidents-member')
 process.env['NODE_COMPILE_CACHE'] ??= resolve('build/incidents-cache')
-const total = cases.length
-let failed = 0
-
-async function work(): Promise<void> {
-  for (let next = cases.shift(); next !== undefined; next = cases.shift()) {
-    const [name, each, run] = next
-    const said = await run().catch((error: Error) => {
-      failed++
-      return `FAILED: ${error.message}`
-    })
-    console.log(`${name}, ${each}:\n${said.replace(/^/gm, '    ')}`)
-  }
-}
-
-await Promise.all(Array.from({ length: jobs }, work))
-console.log(`${total - failed} passed, ${failed} failed`)
-process.exit(failed === 0 && total > 0 ? 0 : 1)
+await runCasesAndExit(
+  cases.map(([name, each, run]) => ({ title: `${name}, ${each}`, run })),
+  jobs,
+)

@@ -4,16 +4,16 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { Member } from '../ensemble/ensemble.ts'
 import { hostOf } from '../faults/cables.ts'
 import { type Incident, restart, runOn, voters } from './planting.ts'
-import type { Site } from './site.ts'
+import type { IncidentSite } from './site.ts'
 
 /** Debian's installer maps the machine's own name to 127.0.1.1. */
-function useDebianHosts(site: Site, { id }: Member): void {
+function useDebianHosts(site: IncidentSite, { id }: Member): void {
   const path = site.file(`hosts-${id}`)
   writeFileSync(path, readFileSync(path, 'utf8').replace(`${hostOf(id, 1)} `, '127.0.1.1 '))
 }
 
 /** Kills a member and starts it again, three times. */
-async function crashThrice(site: Site, victim: () => Promise<Member>): Promise<void> {
+async function crashThrice(site: IncidentSite, victim: () => Promise<Member>): Promise<void> {
   for (let i = 0; i < 3; i++) {
     await restart(await victim(), () => undefined)
     await site.ensemble.awaitServing()

@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Member, Settings } from '../ensemble/ensemble.ts'
-import type { Site } from './site.ts'
+import type { IncidentSite } from './site.ts'
 
 export interface Incident {
   readonly settings?: Settings
   /** System properties for the observer alone. */
   readonly observerJvm?: Readonly<Record<string, number>>
-  readonly plant: (site: Site) => unknown
+  readonly plant: (site: IncidentSite) => unknown
   /** Matches the first finding. `$sick` and the like stand for the id of that member. */
   readonly first: string | undefined
   /** Replaces `first` in a secured ensemble. */
@@ -25,7 +25,8 @@ export interface Incident {
   readonly isHarmless?: boolean
 }
 
-export const voters = ({ ensemble }: Site): readonly Member[] => ensemble.members.slice(0, 3)
+export const voters = ({ ensemble }: IncidentSite): readonly Member[] =>
+  ensemble.members.slice(0, 3)
 
 export async function restart({ server }: Member, between: () => unknown): Promise<void> {
   await server.kill()
@@ -34,7 +35,7 @@ export async function restart({ server }: Member, between: () => unknown): Promi
 }
 
 /** Repeats `work` in `count` loops, until the incident is over. */
-export function keepDoing(site: Site, count: number, work: () => Promise<unknown>): void {
+export function keepDoing(site: IncidentSite, count: number, work: () => Promise<unknown>): void {
   let isOver = false
   site.cleanups.defer(() => void (isOver = true))
   const loop = async (): Promise<void> => {
@@ -48,7 +49,11 @@ export function keepDoing(site: Site, count: number, work: () => Promise<unknown
  * Runs a program on the machine that `prefix` leads to, until the incident is over. The program can
  * use our client's `connect`. Resolves when it has printed something.
  */
-export async function runOn(site: Site, prefix: readonly string[], code: string): Promise<void> {
+export async function runOn(
+  site: IncidentSite,
+  prefix: readonly string[],
+  code: string,
+): Promise<void> {
   const client = import.meta.resolve('../../../client/io/index.ts')
   const program = `const { connect } = await import('${client}')\n${code}`
   const [command, ...args] = [...prefix, process.execPath, '--input-type=module', '-e', program]

@@ -12,7 +12,7 @@ import type { LiveMessage } from '../../../lib/wire/status/live.ts'
 import type { Member } from '../ensemble/ensemble.ts'
 import { pause } from '../harness/wait.ts'
 import { INCIDENTS } from './incidents.ts'
-import { PAGE_LOGIN, Site } from './site.ts'
+import { IncidentSite, PAGE_LOGIN } from './site.ts'
 
 /** Lost packets take longest to show. */
 const NOTICED_MS = 120_000
@@ -25,7 +25,7 @@ const ADVICE = /^root-/
 export async function play(name: string, isSecured: boolean): Promise<string> {
   const incident = INCIDENTS[name]!
   const cause = (isSecured ? incident.firstIfSecured : undefined) ?? incident.first
-  await using site = new Site(isSecured)
+  await using site = new IncidentSite(isSecured)
   await site.start(incident.settings, incident.observerJvm)
   const page = openPage(site, site[incident.pageOf ?? 'leader'])
   await incident.plant(site)
@@ -80,7 +80,7 @@ export async function play(name: string, isSecured: boolean): Promise<string> {
 }
 
 /** Follows a member's live state as the page does. The result returns the heading, unless it's good. */
-function openPage(site: Site, { ports }: Member): () => Promise<string> {
+function openPage(site: IncidentSite, { ports }: Member): () => Promise<string> {
   let live = INITIAL_LIVE_STATE
   const url = `${site.isSecured ? 'wss' : 'ws'}://127.0.0.1:${ports.admin}/live`
   const socket = new WebSocket(url, site.isSecured ? { ...site.tls, auth: PAGE_LOGIN } : {})

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { Authority } from '../../../tools/test-helpers/certificates.ts'
 import { hostOf } from '../faults/cables.ts'
 import { type Incident, keepDoing, runOn, voters } from './planting.ts'
-import type { Site } from './site.ts'
+import type { IncidentSite } from './site.ts'
 
 const TLS_PORT = 2281
 /** The applications run on the observer's machine. */
@@ -13,7 +13,7 @@ const FROM_APP = `came from ${hostOf(4, 1)}`
  * Runs `attempt` against one voter after another, as an application that keeps retrying does. The
  * code can use the voter's `host` and `port`, and the functions `session` and `send`.
  */
-function keepTrying(site: Site, attempt: string): Promise<void> {
+function keepTrying(site: IncidentSite, attempt: string): Promise<void> {
   const places = voters(site).map(({ id, port }) => [hostOf(id, 1), port])
   return runOn(
     site,
@@ -29,7 +29,7 @@ function keepTrying(site: Site, attempt: string): Promise<void> {
   )
 }
 
-async function closeZnode(site: Site): Promise<void> {
+async function closeZnode(site: IncidentSite): Promise<void> {
   const zk = await site.session(site.leader)
   await zk.create('/app', 'value', { acl: [{ scheme: 'digest', id: 'app:hash', perms: 31 }] })
 }

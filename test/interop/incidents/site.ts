@@ -1,11 +1,9 @@
 /** Three voters, an observer and an administrator, each on a machine of its own. */
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect, type ZkClient } from '../../../client/io/index.ts'
-import type { QuorumAddress } from '../../../lib/wire/config-string.ts'
 import type { Subject } from '../../../tools/test-helpers/certificates.ts'
 import {
   Ensemble,
@@ -16,66 +14,35 @@ import {
   type Settings,
 } from '../ensemble/ensemble.ts'
 import { Cables, hostOf } from '../faults/cables.ts'
-import { SmallDisks } from '../faults/disks.ts'
+import { DIGEST_MODULE, NamedSite } from '../faults/named-site.ts'
 import type { Namespace } from '../harness/namespace.ts'
 import { AUTHORITY } from '../harness/tls-files.ts'
-import { needProgram } from '../peers/command.ts'
 
 const IDS = [1, 2, 3, 4]
 const ADMINISTRATOR = 99
 const SUPER = 'super:password-of-super'
 export const PAGE_LOGIN = 'viewer:password-of-the-page'
-const MEMBER_PASSWORD = 'password-of-the-ensemble'
 
-/** The members find each other by name, through a hosts file each. */
-class NamedMachines extends Cables {
-  readonly #site: Site
-
-  constructor(site: Site) {
-    super(1)
-    this.#site = site
-  }
-
-  override addressesOf(_from: number, { id, ports }: Place): readonly QuorumAddress[] {
-    return [{ host: `zk${id}`, quorumPort: ports.quorum, electionPort: ports.election }]
-  }
-
-  override prefixOf(id: number): readonly string[] {
-    const ownHosts = ['sh', '-c', 'mount --bind "$0" /etc/hosts && exec "$@"']
-    const hosts = this.#site.file(`hosts-${id}`)
-    return [...super.prefixOf(id), 'unshare', '--mount', ...ownHosts, hosts]
-  }
-}
-
-export class Site {
+export class IncidentSite extends NamedSite {
   /** Whether the ensemble follows the manual's security advice. */
   readonly isSecured: boolean
-  readonly #folder = mkdtempSync(join(tmpdir(), 'zkcluster-incidents-'))
-  readonly machines: Cables = new NamedMachines(this)
-  readonly disks: SmallDisks = new SmallDisks(256 << 20)
-  /** What must end before the members do. */
-  readonly cleanups: AsyncDisposableStack = new AsyncDisposableStack()
-  ensemble!: Ensemble
-  leader!: Member
-  /** The follower that gets a fault, if only one member does. */
-  sick!: Member
-  other!: Member
-  observer!: Member
+  protected override clientSections =
+    `Server { ${DIGEST_MODULE} user_app="password-of-the-app"; };\n`
 
   constructor(isSecured: boolean) {
+    super()
     this.isSecured = isSecured
+  }
+
+  get observer(): Member {
+    return this.ensemble.member(4)
   }
 
   async start(
     settings: Settings = {},
     observerJvm: Readonly<Record<string, number>> = {},
   ): Promise<void> {
-    await needProgram('nft', ['nftables'])
-    for (const id of [...IDS, ADMINISTRATOR]) {
-      this.writeHosts(id, IDS)
-      this.writeCertificate(id)
-      this.writeJaas(id, MEMBER_PASSWORD)
-    }
+    await this.prepareMachines([...IDS, ADMINISTRATOR], IDS)
     const cfg: Record<string, Settings[string]> = {
       tickTime: 2000,
       initLimit: 10,
@@ -110,10 +77,7 @@ export class Site {
       },
     })
     const options = { route, disks, cfg, keepConfig: true, clientHost: '0.0.0.0' }
-    this.ensemble = await Ensemble.start(plans, options)
-    this.leader = await this.ensemble.leader()
-    const others = this.ensemble.members.filter(each => each !== this.leader)
-    ;[this.sick, this.other, this.observer] = others as [Member, Member, Member]
+    await this.assignRoles(await Ensemble.start(plans, options))
     if (!this.isSecured) return
     // With a protected znode, the AdminServers show their details only after a login.
     const zk = await this.session(this.leader)
@@ -127,7 +91,6 @@ export class Site {
     for (const [name, text] of Object.entries({ username, password })) {
       writeFileSync(this.file(`login/${name}`), text)
     }
-    writeFileSync(this.file('ca.pem'), AUTHORITY.certificate)
     const digest = createHash('sha1').update(SUPER).digest('base64')
     return {
       'fips-mode': false,
@@ -153,36 +116,12 @@ export class Site {
     )
   }
 
-  file(name: string): string {
-    return join(this.#folder, name)
-  }
-
   machineOf({ id }: Member): Namespace {
     return this.machines.machine(id)
   }
 
-  writeHosts(id: number, known: readonly number[]): void {
-    const lines = known.map(each => `${hostOf(each, 1)} zk${each}\n`)
-    writeFileSync(this.file(`hosts-${id}`), `127.0.0.1 localhost\n${lines.join('')}`)
-  }
-
-  writeCertificate(id: number, changes: Partial<Subject> = {}): void {
-    const names = { hosts: [`zk${id}`], addresses: ['127.0.0.1', hostOf(id, 1)] }
-    const subject = { name: `zk${id}`, days: 365, ...names, ...changes }
-    const { key, certificate } = AUTHORITY.issue(subject)
-    writeFileSync(this.file(`key-${id}.pem`), key + certificate)
-  }
-
-  writeJaas(id: number, ownPassword: string): void {
-    const module = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
-    const server = `QuorumServer { ${module} user_member="${MEMBER_PASSWORD}"; };`
-    const learner = `QuorumLearner { ${module} username="member" password="${ownPassword}"; };`
-    const clients = `Server { ${module} user_app="password-of-the-app"; };`
-    writeFileSync(this.file(`jaas-${id}`), `${server}\n${learner}\n${clients}\n`)
-  }
-
-  editConfig({ server }: Member, edit: (text: string) => string): void {
-    writeFileSync(server.configFile, edit(readFileSync(server.configFile, 'utf8')))
+  protected override subjectOf(id: number): Subject {
+    return { ...super.subjectOf(id), days: 365, addresses: ['127.0.0.1', hostOf(id, 1)] }
   }
 
   /** The administrator's key and CA. */
@@ -225,13 +164,5 @@ export class Site {
         },
       )
     })
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    // A process can't end while it waits for its disk.
-    for (const member of this.ensemble?.members ?? []) this.disks.of(member).speedUp()
-    await this.cleanups.disposeAsync()
-    await this.ensemble?.stop()
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 }

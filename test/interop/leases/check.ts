@@ -1,6 +1,8 @@
 /** `npm run faults -- --leases`: plays scenes on zkcluster and on Apache, and judges them. */
+
 import { join } from 'node:path'
 import { checkNamespaceSupport } from '../harness/namespace.ts'
+import { inJobs } from '../harness/run-cases.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { fillStartUpCaches } from '../harness/start-up-caches.ts'
 import { needProgram, run } from '../peers/command.ts'
@@ -41,17 +43,13 @@ export async function checkLeases(options: Options): Promise<boolean> {
   const failed: string[] = []
   const divided: string[] = []
   let voidPlays = 0
-  const waiting = scenes.values()
-  const work = async (): Promise<void> => {
-    for (const scene of waiting) {
-      const own: readonly ServerKind[] = scene.previous === undefined ? kinds : ['ours']
-      const { hasPassed, verdicts } = await playUntilSettled(scene, own, options)
-      if (!hasPassed) failed.push(scene.name)
-      else if (verdicts.includes('worse')) divided.push(scene.name)
-      voidPlays += verdicts.filter(verdict => verdict === 'void').length
-    }
-  }
-  await Promise.all(Array.from({ length: Math.max(1, options.jobs) }, work))
+  await inJobs(scenes, options.jobs, async scene => {
+    const own: readonly ServerKind[] = scene.previous === undefined ? kinds : ['ours']
+    const { hasPassed, verdicts } = await playUntilSettled(scene, own, options)
+    if (!hasPassed) failed.push(scene.name)
+    else if (verdicts.includes('worse')) divided.push(scene.name)
+    voidPlays += verdicts.filter(verdict => verdict === 'void').length
+  })
   if (failed.length > 0) console.log(`\nFailed: --seed ${options.seed} --only ${failed.join()}`)
   if (divided.length > 0) console.log(`Worse in a minority of plays: ${divided.join()}`)
   const passed = `${scenes.length - failed.length} passed (${divided.length} not in every play)`

@@ -8,13 +8,13 @@ import { type HttpAnswer, http } from '../harness/http.ts'
 import { recover } from '../wrong-disks/decide.ts'
 import { initialize, loseHistory, putBack } from '../wrong-disks/disk-states.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
 const headers = { Authorization: `digest ${SECRET}` }
 const HAS_COMMANDS = { 'admin.enableServer': true }
 
 /** Returns a copy from a running member. The restore must undo the write after it. */
-async function beginWithBackup(site: Site): Promise<string> {
+async function beginWithBackup(site: ProcedureSite): Promise<string> {
   await site.begin()
   const backup = site.stage.copyOf(site.member(1))
   site.stage.move('elsewhere', await site.write('mistake'))
@@ -29,7 +29,7 @@ async function restoreInPlace(member: Member, backup: string): Promise<void> {
   }
 }
 
-async function restoreBesideDead(site: Site, isMarked: boolean): Promise<void> {
+async function restoreBesideDead(site: ProcedureSite, isMarked: boolean): Promise<void> {
   const backup = await beginWithBackup(site)
   const right = site.member(1)
   const alive = site.voters.slice(0, site.stage.quorumSize)
@@ -46,7 +46,7 @@ async function restoreBesideDead(site: Site, isMarked: boolean): Promise<void> {
 }
 
 /** Returns the answer of `/commands/snapshot`. The restore must undo the write after it. */
-async function takeSnapshot(site: Site): Promise<HttpAnswer> {
+async function takeSnapshot(site: ProcedureSite): Promise<HttpAnswer> {
   const snapshot = await http(site.member(1).ports.admin, '/commands/snapshot', { headers })
   assert.equal(snapshot.status, 200, snapshot.text)
   site.stage.move('elsewhere', await site.write('mistake'))
@@ -59,7 +59,11 @@ async function postSnapshot({ ports }: Member, { body }: HttpAnswer): Promise<Ht
 }
 
 /** The remedy that a member of zkcluster names when it refuses a restore. */
-async function restoreOnOneVoter(site: Site, member: Member, snapshot: HttpAnswer): Promise<void> {
+async function restoreOnOneVoter(
+  site: ProcedureSite,
+  member: Member,
+  snapshot: HttpAnswer,
+): Promise<void> {
   const { ensemble } = site.stage
   await recover(ensemble, member, [member])
   const answer = await postSnapshot(member, snapshot)

@@ -7,7 +7,7 @@ import { listensOn } from '../harness/sockets.ts'
 import { pause, until } from '../harness/wait.ts'
 import { SERVICE_MS } from '../wrong-disks/judge.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
 /** How long the members must keep their roles beside a second process with one of their ids. */
 const WATCH_MS = 8000
@@ -19,7 +19,7 @@ function cloneDisk(from: Member, to: Member): void {
 }
 
 /** Runs a standalone server on the data of a stopped member, and then the member again. */
-async function visit(site: Site, work: (member: Member) => Promise<void>): Promise<void> {
+async function visit(site: ProcedureSite, work: (member: Member) => Promise<void>): Promise<void> {
   const member = site.member(3)
   await site.begin()
   await site.stop([member])

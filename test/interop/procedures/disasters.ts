@@ -4,17 +4,17 @@ import { until } from '../harness/wait.ts'
 import { recover } from '../wrong-disks/decide.ts'
 import { SERVICE_MS } from '../wrong-disks/judge.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
 /** The survivors miss the last commit of the others. */
-async function loseAllBut(site: Site, survivors: readonly Member[]): Promise<void> {
+async function loseAllBut(site: ProcedureSite, survivors: readonly Member[]): Promise<void> {
   await site.stop(survivors)
   site.stage.move('somewhere', await site.write('last'))
   await site.stop()
 }
 
 /** Makes the survivors the only voters in their zoo.cfg, and works with them. */
-async function shrinkTo(site: Site, voters: readonly Member[]): Promise<void> {
+async function shrinkTo(site: ProcedureSite, voters: readonly Member[]): Promise<void> {
   site.configure(voters, { voters, isAloneConfirmed: voters.length === 1 })
   await site.start(voters)
   await site.check('the survivors work', { right: voters[0]!, voters })
@@ -23,11 +23,11 @@ async function shrinkTo(site: Site, voters: readonly Member[]): Promise<void> {
 }
 
 /** Fewer than a quorum. */
-function minority({ voters, stage }: Site): readonly Member[] {
+function minority({ voters, stage }: ProcedureSite): readonly Member[] {
   return voters.slice(0, stage.quorumSize - 1)
 }
 
-async function failBack(site: Site, survivors: readonly Member[]): Promise<void> {
+async function failBack(site: ProcedureSite, survivors: readonly Member[]): Promise<void> {
   const { voters } = site
   site.configure(voters, { voters })
   await site.start(voters, survivors)

@@ -5,13 +5,13 @@ import { ok } from '../harness/client.ts'
 import { apacheTool, files } from '../storage/disk.ts'
 import { loseEpochs } from '../wrong-disks/disk-states.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
 const SNAP_COUNT = 400
 const ROUNDS = 12
 
 /** 2 MB of data, and enough writes for a dozen snapshots, with a batch between any two. */
-async function beginBusy(site: Site): Promise<void> {
+async function beginBusy(site: ProcedureSite): Promise<void> {
   site.settings = { snapCount: SNAP_COUNT }
   await site.begin()
   const client = await site.member(1).connect({ timeOut: 10_000 })
@@ -32,7 +32,7 @@ async function deleteNewestLog({ dataDir }: Member): Promise<void> {
 }
 
 /** The batch `second` is in the newest log of each member, and in no snapshot. */
-async function beginWithTwoLogs(site: Site): ReturnType<Site['write']> {
+async function beginWithTwoLogs(site: ProcedureSite): ReturnType<ProcedureSite['write']> {
   await site.begin()
   await site.stop()
   await site.serve(site.voters)

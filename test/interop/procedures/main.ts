@@ -1,6 +1,7 @@
 /** `npm run procedures`: runs administrators' procedures on zkcluster and Apache, and compares. */
 import { join } from 'node:path'
 import { readOptions } from '../../../lib/base/io/options.ts'
+import { inJobs } from '../harness/run-cases.ts'
 import { type ServerKind, serverKinds } from '../harness/server.ts'
 import { fillStartUpCaches } from '../harness/start-up-caches.ts'
 import { casesOf, PROCEDURES } from './cases.ts'
@@ -39,18 +40,13 @@ if (code !== '') process.env['ZKCLUSTER_ENTRY'] = join(code, 'node', 'main.ts')
 const cases = chosen()
 await fillStartUpCaches(serverKinds())
 const results = new Map(cases.map((each): [Case, Outcomes] => [each, {}]))
-const waiting = results.entries()
-await Promise.all(
-  Array.from({ length: Math.max(1, jobs) }, async () => {
-    for (const [each, outcomes] of waiting) {
-      for (const kind of serverKinds()) {
-        const outcome = await runCase(each, kind, seed)
-        outcomes[kind] = outcome
-        print(describe(each, kind, outcome))
-      }
-    }
-  }),
-)
+await inJobs(results, jobs, async ([each, outcomes]) => {
+  for (const kind of serverKinds()) {
+    const outcome = await runCase(each, kind, seed)
+    outcomes[kind] = outcome
+    print(describe(each, kind, outcome))
+  }
+})
 
 print('\n| procedure | zkcluster | Apache | verdict |\n|---|---|---|---|')
 for (const [{ name }, outcomes] of results) {

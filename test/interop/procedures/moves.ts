@@ -5,11 +5,11 @@ import type { Member } from '../ensemble/ensemble.ts'
 import { files } from '../storage/disk.ts'
 import { loseLogs } from '../wrong-disks/disk-states.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 import { reconfig } from './sizes.ts'
 
 /** Sets `dataLogDir` for a stopped member. */
-async function addLogVolume(site: Site, member: Member, isMoved: boolean): Promise<void> {
+async function addLogVolume(site: ProcedureSite, member: Member, isMoved: boolean): Promise<void> {
   const folder = join(site.stage.logVolumeOf(member), 'version-2')
   mkdirSync(folder, { recursive: true })
   for (const file of isMoved ? await files(member.dataDir, 'log') : []) {

@@ -1,6 +1,6 @@
 /** The types of a procedure and of its cases. */
 import type { Circumstance } from './circumstances.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
 export interface Procedure {
   readonly name: string
@@ -11,7 +11,7 @@ export interface Procedure {
   readonly needs?: readonly Circumstance[]
   /** How many machines it needs besides the voters. */
   readonly spares?: number
-  readonly run: (site: Site) => Promise<void>
+  readonly run: (site: ProcedureSite) => Promise<void>
 }
 
 /** A procedure in its circumstances. */

@@ -3,7 +3,7 @@ import { TestRandom } from '../../../lib/base/testing/random.ts'
 import type { ServerKind } from '../harness/server.ts'
 import type { View } from '../wrong-disks/ensemble-setup.ts'
 import type { Case } from './procedure.ts'
-import { Site } from './site.ts'
+import { ProcedureSite } from './site.ts'
 
 export interface Outcome {
   readonly views: readonly View[]
@@ -19,7 +19,7 @@ export interface Outcome {
 export async function runCase(which: Case, kind: ServerKind, seed: number): Promise<Outcome> {
   const startMs = performance.now()
   const plan = { circumstances: which.circumstances, spares: which.procedure.spares ?? 0 }
-  const site = await Site.prepare(plan, kind, new TestRandom(seed))
+  const site = await ProcedureSite.prepare(plan, kind, new TestRandom(seed))
   const { views, faults, notes } = site.stage
   try {
     await which.procedure.run(site)

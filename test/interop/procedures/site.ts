@@ -51,7 +51,7 @@ const SETTINGS: Settings = {
 /** Longer than voters wait for each other at a cold start. */
 const APART_MS = 6000
 
-export class Site {
+export class ProcedureSite {
   readonly stage: Stage
   readonly kind: ServerKind
   readonly remedies: string[] = []
@@ -69,16 +69,16 @@ export class Site {
   }
 
   /** Prepares the machines. They have a `myid`, but no zoo.cfg yet. */
-  static async prepare(plan: Plan, kind: ServerKind, random: TestRandom): Promise<Site> {
+  static async prepare(plan: Plan, kind: ServerKind, random: TestRandom): Promise<ProcedureSite> {
     const kinds = Array.from({ length: plan.circumstances.includes('five') ? 5 : 3 }, () => kind)
     const others = Array.from({ length: plan.spares }, () => ({ kind }))
     const options = { others, jvm: KNOWS_SUPER, keepConfig: true, isEdited: true }
-    return new Site(await Stage.prepare({ kinds, random }, options), plan, kind)
+    return new ProcedureSite(await Stage.prepare({ kinds, random }, options), plan, kind)
   }
 
   /** Does `work` on a second set of machines with the same ids. Its checks count for this site. */
-  async beside(name: string, work: (other: Site) => Promise<void>): Promise<void> {
-    const other = await Site.prepare(this.#plan, this.kind, this.stage.random)
+  async beside(name: string, work: (other: ProcedureSite) => Promise<void>): Promise<void> {
+    const other = await ProcedureSite.prepare(this.#plan, this.kind, this.stage.random)
     const { faults, notes, views, ensemble } = other.stage
     try {
       await work(other)

@@ -6,9 +6,9 @@ import { until } from '../harness/wait.ts'
 import { putBack } from '../wrong-disks/disk-states.ts'
 import { SERVICE_MS } from '../wrong-disks/judge.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
-async function beginStandalone(site: Site): Promise<Member> {
+async function beginStandalone(site: ProcedureSite): Promise<Member> {
   const first = site.member(1)
   site.configure([first], { voters: [] })
   await site.serve([first])
@@ -17,7 +17,7 @@ async function beginStandalone(site: Site): Promise<Member> {
   return first
 }
 
-async function growFrom(site: Site, first: Member): Promise<void> {
+async function growFrom(site: ProcedureSite, first: Member): Promise<void> {
   const { voters } = site
   site.configure(voters, { voters })
   await site.start(voters, [first])

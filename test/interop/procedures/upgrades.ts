@@ -1,29 +1,29 @@
 /** The program changes and the data stays. Apache's side restarts Apache at each change. */
 import type { Member } from '../ensemble/ensemble.ts'
 import type { Procedure } from './procedure.ts'
-import type { Site } from './site.ts'
+import type { ProcedureSite } from './site.ts'
 
-type Program = Parameters<Site['install']>[1]
+type Program = Parameters<ProcedureSite['install']>[1]
 
-async function beginOn(site: Site, program: Program): Promise<void> {
+async function beginOn(site: ProcedureSite, program: Program): Promise<void> {
   for (const member of site.voters) await site.install(member, program)
   await site.begin()
 }
 
-async function rollTo(site: Site, program: Program, order = site.voters): Promise<void> {
+async function rollTo(site: ProcedureSite, program: Program, order = site.voters): Promise<void> {
   for (const member of order) {
     await site.roll([member], async () => site.install(member, program))
     await site.write(`${program}-${member.id}-${site.stage.views.length}`)
   }
 }
 
-async function switchTo(site: Site, program: Program): Promise<void> {
+async function switchTo(site: ProcedureSite, program: Program): Promise<void> {
   await site.stop()
   for (const member of site.voters) await site.install(member, program)
   await site.start(site.voters)
 }
 
-async function replaceDisksOnApache(site: Site, order: readonly Member[]): Promise<void> {
+async function replaceDisksOnApache(site: ProcedureSite, order: readonly Member[]): Promise<void> {
   await site.begin()
   await switchTo(site, 'apache')
   await site.check('on Apache')

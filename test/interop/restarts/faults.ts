@@ -8,7 +8,7 @@ import { ok } from '../harness/client.ts'
 import { until } from '../harness/wait.ts'
 import { run } from '../peers/command.ts'
 import type { HiddenFault } from './hidden-fault.ts'
-import type { Site } from './site.ts'
+import type { RestartSite } from './site.ts'
 import { START_MISTAKES } from './start-mistakes.ts'
 
 const NOTICED_MS = 30_000
@@ -22,7 +22,11 @@ function logs(members: readonly Member[], pattern: RegExp): Promise<void> {
   return until(`the members log ${pattern}`, haveLogged, NOTICED_MS, 200)
 }
 
-async function dropOn(site: Site, member: Member, ...matches: readonly string[]): Promise<void> {
+async function dropOn(
+  site: RestartSite,
+  member: Member,
+  ...matches: readonly string[]
+): Promise<void> {
   await site.machines.machine(member.id).drop(matches)
 }
 
@@ -46,7 +50,7 @@ export const HIDDEN_FAULTS: Readonly<Record<string, HiddenFault>> = {
     names: /connect/,
   },
   'key-file-gone': {
-    plant: site => rmSync(site.file('key', site.sick.id)),
+    plant: site => rmSync(site.file(`key-${site.sick.id}.pem`)),
     answers: { sick: 'no', leader: 'yes' },
     names: /TLS cannot be used: .*key-/,
   },

@@ -1,10 +1,10 @@
 /** What a case of `npm run restarts` consists of. */
-import type { Site, SiteSetup } from './site.ts'
+import type { RestartSite, SiteSetup } from './site.ts'
 
 export type Target = 'leader' | 'sick' | 'other'
 
 export interface HiddenFault extends SiteSetup {
-  readonly plant: (site: Site) => unknown
+  readonly plant: (site: RestartSite) => unknown
   /** The members to stop, each in an ensemble of its own, and the answer that they must get. */
   readonly answers: Partial<Record<Target, 'yes' | 'no'>>
   /** What the reasons for a "no" must mention. */

@@ -1,5 +1,6 @@
 /** `npm run restarts`: compares the answers of `zk ok-to-stop` with what a restart really does. */
 import { readOptions } from '../../../lib/base/io/options.ts'
+import { runCasesAndExit } from '../harness/run-cases.ts'
 import { HIDDEN_FAULTS } from './faults.ts'
 import type { Target } from './hidden-fault.ts'
 import { play } from './play.ts'
@@ -24,19 +25,4 @@ const cases = [
     return { name, title: name, run: () => VotersSite.play(work) }
   }),
 ].filter(({ name }) => only === '' || only.split(',').includes(name))
-const total = cases.length
-let failed = 0
-
-async function work(): Promise<void> {
-  for (let next = cases.shift(); next !== undefined; next = cases.shift()) {
-    const story = await next.run().catch((error: Error) => {
-      failed++
-      return `FAILED: ${error.message}`
-    })
-    console.log(`${next.title}: ${story}`)
-  }
-}
-
-await Promise.all(Array.from({ length: jobs }, work))
-console.log(`${total - failed} passed, ${failed} failed`)
-process.exit(failed === 0 && total > 0 ? 0 : 1)
+await runCasesAndExit(cases, jobs)

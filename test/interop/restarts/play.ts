@@ -5,7 +5,7 @@ import { ok } from '../harness/client.ts'
 import { pause, until, within } from '../harness/wait.ts'
 import { HIDDEN_FAULTS } from './faults.ts'
 import type { Target } from './hidden-fault.ts'
-import { Site } from './site.ts'
+import { RestartSite } from './site.ts'
 
 /** Guarantee 11 promises ten seconds, and the rest allows for a busy machine. */
 const WRITES_RESUME_MS = 13_000
@@ -15,7 +15,7 @@ const REJOINS_MS = 20_000
 /** Rejects unless the answer is the expected one, and true. Returns what has happened. */
 export async function play(name: string, target: Target): Promise<string> {
   const fault = HIDDEN_FAULTS[name]!
-  await using site = new Site()
+  await using site = new RestartSite()
   await site.start(fault)
   site.ensemble.keep = true
   assert.ok(await writes([site.leader], WRITES_RESUME_MS))

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { hostOf } from '../faults/cables.ts'
 import { tlsFile } from '../harness/tls-files.ts'
 import type { HiddenFault } from './hidden-fault.ts'
-import type { Site } from './site.ts'
+import type { RestartSite } from './site.ts'
 
 const METRICS =
   'metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'
@@ -22,23 +22,23 @@ fs.readFileSync = (path, ...more) => {
 }
 syncBuiltinESMExports()`
 
-const variablesOf = (site: Site): string => site.file('variables', site.sick.id)
+const variablesOf = (site: RestartSite): string => site.file(`variables-${site.sick.id}`)
 
-function mistypeZooCfg(site: Site): void {
+function mistypeZooCfg(site: RestartSite): void {
   site.editConfig(site.sick, text => text.replace('tickTime=2000', 'tickTime=2ooo'))
 }
 
-function addMetrics(site: Site, port: number): void {
+function addMetrics(site: RestartSite, port: number): void {
   site.editConfig(site.sick, text => `${text}\n${METRICS}\nmetricsProvider.httpPort=${port}\n`)
 }
 
 /** Starts another program that listens on the machine of the sick member. */
-async function occupy(site: Site, port: number): Promise<void> {
+async function occupy(site: RestartSite, port: number): Promise<void> {
   const listen = `require('net').createServer().listen(${port}, () => console.log('open'))
     process.stdin.on('end', () => process.exit()).resume()`
   const [program = '', ...args] = site.machines.machine(site.sick.id).prefix
   const child = spawn(program, [...args, process.execPath, '-e', listen])
-  site.leftovers.defer(() => void child.stdin.end())
+  site.cleanups.defer(() => void child.stdin.end())
   await once(child.stdout, 'data')
 }
 
@@ -120,7 +120,7 @@ export const START_MISTAKES: Readonly<Record<string, HiddenFault>> = {
   'passing-read-error': {
     variables: () => `NODE_OPTIONS='--import ${tlsFile('failing-reads.mjs', FAILING_READS)}'`,
     plant: async site => {
-      const flag = `${site.file('key', site.sick.id)}.fails`
+      const flag = `${site.file(`key-${site.sick.id}.pem`)}.fails`
       writeFileSync(flag, '')
       site.writeCertificate(site.sick.id)
       await site.zk('ok-to-stop', String(site.sick.id))

@@ -8,20 +8,20 @@ import { ok } from '../harness/client.ts'
 import { http } from '../harness/http.ts'
 import type { ServerKind } from '../harness/server.ts'
 import { pause, until } from '../harness/wait.ts'
-import { Site } from '../procedures/site.ts'
+import { ProcedureSite } from '../procedures/site.ts'
 
 /** An election takes a second, and one that a candidate fails in takes a few more. */
 const WRITES_RESUME_MS = 12_000
 const REJOINS_MS = 15_000
 
 export class VotersSite {
-  readonly site: Site
+  readonly site: ProcedureSite
   /** What `zk` has said, for the report of a failure. */
   readonly story: string[] = []
   /** Whether members stop as in the manual. A kill is the harder test, as no leader hands over. */
   isGentle: boolean = false
 
-  private constructor(site: Site) {
+  private constructor(site: ProcedureSite) {
     this.site = site
   }
 
@@ -31,7 +31,7 @@ export class VotersSite {
     kind: ServerKind = 'ours',
   ): Promise<string> {
     const plan = { circumstances: [], spares: 2 }
-    const made = new VotersSite(await Site.prepare(plan, kind, new TestRandom(1)))
+    const made = new VotersSite(await ProcedureSite.prepare(plan, kind, new TestRandom(1)))
     try {
       await work(made)
       return made.story.join(', ')
