@@ -1,6 +1,7 @@
 /** The files that commands read and write. The name `-` is the standard input. */
+import { randomBytes } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
-import { type FileHandle, mkdtemp, open, rm, stat, writeFile } from 'node:fs/promises'
+import { type FileHandle, mkdtemp, open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pipeline as pipe, type Readable } from 'node:stream'
@@ -45,18 +46,21 @@ export async function readBytes(
 }
 
 /**
- * Creates a file that only this user can read. If producing or writing the text fails, the file is
- * removed.
+ * Creates a file that only this user can read. It gets its name only when it is complete, so a
+ * process that is killed leaves nothing that looks like a backup.
  */
 export async function writeNewFile(path: string, text: AsyncIterable<string>): Promise<void> {
-  const file = await open(path, 'wx', 0o600)
+  const claim = (): Promise<void> => writeFile(path, '', { flag: 'wx', mode: 0o600 })
+  // Fail before the work if the name is taken.
+  await claim()
+  await rm(path)
+  const partial = `${path}.${randomBytes(4).toString('hex')}.partial`
   try {
-    await writeFile(file, text)
-  } catch (error) {
-    await rm(path)
-    throw error
+    await writeFile(partial, text, { flag: 'wx', mode: 0o600, flush: true })
+    await claim()
+    await rename(partial, path)
   } finally {
-    await file.close()
+    await rm(partial, { force: true })
   }
 }
 
