@@ -1,7 +1,7 @@
 /** Each option of a command on znodes has its effect, and each guard keeps the data. */
 
-import { deepEqual, equal, match, partialDeepStrictEqual, rejects } from 'node:assert/strict'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { deepEqual, equal, fail, match, partialDeepStrictEqual, rejects } from 'node:assert/strict'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -17,6 +17,7 @@ import { checkQuotas, checkTree, skipCheckIfDenied } from '../doctor/znodes.ts'
 import { EXIT_SKIPPED } from '../errors.ts'
 import { UNFINISHED_ACL_ENTRY, unfinishedParent } from '../transfer/transfer-plan.ts'
 import { type PastSubtree, restorePastSubtree, type UndoOptions } from '../transfer/undo.ts'
+import { writeNewFile } from './files.ts'
 import { main } from './main.ts'
 import { Terminal } from './terminal.ts'
 import { commandsAt, DECLINES, meanwhile, typed } from './testing/run.ts'
@@ -533,6 +534,52 @@ test('once the root is closed, the doctor names a hard quota that anyone may rem
   await anyone.run(/`zk (.*)`/.exec(finding!.remedy)![1]!)
   deepEqual(await check(), [])
   await anyone.refused('delquota /app', /permission/)
+})
+
+test('an ACL that the server would refuse stops an import before its first write', async () => {
+  const file = join(folder, 'acls.json')
+  await create('/acls/a', '/acls/b')
+  await run(`export /acls ${file}`)
+  const whole = JSON.parse(readFileSync(file, 'utf8'))
+  const [open] = whole.znodes[0].acl
+  for (const [scheme, id] of [
+    ['digest', 'bob'],
+    ['ip', '10.0.0.300'],
+    ['world', 'all'],
+    ['nosuch', 'x'],
+  ] as const) {
+    whole.znodes[1].acl = [open, { scheme: 'ip', id: '10.0.0.3', perms: 'r' }]
+    whole.znodes[2].acl = [open, { scheme, id, perms: 'r' }]
+    writeFileSync(file, JSON.stringify(whole))
+    await refused(`import ${file} /acls-copy`, /\/acls-copy\/b/)
+    equal(await zk.exists('/acls-copy'), undefined, scheme)
+  }
+  whole.znodes[2].acl = [open]
+  writeFileSync(file, JSON.stringify(whole))
+  await run(`import ${file} /acls-copy`)
+})
+
+test('an export gets its name only when it is complete, and leaves no other file', async () => {
+  const own = mkdtempSync(join(folder, 'export-'))
+  const file = join(own, 'tree.json')
+  async function* text(meanwhile: () => void) {
+    yield 'first'
+    meanwhile()
+    yield ' part'
+  }
+  await rejects(
+    writeNewFile(
+      file,
+      text(() => fail('lost')),
+    ),
+    /lost/,
+  )
+  deepEqual(readdirSync(own), [])
+  await writeNewFile(
+    file,
+    text(() => match(readdirSync(own).join(), /^tree.json.\w+.partial$/)),
+  )
+  deepEqual([readdirSync(own), readFileSync(file, 'utf8')], [['tree.json'], 'first part'])
 })
 
 /** Brings these znodes back, of which the first is the top. Returns the plan and the summary. */

@@ -9,7 +9,12 @@ import { ZkError } from '../../client/errors.ts'
 import { op } from '../../client/multi.ts'
 import type { ExportedZnode } from '../../client/subtree/export-file.ts'
 import type { SubtreeJob } from '../../client/subtree/job.ts'
-import { mapConcurrently, probeWrite } from '../../client/subtree/requests.ts'
+import {
+  BATCH_COUNT,
+  batchesOf,
+  mapConcurrently,
+  probeWrite,
+} from '../../client/subtree/requests.ts'
 import { type AclEntry, CREATOR_ONLY, grantsToEveryone } from '../../client/znodes.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { Perms } from '../../lib/wire/opcodes.ts'
@@ -18,6 +23,7 @@ import {
   parentOrRoot,
   type TransferPlan,
   UNFINISHED_ACL_ENTRY,
+  type UsedAclId,
   type ZnodeSource,
 } from './transfer-plan.ts'
 
@@ -49,6 +55,25 @@ export function temporaryAcl(acl: readonly AclEntry[]): readonly AclEntry[] {
 export async function isLoggedIn(zk: ZkClient): Promise<boolean> {
   const create = op.create(`/${PROBE_NAME}`, null, { acl: CREATOR_ONLY })
   return (await probeWrite(zk, create)) !== 'invalidAcl'
+}
+
+/**
+ * Rejects with `invalidAcl` if the server would refuse one of the ids, for example because it lacks
+ * the provider of that scheme. A server checks the ACL of a create before it looks for the parent.
+ */
+export async function checkAclIds(zk: ZkClient, ids: readonly UsedAclId[]): Promise<void> {
+  const areValid = async (some: readonly UsedAclId[]): Promise<boolean> => {
+    const acl = some.map(({ entry }) => entry)
+    return (await probeWrite(zk, op.create(`/${PROBE_NAME}/child`, null, { acl }))) !== 'invalidAcl'
+  }
+  const sizeOf = ({ entry }: UsedAclId): number => 3 * (entry.scheme.length + entry.id.length) + 12
+  await mapConcurrently([...batchesOf(ids, BATCH_COUNT, sizeOf)], async ({ items }) => {
+    if (await areValid(items)) return
+    for (const each of items) {
+      if (await areValid([each])) continue
+      throw new ZkError('invalidAcl', { operation: 'create', path: each.path })
+    }
+  })
 }
 
 /**

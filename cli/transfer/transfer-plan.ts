@@ -76,6 +76,13 @@ export interface TransferPlan {
   readonly largest: Readonly<Partial<Record<'create' | 'setData', SizedWrite>>>
   /** Whether a znode that is missing or differs has an ACL that doesn't allow everyone everything. */
   readonly writesProtectedZnodes: boolean
+  /** Each id in the ACLs of the missing and of the differing znodes, with a znode that has it. */
+  readonly aclIds: Readonly<Record<'missing' | 'differing', readonly UsedAclId[]>>
+}
+
+export interface UsedAclId {
+  readonly entry: AclEntry
+  readonly path: string
 }
 
 /**
@@ -128,6 +135,10 @@ class Planner {
   readonly #lost: string[] = []
   /** The unreadable znodes whose parents are readable. */
   readonly #unreadable: Comparison[] = []
+  readonly #aclIds = {
+    missing: new Map<string, UsedAclId>(),
+    differing: new Map<string, UsedAclId>(),
+  }
   #hasChanges = false
   #writesProtectedZnodes = false
 
@@ -195,10 +206,20 @@ class Planner {
     if (state === 'same' || state === 'unreadable') return
     this.#hasChanges = true
     this.#writesProtectedZnodes ||= !grantsToEveryone(acl, Perms.all)
+    if (state !== 'otherData') this.#noteAclIds(znode, state === 'missing' ? state : 'differing')
     if (state === 'unfinished' || state === 'otherAcl') return
     const kind = state === 'missing' ? 'create' : 'setData'
     const bytes = requestBytes(this.#job.zk.chroot, znode, kind)
     if (bytes > (this.#largest[kind]?.bytes ?? 0)) this.#largest[kind] = { path, bytes }
+  }
+
+  #noteAclIds({ acl, path }: ExportedZnode, state: 'missing' | 'differing'): void {
+    const ids = this.#aclIds[state]
+    for (const entry of acl) {
+      if (entry.scheme === 'world' && entry.id === 'anyone') continue
+      const key = `${entry.scheme}:${entry.id}`
+      if (!ids.has(key)) ids.set(key, { entry, path })
+    }
   }
 
   #countChild(parent: string, { znode, state }: Comparison): void {
@@ -228,6 +249,10 @@ class Planner {
       counters: this.#counters,
       largest: this.#largest,
       writesProtectedZnodes: this.#writesProtectedZnodes,
+      aclIds: {
+        missing: [...this.#aclIds.missing.values()],
+        differing: [...this.#aclIds.differing.values()],
+      },
     }
   }
 

@@ -22,7 +22,7 @@ import { escapeName } from '../../lib/base/escape-text.ts'
 import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from '../errors.ts'
 import { refuseNestedQuota } from '../quotas.ts'
 import type { WritingJob } from '../request-size.ts'
-import { checkAcls, isLoggedIn, permsAtRisk, temporaryAcl } from './transfer-acls.ts'
+import { checkAclIds, checkAcls, isLoggedIn, permsAtRisk, temporaryAcl } from './transfer-acls.ts'
 import {
   parentOrRoot,
   pathsInStates,
@@ -106,8 +106,8 @@ export async function writeZnodes(
 }
 
 /**
- * Rejects with CommandError if a znode is too large, or if an ACL would lock the user out. Call
- * this before the first write, so that a copy doesn't stop halfway. A dry run only warns.
+ * Rejects with CommandError if a znode is too large, or if an ACL is invalid or locks the user out.
+ * Call this before the first write, so that a copy doesn't stop halfway. A dry run only warns.
  */
 export async function checkWritable(
   job: WritingJob,
@@ -119,6 +119,8 @@ export async function checkWritable(
   const write = overwrites && (setData?.bytes ?? 0) > (create?.bytes ?? 0) ? setData : create
   try {
     if (write !== undefined) await job.checkSize(job.zk, write)
+    const { missing, differing } = plan.aclIds
+    await checkAclIds(job.zk, overwrites ? missing.concat(differing) : missing)
     await checkAcls(job, plan, source, overwrites)
   } catch (error) {
     const { message, exitCode } = commandError(error)

@@ -25,6 +25,7 @@ function changesOf(numbers: number[], stepsMax: number) {
       counters,
       largest: {},
       writesProtectedZnodes: false,
+      aclIds: { missing: [], differing: [] },
     },
     '',
     stepsMax,
