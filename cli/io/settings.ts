@@ -43,6 +43,8 @@ export interface ConnectionSettings extends HttpsSettings {
    * True if the user named `server` in this call, rather than relying on the default or ZK_SERVER.
    */
   readonly isNamed?: boolean
+  /** True if ZK_SERVER is set, so that `server` isn't just the default. */
+  readonly hasServerVariable?: boolean
   readonly options: ConnectOptions
 }
 
@@ -69,6 +71,7 @@ export async function readConnectionSettings(
   return {
     server: values.get('server') ?? env['ZK_SERVER'] ?? DEFAULT_SERVER,
     isNamed: values.has('server'),
+    hasServerVariable: Boolean(env['ZK_SERVER']),
     httpsOptions: () =>
       (https ??= httpsStoresOf(properties).then(stores => ({ ...stores, ...PROBE_TLS }))),
     loginRules: loginRulesOf(properties, env),

@@ -50,9 +50,13 @@ export function quorumText(status: EnsembleStatus, outage: Finding | undefined):
     const missing = margin === undefined ? 'others' : `${-margin} more`
     return `No quorum: ${count}; writes need ${missing}. ${outage?.remedy}`
   }
+  const hasUnreached = stops?.unreached.some(id => stops.voters.includes(id)) === true
+  if (hasUnreached && servingVoters <= voters / 2)
+    return `There is a quorum, although zk reaches only ${servingVoters} of ${voters} voters.`
   const isObserver = (id: number): boolean => members.some(each => each.id === id && !each.isVoter)
   const answers = stops?.members.filter(({ id }) => !isObserver(id)) ?? []
   const isCertain =
+    !hasUnreached &&
     (status.sessionFailure ?? status.uncompared ?? status.unknownLists) === undefined &&
     members.every(({ unchecked }) => unchecked === undefined) &&
     answers.every(({ answer }) => answer !== 'unknown')
@@ -65,7 +69,8 @@ export function quorumText(status: EnsembleStatus, outage: Finding | undefined):
   if (margin > 0) return `Quorum: ${count}; ${margin} of them may fail${scope}${but}.`
   // With weights or hidden faults, the ensemble may need only some of its voters.
   const spare = answers.filter(({ id, answer }) => answer === 'yes' && isServing(status, id))
-  if (spare.length === 0) return `Quorum: ${count}; none of them may fail.`
+  if (spare.length === 0)
+    return `Quorum: ${count}; none of them may fail${hasUnreached ? scope : ''}.`
   return `Quorum: ${count}; only member ${spare.map(({ id }) => id).join(' or ')} may fail.`
 }
 

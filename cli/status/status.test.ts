@@ -108,6 +108,23 @@ test('without a quorum the missing voters are counted', () => {
   assert.match(text, /No quorum: 0 of 3 voters serve; writes need 2 more.*`zk recover` first/)
 })
 
+test('without self-checks, a member that serves proves a quorum with those out of reach', () => {
+  const silent = member(1, '', { failure: 'timed out', failureKind: 'timedOut' })
+  const down = member(3, '', { failure: 'ECONNREFUSED', failureKind: 'refused' })
+  for (const mode of ['leader', 'follower']) {
+    const answers = [silent, member(2, srvr(mode, '0x1')), down]
+    const text = statusText(judgeEnsembleStatus(answers))
+    assert.match(text, /There is a quorum, although zk reaches only 1 of 3 voters\.$/)
+    assert.equal(judgeEnsembleStatus(answers, { isRefusing: true }).hasQuorum, false)
+  }
+  const followers = [2, 3].map(id => member(id, srvr('follower', '0x1')))
+  const status = judgeEnsembleStatus([silent, ...followers])
+  assert.doesNotMatch(statusText(status), /writes stop/)
+  const { text, exitCode } = okToStopResult(status.stops, undefined, '')
+  assert.doesNotMatch(String(text), /does not serve|repair/)
+  assert.equal(exitCode, 1, 'no answer may rely on a member that was not reached')
+})
+
 test('members that were not asked are not counted', () => {
   const gap = 'others may'
   const down = judgeEnsembleStatus([member(1, OUT)], { gap })

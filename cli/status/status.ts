@@ -357,7 +357,11 @@ export function judgeEnsembleStatus(
   const serving = voters.filter(({ isServing }) => isServing).length
   const byRoles = judgeStops({
     membership: undefined,
-    members: members.map((member, i) => ({ id: member.id ?? i, seen: seenRole(member) })),
+    members: members.map((member, i) => {
+      const seen = seenRole(member)
+      // The members that serve vouch for the silent ones only if they still open sessions.
+      return { id: member.id ?? i, seen: isRefusing && seen === 'silent' ? 'none' : seen }
+    }),
     voters: members.flatMap(({ id, isVoter }, i) => (isVoter ? [id ?? i] : [])),
   })
   const isCounted = !hasGroups && gap === undefined && separate === undefined
@@ -389,7 +393,7 @@ export function judgeEnsembleStatus(
  * cut off says that it follows until syncLimit has passed, but the leader already does without it.
  */
 export function withVerdicts(status: EnsembleStatus, stops: StopVerdicts): EnsembleStatus {
-  const { difference, voters, absent, hasQuorum, margin } = stops
+  const { difference, voters, absent, unreached, hasQuorum, margin } = stops
   const { difference: _outdated, ...rest } = status
   const judged = { ...rest, stops, ...(difference && { difference }) }
   if (status.gap !== undefined) return judged
@@ -399,7 +403,7 @@ export function withVerdicts(status: EnsembleStatus, stops: StopVerdicts): Ensem
     if (!member.isServing || !absent.some(id => id === member.id)) return { ...member, isVoter }
     return { ...member, isVoter, role: 'cut off from the leader', state: 'out', isServing: false }
   })
-  const servingVoters = voters.filter(id => !absent.includes(id)).length
+  const servingVoters = voters.filter(id => ![...absent, ...unreached].includes(id)).length
   return { ...judged, members, voters: voters.length, servingVoters, hasQuorum, margin }
 }
 
@@ -457,8 +461,9 @@ export function statusExitCode({
 
 /** Checks whether all voters are known to be serving in one ensemble. */
 export function allVotersServe(status: EnsembleStatus): boolean {
-  const { hasQuorum, gap, split, servingVoters, voters } = status
-  return hasQuorum && gap === undefined && split === undefined && servingVoters === voters
+  const { hasQuorum, gap, split, members, voters } = status
+  const serving = members.filter(({ isVoter, isServing }) => isVoter && isServing)
+  return hasQuorum && gap === undefined && split === undefined && serving.length === voters
 }
 
 /**

@@ -14,7 +14,7 @@ import {
 } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
 import { type AdminAnswer, asText } from '../../../lib/wire/status/admin-answers.ts'
-import { readSelfChecks } from '../../../lib/wire/status/self-check.ts'
+import { EXAMINATION_MS, readSelfChecks } from '../../../lib/wire/status/self-check.ts'
 import { srvrMode } from '../../../lib/wire/status/srvr.ts'
 import { readVoterLists, voterListOf } from '../../../lib/wire/voter-list.ts'
 import {
@@ -27,9 +27,6 @@ import {
 } from '../../status/status.ts'
 import type { MemberAddress } from './member-address.ts'
 import { isSameEnsemble } from './same-ensemble.ts'
-
-/** A self-check may have to wait for an earlier one, and both for ports that don't answer. */
-export const EXAMINATION_MS = 20_000
 
 /** What a server has said in a session. */
 export interface SessionAnswer {

@@ -148,10 +148,11 @@ async function checkZnodes(
       reports.push(await skipCheckIfDenied(sizes, checkTree(job, servers, Date.now(), sources)))
   } catch (error) {
     if (!(error instanceof ZkError)) throw error
-    if (obstacle !== undefined) {
-      const unchecked = [`znodes, because no session can be opened while ${obstacle}.`]
-      return [...reports, { findings: [], unchecked }]
-    }
+    const why =
+      error.code === 'sessionClosedRequireSaslAuth'
+        ? 'the servers require a login. Set ZK_AUTH, or the settings for SASL or TLS'
+        : obstacle && `no session can be opened while ${obstacle}`
+    if (why) return [...reports, { findings: [], unchecked: [`znodes, because ${why}.`] }]
     const text = `The znodes cannot be read: ${error.message}.`
     const remedy = 'Check -server, the credentials and the settings for TLS.'
     reports.push({

@@ -27,7 +27,7 @@ test('a member that is out for an unknown reason is quoted, and no suspects are 
   const rows = answers.map((each, i) => ({ id: i + 1, server: `zk${i}:1`, isVoter: true, ...each }))
   match(
     statusText(judgeEnsembleStatus(rows)),
-    /cannot join: .*latest warning of member 3 was 5 s.* ago: "the epoch cannot be stored \(error: EIO\)".*cause is unknown/s,
+    /cannot join: .*latest warning of member 3 was 5 s.* ago: "the epoch cannot be stored \(error: EIO\)".*Test that port/s,
   )
 })
 

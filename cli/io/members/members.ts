@@ -251,8 +251,11 @@ async function listByFile(
   )
   const byFile = { answers, context: { hasGroups } }
   if (source === undefined || filed.split !== undefined) return byFile
-  const said = await askInSession(source.server, options).catch(() => undefined)
-  if (said === undefined) return { ...byFile, hasNoSessions: true }
+  const said = await askInSession(source.server, options).catch((error: ZkError) => error)
+  if (said instanceof Error) {
+    const isRefusing = !hasGroups && said.code === 'connectionLoss'
+    return { answers, context: { hasGroups, isRefusing }, hasNoSessions: true }
+  }
   const stated = said.membership
   if (stated.members.length === 0) return byFile
   const present = memberAddressesOf(stated, ensemble.members[0]?.place.port, tls !== undefined)
@@ -476,13 +479,14 @@ export function adminsOf(members: readonly AdminPlace[]): readonly AdminServer[]
 
 /**
  * Returns the AdminServers in the user's list, and as `witnesses` those of the members that
- * `-server` names. Throws if these aren't all of one ensemble.
+ * `-server` or ZK_SERVER names. Throws if these aren't all of one ensemble.
  */
 export async function namedAdmins(
   list: string,
   settings: ConnectionSettings,
 ): Promise<Readonly<Record<'admins' | 'witnesses', readonly AdminServer[]>>> {
-  const { server, options, isNamed = false } = settings
+  const { server, options } = settings
+  const isNamed = settings.isNamed === true || settings.hasServerVariable === true
   const admins = list.split(',').map(address => new AdminClient(address, settings))
   const named = { members: isNamed ? namedIn(server) : [], hasGroups: false, adminPort: ADMIN_PORT }
   const witnesses = adminsOf(await withAdmins(named, settings, undefined))
@@ -498,7 +502,7 @@ export async function namedAdmins(
   if (objection === undefined) return { admins, witnesses }
   throw new CommandError(
     `Nothing was changed: ${objection}`,
-    'name only AdminServers of one ensemble',
+    'name only AdminServers of one ensemble, which must be that of -server or ZK_SERVER',
   )
 }
 

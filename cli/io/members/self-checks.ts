@@ -1,6 +1,6 @@
 /** Makes the members examine themselves, and adds the verdicts to the status. */
 import { type AdminAnswer, asNumber } from '../../../lib/wire/status/admin-answers.ts'
-import { readSelfChecks } from '../../../lib/wire/status/self-check.ts'
+import { EXAMINATION_MS, readSelfChecks } from '../../../lib/wire/status/self-check.ts'
 import { readVoterList, type VoterLists } from '../../../lib/wire/voter-list.ts'
 import { judgeWithSelfChecks, listsOf, membershipIn } from '../../status/ok-to-stop.ts'
 import {
@@ -9,7 +9,6 @@ import {
   seenRole,
   withVerdicts,
 } from '../../status/status.ts'
-import { EXAMINATION_MS } from './comparison.ts'
 
 export async function withStopVerdicts(status: EnsembleStatus): Promise<EnsembleStatus> {
   if (status.split !== undefined) return status
@@ -33,9 +32,13 @@ export async function withStopVerdicts(status: EnsembleStatus): Promise<Ensemble
   const compared = { ...status, members, ...unknownListsOf(status, listsOf(answers, told)) }
   const isCounted = status.stops !== undefined
   if (answers.length === 0 || (!isCounted && membershipIn(answers) === undefined)) return compared
-  const seen = status.members.flatMap((member, i) => {
+  const checked = answers.flatMap(readSelfChecks).map(({ id }) => id)
+  const seen = members.flatMap((member, i) => {
     const id = ids[i]
-    return id === undefined ? [] : [{ id, isVoter: member.isVoter, seen: seenRole(member) }]
+    if (id === undefined) return []
+    // If only we can't reach a member, its self-check has its role.
+    const isVouchedFor = member.isHeard === true && checked.includes(id)
+    return [{ id, isVoter: member.isVoter, seen: isVouchedFor ? undefined : seenRole(member) }]
   })
   return withVerdicts(compared, judgeWithSelfChecks(seen, answers, told))
 }
@@ -55,8 +58,8 @@ function unknownListsOf(
 
 async function examine(member: MemberStatus): Promise<AdminAnswer | undefined> {
   const { admin, version, troubles } = member
-  const isSkipped = seenRole(member) === 'silent' || version?.startsWith('Apache') === true
-  if (admin === undefined || isSkipped || troubles?.claimedId !== undefined) return undefined
+  const isSkipped = version?.startsWith('Apache') === true || troubles?.claimedId !== undefined
+  if (admin === undefined || isSkipped) return undefined
   const answer = await admin.ask('ok_to_stop', EXAMINATION_MS)
   // A server of Apache that doesn't serve hides its version, and answers with an error.
   return answer?.['myid'] === undefined ? undefined : answer

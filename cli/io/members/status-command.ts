@@ -73,7 +73,8 @@ async function stillAwaited(
   status: EnsembleStatus,
   list: () => Promise<EnsembleStatus>,
 ): Promise<string | undefined> {
-  if (!allVotersServe(status)) return 'all voters to serve'
+  if (!allVotersServe(status))
+    return `all voters to ${status.servingVoters < status.voters ? 'serve' : 'answer'}`
   const { canCommit = true, members = [] } = status.stops ?? {}
   if (!canCommit || members.some(isRefusedByFault)) return 'a restart to be safe'
   // Members without a self-check can't say whether they keep up, so compare their zxids.

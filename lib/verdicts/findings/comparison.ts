@@ -76,11 +76,13 @@ const TWO_LEADERS_POSSIBLE =
 
 /** The lists in use look the same when adding a voter begins and when removing it ends. */
 function nextStep({ lists }: ListDifference, stops: StopVerdicts | undefined): string {
-  const { restartsDue = [], absent = [] } = stops ?? {}
+  const { restartsDue = [], absent = [], unreached = [] } = stops ?? {}
   const countersOf = (id: number): readonly number[] =>
     lists.flatMap(({ members, voters }) => (voters.includes(id) ? members : []))
   if (restartsDue.length > 0) {
-    const missing = absent.filter(id => countersOf(id).some(other => other !== id))
+    const missing = [...absent, ...unreached].filter(id =>
+      countersOf(id).some(other => other !== id),
+    )
     const first =
       missing.length === 0
         ? ''

@@ -137,9 +137,10 @@ function outageOf(ensemble: EnsembleSigns): Finding | undefined {
 /** The faults that only the self-checks reveal, and not the members' roles or reports. */
 function hiddenFaults({ stops, members, split }: EnsembleSigns): readonly StopReason[] {
   const isSaid = ({ kind, member }: StopReason): boolean => {
-    const { diskTrouble, claimedId, state } = members.find(({ id = 0 }) => id === member) ?? {}
+    const { diskTrouble, claimedId, state, isHeard } =
+      members.find(({ id = 0 }) => id === member) ?? {}
     const isAboutDisk = kind === 'disk' || kind === 'lastCopy' || kind === 'behind'
-    const isGone = state === 'down' || state === 'silent' || claimedId !== undefined
+    const isGone = ((state === 'down' || state === 'silent') && !isHeard) || claimedId !== undefined
     return kind === 'down' || isGone || (isAboutDisk && diskTrouble !== undefined)
   }
   return split === undefined ? (stops?.faults.filter(fault => !isSaid(fault)) ?? []) : []

@@ -91,8 +91,8 @@ const FAILURES: readonly Rule[] = [
   {
     check: 'quorum',
     says: [
-      'is running, but accepts no new connections',
-      'are running, but accept no new connections',
+      'is running, but accepts no new connections from here',
+      'are running, but accept no new connections from here',
     ],
     detail: member =>
       isOnlyClosed(member) && !hasKnownCause(member) ? (member.failure ?? '') : undefined,
@@ -145,7 +145,7 @@ const FAILURES: readonly Rule[] = [
         : undefined,
     remedy: members =>
       members.some(({ joinTroubleKind: kind }) => kind === 'electionPort' || kind === 'quorumPort')
-        ? 'The cause is unknown. Read the logs on both sides, and test that port from its machine.'
+        ? 'Test that port from its machine, and read the logs on both sides.'
         : '',
     quotesLog: true,
     level: 'absence',
@@ -250,7 +250,10 @@ function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
   const said = others.length > 0 ? [`${head}.`, ...each] : [`${head}${first && `: ${first}`}.`]
   const members = hits.map(({ member }) => member)
   const takesWrites = ensemble.hasQuorum && ensemble.stops?.canCommit !== false
-  const isLast = ensemble.margin === 0 && takesWrites && members.some(isMissingVoter)
+  const isGone = (member: MemberSigns): boolean =>
+    isMissingVoter(member, ensemble) &&
+    (member.state === 'down' || !ensemble.stops?.unreached.some(id => id === member.id))
+  const isLast = ensemble.margin === 0 && takesWrites && members.some(isGone)
   const all = [...said, isLast ? 'If one more voter fails, writes stop.' : ''].filter(Boolean)
   const quotes = rule.quotesLog === true ? quotedWarnings(members) : []
   const lines = [...(others.length > 0 ? all : [all.join(' ')]), ...quotes]
@@ -267,15 +270,18 @@ export function quotedWarnings(members: readonly MemberSigns[]): readonly string
   return [...new Set(quotes)]
 }
 
-function isMissingVoter({ isVoter, state }: MemberSigns): boolean {
+function isMissingVoter(member: MemberSigns, { stops }: EnsembleSigns): boolean {
+  const { id = 0, isVoter, state } = member
+  if (isOnlyClosed(member) && stops?.absent.includes(id) === false) return false
   return isVoter && state !== 'serving' && state !== 'closing'
 }
 
 export function levelOfAbsence(
   members: readonly MemberSigns[],
-  { hasQuorum, margin }: EnsembleSigns,
+  ensemble: EnsembleSigns,
 ): Finding['level'] {
-  return !hasQuorum || (margin === 0 && members.some(isMissingVoter)) ? 'problem' : 'warning'
+  const isLast = ensemble.margin === 0 && members.some(each => isMissingVoter(each, ensemble))
+  return !ensemble.hasQuorum || isLast ? 'problem' : 'warning'
 }
 
 function hasKnownCause(member: MemberSigns): boolean {

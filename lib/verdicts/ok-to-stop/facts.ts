@@ -27,7 +27,7 @@ export interface MemberEvidence {
   readonly id: PeerId
   /**
    * The role that the caller has seen for itself, if it has asked. `serving` is a member that hides
-   * its role, and `silent` one that the caller couldn't reach.
+   * its role, and `silent` one that the caller can't reach and no other member vouches for.
    */
   readonly seen?: ServingRole | 'serving' | 'silent' | undefined
   /** Absent for Apache's servers, and if it couldn't be fetched. */
@@ -142,6 +142,14 @@ export class EnsembleFacts {
   /** Whether the caller has tried in vain to reach the member. */
   isSilent(id: PeerId): boolean {
     return this.#members.get(id)?.seen === 'silent'
+  }
+
+  /** Whether a silent member may be part of the quorum in which other members serve. */
+  mayServeUnseen(id: PeerId): boolean {
+    if (!this.isSilent(id) || this.#isUnlinked(id)) return false
+    const listsFollowers = this.leader !== undefined && this.check(this.leader)?.role === 'leader'
+    if (listsFollowers && this.rule.voters.includes(id)) return this.follower(id) !== undefined
+    return this.ids.some(other => this.serves(other) === true)
   }
 
   /** The leader's view of a follower. */

@@ -153,7 +153,10 @@ export function unfitReason(facts: EnsembleFacts, member: PeerId): StopReason | 
   }
   if (facts.serves(member) === false) {
     const text = `${name} does not ${facts.isSilent(member) ? 'answer' : 'serve'}.`
-    return { kind: 'down', member, text, remedy: 'Start or repair it, and wait until it serves.' }
+    const remedy = facts.mayServeUnseen(member)
+      ? 'Start it if it is down. Otherwise ask again from a machine that can reach it.'
+      : 'Start or repair it, and wait until it serves.'
+    return { kind: 'down', member, text, remedy }
   }
   if (createProblem !== undefined) return noNewFileReason(facts, member)
   const behind = facts.behind(member)

@@ -53,6 +53,8 @@ export interface StopVerdicts {
   readonly voters: readonly PeerId[]
   /** The members that are known not to serve, even if they themselves haven't noticed yet. */
   readonly absent: readonly PeerId[]
+  /** The members that may serve, but that no answer relies on, because they weren't reached. */
+  readonly unreached: readonly PeerId[]
   /** True if each voter has just opened a connection to the quorum port of every other one. */
   readonly areQuorumPortsOpen: boolean
   /** True if an answer is unknown only because connections are changing, which takes seconds. */
@@ -76,8 +78,10 @@ const MARGIN_MAX = 4
 
 export function judgeStops(evidence: EnsembleEvidence): StopVerdicts {
   const facts = new EnsembleFacts(evidence)
-  const hasQuorum = isQuorumNow(facts, id => facts.serves(id) !== false)
-  const canCommit = isQuorumNow(facts, id => all(facts.serves(id), facts.canLog(id)) !== false)
+  const unreached = facts.ids.filter(id => facts.mayServeUnseen(id))
+  const mayServe = (id: PeerId): boolean => facts.serves(id) !== false || unreached.includes(id)
+  const hasQuorum = isQuorumNow(facts, mayServe)
+  const canCommit = isQuorumNow(facts, id => mayServe(id) && facts.canLog(id) !== false)
   const members = facts.ids.map(id => judgeStop(facts, id, canCommit))
   const reasons = [
     ...members.flatMap(member => member.reasons),
@@ -90,7 +94,8 @@ export function judgeStops(evidence: EnsembleEvidence): StopVerdicts {
     ...(facts.difference && { difference: facts.difference }),
     restartsDue: facts.ids.filter(id => changesItsList(facts, id)),
     voters: facts.rule.voters,
-    absent: facts.ids.filter(id => facts.serves(id) === false),
+    absent: facts.ids.filter(id => !mayServe(id)),
+    unreached,
     areQuorumPortsOpen: facts.rule.voters.every(from =>
       facts.rule.voters.every(to => to === from || facts.peer(from, to)?.now.quorum === true),
     ),
@@ -101,6 +106,19 @@ export function judgeStops(evidence: EnsembleEvidence): StopVerdicts {
     canCommit,
     margin: hasQuorum ? marginOf(facts) : -votersMissing(facts),
   }
+}
+
+/** What the self-checks know against this voter as the next leader. */
+export function obstaclesToLeading(evidence: EnsembleEvidence, id: PeerId): readonly StopReason[] {
+  const facts = new EnsembleFacts(evidence)
+  const unfit = unfitReason(facts, id)
+  const lost = facts.rule.voters.filter(other => facts.canFollow(other, id) === false)
+  const isToIt = ({ member, peer = id }: StopReason): boolean =>
+    lost.includes(member === id ? peer : member) && (member === id || peer === id)
+  return distinct([
+    ...(unfit?.kind === 'disk' ? [unfit] : []),
+    ...failedConnections(facts, facts.rule.voters).filter(isToIt),
+  ])
 }
 
 /** Whether the answer is "no" for another reason than that the ensemble is small. */

@@ -95,6 +95,9 @@ export interface SelfCheck {
   readonly peers: readonly PeerCheck[]
 }
 
+/** A self-check may have to wait for an earlier one, and both for ports that don't answer. */
+export const EXAMINATION_MS = 20_000
+
 /** Limits what another member can make us keep and print. */
 const TEXT_MAX = 2000
 export const FURTHER_PROBLEMS_MAX = 20

@@ -87,7 +87,7 @@ export function describeDelayFinding(finding: DelayFinding): string {
       ? "These two members can't reach each other at all."
       : `A round trip takes ${ms} on average.`,
     quorumPort:
-      'That member cannot lead, so elections take longer, and may fail if a voter is down.',
+      'That port is needed to follow it, so elections take longer, and may fail if a voter is down.',
   }
   return `${delayFindingSummary(finding)} ${effects[finding.kind]}`
 }

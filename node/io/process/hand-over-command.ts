@@ -3,9 +3,17 @@
  * leadership.
  */
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { LoginWithheld } from '../../../lib/base/io/login-route.ts'
-import { type AdminAnswer, readDisks } from '../../../lib/wire/status/admin-answers.ts'
-import { identifyAll, mixedEnsemblesText } from '../../../lib/wire/status/admin-identity.ts'
+import { reasonLines } from '../../../lib/verdicts/ok-to-stop/text.ts'
+import { obstaclesToLeading } from '../../../lib/verdicts/ok-to-stop/verdict.ts'
+import { type AdminAnswer, asText, readDisks } from '../../../lib/wire/status/admin-answers.ts'
+import {
+  identifyAll,
+  mixedEnsemblesText,
+  type NamedAdmin,
+} from '../../../lib/wire/status/admin-identity.ts'
+import { EXAMINATION_MS, readSelfChecks } from '../../../lib/wire/status/self-check.ts'
 
 export interface HandOverRequest {
   /** AdminServers of the members. Those that don't say who they are are skipped. */
@@ -27,7 +35,7 @@ const CHANGE_MS = 15_000
  */
 const POLL_MS = 100
 
-/** Runs the hand-over and returns the exit code, which is 0 once another member leads. */
+/** Runs the hand-over and returns the exit code, which is 0 once the successor leads. */
 export async function handOver(request: HandOverRequest): Promise<0 | 1> {
   const { admins: named, witnesses = [], to, auth, print } = request
   const all = await identifyAll([...named, ...witnesses])
@@ -56,15 +64,34 @@ export async function handOver(request: HandOverRequest): Promise<0 | 1> {
   let problem = 'its AdminServer was not reached'
   // Only the leader needs the login.
   const leader = members.find(({ id }) => id === before)
+  const obstacles = leader && to !== undefined ? await obstacleLines(leader, Number(to)) : []
+  if (obstacles.length > 0) {
+    print(`nothing was changed, because member ${to} is not fit to lead`)
+    for (const line of obstacles) print(escapeName(line))
+    return 1
+  }
   try {
     const answer = await leader?.admin.send(command, ANSWER_MS, { auth, method: 'POST' })
-    if (answer?.status === 200) return await awaitChange(admins, before, print)
-    if (answer) problem = String((JSON.parse(answer.text) as AdminAnswer)['error'])
+    const error = answer && asText((JSON.parse(answer.text) as AdminAnswer)['error'])
+    if (answer?.status === 200 && !error) return await awaitChange(admins, before, request)
+    // Only Apache answers a command that it doesn't know with 200.
+    const hint = answer?.status === 200 ? ". A leader that runs Apache can't hand over" : ''
+    if (answer) problem = `${error ?? `HTTP status ${answer.status}`}${hint}`
   } catch (error) {
     if (error instanceof LoginWithheld) problem = `the request needs a login\n${error.message}`
   }
   print(`member ${before} is still the leader: ${problem}`)
   return 1
+}
+
+/** The leader has the self-checks of all voters. */
+async function obstacleLines(
+  { admin, membership }: NamedAdmin,
+  to: number,
+): Promise<readonly string[]> {
+  const checks = readSelfChecks(await admin.ask('ok_to_stop', EXAMINATION_MS))
+  const members = checks.map(check => ({ id: check.id, check }))
+  return reasonLines(obstaclesToLeading({ membership, members }, to))
 }
 
 /** Ensembles on different machines often have the same ids and ports, but not the same data. */
@@ -82,18 +109,20 @@ async function otherDataText(admins: readonly AdminServer[]): Promise<string | u
 async function awaitChange(
   admins: readonly AdminServer[],
   before: number,
-  print: (line: string) => void,
+  { to, print }: HandOverRequest,
 ): Promise<0 | 1> {
   const startMs = performance.now()
   while (performance.now() - startMs < CHANGE_MS) {
     await new Promise(resolve => setTimeout(resolve, POLL_MS))
     const now = await leaderOf(admins)
     if (now !== undefined && now !== before) {
-      print(`member ${now} is the leader now, instead of ${before}`)
-      return 0
+      const isOther = to !== undefined && Number(to) !== now
+      const miss = isOther ? `member ${to} did not take over: ` : ''
+      print(`${miss}member ${now} is the leader now, instead of ${before}`)
+      return isOther ? 1 : 0
     }
   }
-  print(`member ${before} is still the leader: no successor took over in time. Its log says why`)
+  print(`member ${before} has accepted the request, but no successor was seen in time`)
   return 1
 }
 

@@ -1,9 +1,11 @@
 /** `zk` talks only to the servers that were meant, and says only what it knows about them. */
 import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { typed } from '../../../cli/io/testing/run.ts'
 import { connect } from '../../../client/io/index.ts'
@@ -33,6 +35,15 @@ const serversOf = ({ members }: Ensemble) => members.map(({ port }) => `127.0.0.
 async function said(ensemble: Ensemble, line: string, ports = adminPortsOf(ensemble)) {
   const { out, err, exitCode } = await typed(serversOf(ensemble), [`${line} --admin-port ${ports}`])
   return { text: out + err, exitCode }
+}
+
+/** Runs the real program, which reads the variables, and returns its errors. */
+function runZk(variables: Record<string, string>, ...args: string[]): Promise<string> {
+  const entry = join(import.meta.dirname, '../../../cli/io/zk.ts')
+  const env = { ...process.env, ...variables }
+  return new Promise(resolve => {
+    execFile(process.execPath, [entry, ...args], { env }, (_, _out, err) => resolve(err))
+  })
 }
 
 async function standalone(cfg: Record<string, string | boolean>) {
@@ -73,6 +84,8 @@ for (const [name, kind, cfg, gap] of [
     for (const command of ['hand-over', 'recover']) {
       const { err } = await typed(serversOf(own), [`${command} ${adminsOf(neighbour)}`], knobs)
       match(err, /does not belong to the ensemble of/, command)
+      const byVariable = await runZk({ ZK_SERVER: serversOf(own) }, command, adminsOf(neighbour))
+      match(byVariable, /does not belong to the ensemble of/, command)
       if (kind !== APACHE) continue
       const mixed = await typed('', [`${command} ${adminsOf(own)},${adminsOf(neighbour)}`])
       match(mixed.err, /belong to different ensembles/, command)
@@ -83,8 +96,10 @@ for (const [name, kind, cfg, gap] of [
     )
     equal((await neighbour.leader()).id, leader)
     doesNotMatch((await said(own, 'ok-to-stop 1', wrong)).text, /member 3/i)
-    if (kind === APACHE) equal((await said(own, 'rebalance --dry-run')).exitCode, 0)
-    else
+    if (kind === APACHE) {
+      equal((await said(own, 'rebalance --dry-run')).exitCode, 0)
+      match((await said(own, 'hand-over')).text, /Unknown command: hand_over.*runs Apache/)
+    } else
       match(
         (await said(own, 'status', wrong)).text,
         /^Not checked: .*refused clients\. .* no AdminServer/m,
@@ -144,7 +159,9 @@ test('the tools without a login are not reported as a refused application', asyn
     'enforce.auth.schemes': 'digest',
   })
   await typed(server.connectString, ['status', 'hand-over', 'top --once'])
-  match((await typed(server.connectString, ['doctor'])).out, /The znodes cannot be read/)
+  const { out, exitCode } = await typed(server.connectString, ['doctor'])
+  match(out, /^Not checked: znodes, because the servers require a login/m)
+  equal(exitCode, 0, out)
   deepEqual(await refused(), [])
   await typed(server.connectString, ['get /'])
   deepEqual(await refused(), ['loginRequired'])

@@ -278,7 +278,7 @@ void test('a leader that drops new connections is shown with a warning', { skip 
     await recorded.page.goto(`http://127.0.0.1:${ports.admin}/dashboard/`)
   }
   for (const { page } of pages) {
-    const warning = `Member ${site.leader.id} is running, but accepts no new connections.`
+    const warning = `Member ${site.leader.id} is running, but accepts no new connections from here.`
     await page.getByText(warning).waitFor()
     await card(page, site.leader).getByText('Leader').waitFor()
   }

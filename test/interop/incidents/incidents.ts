@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Member } from '../ensemble/ensemble.ts'
 import { hostOf } from '../faults/cables.ts'
+import { BLOCKED_WAYS } from './blocked-ways.ts'
 import { MEMBERS_OUT } from './members-out.ts'
 import { type Incident, keepDoing, restart, runOn, voters } from './planting.ts'
 import { REFUSED_CLIENTS } from './refused-clients.ts'
@@ -210,4 +211,5 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
   },
   ...REFUSED_CLIENTS,
   ...MEMBERS_OUT,
+  ...BLOCKED_WAYS,
 }

@@ -78,9 +78,8 @@ export const MEMBERS_OUT: Readonly<Record<string, Incident>> = {
       const opening = 'iifname != "lo" tcp flags & (syn | ack) == syn'
       await site.machineOf(site.sick).drop([opening])
     },
-    first: 'Member $sick is running, but accepts no new connections.*firewall',
-    // A page that was already connected to that member learns of it only from the self-checks.
-    onPage:
+    // The self-checks come first if they keep a member from stopping.
+    first:
       '(Member $sick is running, but accepts no new|cannot open a new connection to member $sick).*firewall',
   },
   'rolling-restarts': {

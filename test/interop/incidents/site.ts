@@ -19,7 +19,7 @@ import type { Namespace } from '../harness/namespace.ts'
 import { AUTHORITY } from '../harness/tls-files.ts'
 
 const IDS = [1, 2, 3, 4]
-const ADMINISTRATOR = 99
+export const ADMINISTRATOR = 99
 const SUPER = 'super:password-of-super'
 export const PAGE_LOGIN = 'viewer:password-of-the-page'
 
