@@ -53,7 +53,7 @@ export interface EnsembleAdvice {
 const FAR_BEHIND = 1000
 
 const OTHER_ADDRESS =
-  'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.'
+  'Check what answers at that address, and whether it needs HTTPS. To use another address, set dashboard.members in zoo.cfg.'
 
 /** Returns the first finding, or else describes the state of the ensemble. */
 export function mostUrgentAdvice(live: LiveEnsembleState): EnsembleAdvice {

@@ -15,7 +15,7 @@ import {
   markLinkLost,
 } from './live.ts'
 import { chartColumns, formatFigure, METRICS, reportedMetrics } from './load.ts'
-import { countQuorum } from './quorum.ts'
+import { countQuorum, quorumCaption } from './quorum.ts'
 
 function liveOf(members: readonly Member[]): LiveEnsembleState {
   return applyLiveMessage(INITIAL_LIVE_STATE, {
@@ -115,6 +115,37 @@ test("the members' self-checks decide whether a voter may fail", () => {
   )
 })
 
+/** Member 3 leads, and no new connection to member 2 works. */
+function withMuteFollower(second: Member): LiveEnsembleState {
+  const mute = { election: 'no answer', quorum: 'no answer' }
+  const checks = healthyChecks([1, 2, 3], 3).map(check => ({
+    ...check,
+    peers: check.peers.map(peer =>
+      peer.id === 2 ? { ...peer, now: mute, afterRestart: mute } : peer,
+    ),
+  }))
+  const live = liveOf([member(1, 'following'), second, member(3, 'leading')])
+  return applyLiveMessage(live, {
+    type: 'selfChecks',
+    membership: null,
+    checks: checks.map(selfCheckFields),
+  })
+}
+
+test('a member that hangs is not judged by its last self-check', () => {
+  const { findings } = liveFindings(withMuteFollower(member(2, 'down', { isHung: true })))
+  deepEqual(
+    findings.map(({ text }) => text),
+    ['Member 2 does not answer. If one more voter fails, writes stop.'],
+  )
+})
+
+test('the quorum line says where its margin comes from, if the count does not explain it', () => {
+  equal(quorumCaption(countQuorum(liveOf(THREE))), '3 of 3 voters active, 2 needed:')
+  const counts = { ...countQuorum(liveOf(THREE)), spare: 0 }
+  equal(quorumCaption(counts), '3 of 3 voters active. By their latest self-checks:')
+})
+
 test('the advice names the problem and the remedy', () => {
   const said = (...members: readonly Member[]): string => {
     const { tone, text, action } = mostUrgentAdvice(liveOf(members))
@@ -148,7 +179,7 @@ test('the advice names the problem and the remedy', () => {
       }),
     ),
     'warn: No metrics from member 3: its AdminServer does not answer. ' +
-      'The member may be busy. If its AdminServer uses a different address, set dashboard.members in zoo.cfg.',
+      'Check what answers at that address, and whether it needs HTTPS. To use another address, set dashboard.members in zoo.cfg.',
   )
   equal(
     said(one, two, member(3, 'looking', { refusal: 'disk\u001b[31m full' })),
@@ -228,7 +259,7 @@ test('a leader that accepts no new connections is still the leader', () => {
       countQuorum(live).active,
       ...findings.map(({ level, text }) => `${level}: ${text}`),
     ],
-    [true, 3, 'warning: Member 1 is running, but accepts no new connections.'],
+    [true, 3, 'warning: Member 1 is running, but accepts no new connections from here.'],
   )
 })
 

@@ -13,8 +13,8 @@ const SEEN: Readonly<Record<Role, MemberEvidence['seen']>> = {
   following: 'follower',
   observing: 'observer',
   looking: 'none',
-  down: 'silent',
-  unknown: 'silent',
+  down: 'none',
+  unknown: 'none',
 }
 
 function judge(
@@ -34,7 +34,8 @@ function judge(
 export function stopVerdicts(live: LiveEnsembleState): StopVerdicts {
   const checks = readSelfChecks(live.selfChecks)
   const evidenceOf = ({ id, role }: Member): MemberEvidence => {
-    const check = checks.find(each => each.id === id)
+    // The last self-check of a member that hangs stays with the others until its links close.
+    const check = role === 'down' ? undefined : checks.find(each => each.id === id)
     // A member that hides its role from the dashboard has still told the other members.
     return { id, check, seen: role === 'unknown' && check ? undefined : SEEN[role] }
   }
@@ -80,4 +81,10 @@ export function countQuorum(live: LiveEnsembleState): QuorumCounts {
       ({ id, answer }) => answer !== 'unknown' || !active.some(each => each.id === id),
     ),
   }
+}
+
+/** The words before the margin. The count alone doesn't explain it if a voter has a hidden fault. */
+export function quorumCaption({ voters, active, needed, spare }: QuorumCounts): string {
+  const basis = spare === active - needed ? `, ${needed} needed` : '. By their latest self-checks'
+  return `${active} of ${voters} voters active${basis}:`
 }

@@ -16,7 +16,7 @@ import {
 import { memberNameOf } from '../state/findings.ts'
 import type { LiveEnsembleState } from '../state/live.ts'
 import { clockTime, formatFigure, formatShare, requestsPerSecondOf } from '../state/load.ts'
-import { countQuorum } from '../state/quorum.ts'
+import { countQuorum, quorumCaption } from '../state/quorum.ts'
 import { Alerts } from './alerts.tsx'
 import { LargestZnodes } from './largest-znodes.tsx'
 import { Prose } from './prose.tsx'
@@ -61,7 +61,8 @@ export function EnsembleView({ live }: { readonly live: LiveEnsembleState }): JS
 }
 
 function QuorumMeter({ live }: { readonly live: LiveEnsembleState }): JSX.Element {
-  const { voters, active, needed, spare } = countQuorum(live)
+  const counts = countQuorum(live)
+  const { voters, active, needed, spare } = counts
   const margin = spare < 0 ? `${-spare} missing` : `${spare} to spare`
   return (
     <p class={`quorum ${spare < 0 ? 'bad' : spare === 0 && voters > 1 ? 'warn' : 'good'}`}>
@@ -71,7 +72,7 @@ function QuorumMeter({ live }: { readonly live: LiveEnsembleState }): JSX.Elemen
         ))}
       </span>
       <span>
-        {active} of {voters} voters active, {needed} needed: <strong>{margin}</strong>
+        {quorumCaption(counts)} <strong>{margin}</strong>
       </span>
     </p>
   )

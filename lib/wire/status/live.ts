@@ -33,7 +33,7 @@ export interface Member extends Troubles {
   readonly isSynced: boolean
   /** Why the member does not join the ensemble, or why its state is unknown. */
   readonly refusal: string | null
-  /** True if `refusal` only says that the member's AdminServer doesn't answer. */
+  /** True if `refusal` only says that the member's AdminServer wasn't reached. */
   readonly lacksAdminServer?: boolean
   /**
    * True if the member counts as `down` although it accepts connections, because its process or
@@ -93,7 +93,7 @@ export interface MemoryFigures {
   readonly clientsMaxBytes: number | null
 }
 
-export const NO_ADMIN_SERVER = 'its AdminServer does not answer'
+export const NO_ADMIN_SERVER = 'its AdminServer was not reached'
 
 export type EventKind =
   | 'role'
