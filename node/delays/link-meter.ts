@@ -27,6 +27,7 @@ export class LinkMeter {
   readonly #roundTrips = new RecentSamples(DELAY_WINDOW_MS)
   readonly #unanswered: { readonly sequence: number; readonly sentAtMs: number }[] = []
   #heardAtMs = Number.NEGATIVE_INFINITY
+  #answeredAtMs = Number.NEGATIVE_INFINITY
   #leastMs = Number.POSITIVE_INFINITY
   #leastAtMs = 0
 
@@ -43,8 +44,14 @@ export class LinkMeter {
   /**
    * Records the answer to a ping. Any earlier ping that is still unanswered must have been lost
    * when the connection was replaced. Such a ping is treated as if it had been answered now.
+   *
+   * A whole window without answers was an outage, or a pause of either process. The pings that have
+   * waited for its end say nothing about the link as it is now, so they are forgotten.
    */
   answered(sequence: number, nowMs: number): void {
+    const waitingSinceMs = Math.max(this.#answeredAtMs, this.#unanswered[0]?.sentAtMs ?? nowMs)
+    if (nowMs - waitingSinceMs > DELAY_WINDOW_MS) this.#unanswered.length = 0
+    this.#answeredAtMs = nowMs
     for (let next = this.#unanswered[0]; next !== undefined; next = this.#unanswered[0]) {
       if (next.sequence > sequence) return
       this.#roundTrips.add(nowMs - next.sentAtMs, nowMs)

@@ -113,12 +113,20 @@ export class DelayMeasurements {
   }
 
   /** This member's report, and the recent ones of the others. */
-  reports(nowMs: number): DelayReports {
+  reports(nowMs: number, keptMs: number = REPORT_KEPT_MS): DelayReports {
     const reports = new Map([[this.#me, this.#own]])
     for (const [id, { heard }] of this.#peers) {
-      if (heard !== undefined && nowMs - heard.atMs < REPORT_KEPT_MS) reports.set(id, heard.report)
+      if (heard !== undefined && nowMs - heard.atMs < keptMs) reports.set(id, heard.report)
     }
     return reports
+  }
+
+  /**
+   * The reports that may blame a member or link. The last one of a member that is no longer heard
+   * may be about a single pause, after which an observer has moved on to another leader.
+   */
+  currentReports(nowMs: number): DelayReports {
+    return this.reports(nowMs, DELAY_WINDOW_MS)
   }
 
   /** Unlike a report, this includes everything that has been measured up to this moment. */

@@ -138,7 +138,8 @@ export class DelayMonitor {
     const place = { voters, leader, hasYielded: hasYielded(), writingForMs: writingForMs() }
     this.measurements.ping(place, lateMs, nowMs)
     const reports = this.measurements.reports(nowMs)
-    this.#logFindings(findSlowMembersAndLinks(reports, voters, me), member, nowMs)
+    const current = this.measurements.currentReports(nowMs)
+    this.#logFindings(findSlowMembersAndLinks(current, voters, me), member, nowMs)
     const findings = [...this.#findings.lasting.values()]
     const shouldLeave =
       leader !== undefined && areClientsBetterOffElsewhere(me, leader, voters, findings, reports)
