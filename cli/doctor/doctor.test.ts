@@ -161,7 +161,7 @@ test('a lost voter, in a text that escapes what others wrote', () => {
     failureKind: 'refused' as const,
   }
   const text = formatDoctorReport(checkEnsemble(judgeEnsembleStatus([SERVING, follower, gone])))
-  assert.match(text, /^Problem: Member 3 is down: ECONNREFUSED \\x1b\[2J\. If one more/)
+  assert.match(text, /^Problem: Member 3 refuses connections from here: ECONNREFUSED \\x1b\[2J\.\n/)
   assert.match(
     text,
     /\n\nNot checked: the files .*\nFound 1 problem and no warnings in what was checked\.$/,

@@ -104,7 +104,7 @@ function missedAdminsText(all: readonly (MissedAdmin & { readonly name: string }
     if (cause === 'stranger')
       return `The server at ${admins} did not identify itself as ${joinNames(names)}, so zk has ignored it; see --admin-port.`
     return failure === undefined
-      ? `No AdminServer answered in time at ${admins}. It may be disabled, listen only on localhost, or need --admin-port.`
+      ? `No AdminServer answered in time at ${admins}. Unless the member is down or frozen, its AdminServer may be disabled, listen only on localhost, or need --admin-port.`
       : `HTTPS to ${admins} has failed (${failure}). The stores of -client-configuration must fit the ssl.quorum stores, which the AdminServer uses.`
   })
   return sentences.join(' ')

@@ -203,6 +203,13 @@ test('a closed quorum port is no longer reported once the self-checks reach it',
   equal(said([{ slow }], { stops: { ...stops!, areQuorumPortsOpen: true } }), '')
 })
 
+test('a cut link is no longer reported once the self-checks have crossed it', () => {
+  const slow = [{ kind: 'link', member: 1, others: [3], delayMs: 0 }] as const
+  const { stops } = withFaults([])
+  match(said([{ slow }], { stops }), /can't reach each other/)
+  equal(said([{ slow }], { stops: { ...stops!, areQuorumPortsOpen: true } }), '')
+})
+
 test('the findings about a standalone server mention no other members', () => {
   const server = {
     id: 0,

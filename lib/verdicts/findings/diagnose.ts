@@ -180,7 +180,7 @@ function delayFindings(
   const findings = slow
     .filter(finding => !(isTested && isClosed(finding)))
     // A member keeps such a finding after its cause has gone, and the self-checks are newer.
-    .filter(({ kind }) => !(kind === 'quorumPort' && stops?.areQuorumPortsOpen === true))
+    .filter(finding => !(isClosed(finding) && stops?.areQuorumPortsOpen === true))
     .map((finding): Finding => {
       const level = finding.kind === 'quorumPort' ? 'warning' : 'problem'
       const text = describeDelayFinding(finding)

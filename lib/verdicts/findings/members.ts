@@ -105,8 +105,18 @@ const FAILURES: readonly Rule[] = [
   },
   {
     check: 'quorum',
+    says: ['refuses connections from here', 'refuse connections from here'],
+    detail: (member, ensemble) =>
+      member.failureKind === 'refused' ? absent('down')(member, ensemble) : undefined,
+    remedy:
+      'If a member has stopped, the end of its log says why, and you can start it again. If it is running, check its client port and the firewalls.',
+    level: 'absence',
+  },
+  {
+    check: 'quorum',
     says: ['is down', 'are down'],
-    detail: absent('down'),
+    detail: (member, ensemble) =>
+      member.failureKind === 'refused' ? undefined : absent('down')(member, ensemble),
     remedy: 'Read the end of the log, which says why a member has stopped, and start it again.',
     level: 'absence',
   },
@@ -251,8 +261,7 @@ function apply(rule: Rule, ensemble: EnsembleSigns): readonly Finding[] {
   const members = hits.map(({ member }) => member)
   const takesWrites = ensemble.hasQuorum && ensemble.stops?.canCommit !== false
   const isGone = (member: MemberSigns): boolean =>
-    isMissingVoter(member, ensemble) &&
-    (member.state === 'down' || !ensemble.stops?.unreached.some(id => id === member.id))
+    isMissingVoter(member, ensemble) && !ensemble.stops?.unreached.some(id => id === member.id)
   const isLast = ensemble.margin === 0 && takesWrites && members.some(isGone)
   const all = [...said, isLast ? 'If one more voter fails, writes stop.' : ''].filter(Boolean)
   const quotes = rule.quotesLog === true ? quotedWarnings(members) : []

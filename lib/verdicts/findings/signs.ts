@@ -9,7 +9,7 @@ import type { NamedEnsemble } from './comparison.ts'
 
 /**
  * - `out`: the member answers, but doesn't serve.
- * - `down`: nothing listens on its port.
+ * - `down`: its port refuses connections, because nothing listens or a firewall rejects them.
  * - `silent`: no answer arrives.
  * - `closing`: it ends our connections without an answer, so it may well be serving others.
  * - `unknown`: it wasn't asked, or hides its role.

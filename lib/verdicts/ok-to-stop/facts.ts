@@ -144,9 +144,14 @@ export class EnsembleFacts {
     return this.#members.get(id)?.seen === 'silent'
   }
 
-  /** Whether a silent member may be part of the quorum in which other members serve. */
+  /**
+   * Whether a silent member may be part of the quorum in which other members serve. It needs no
+   * election connection for that, so only a quorum port that hangs as well speaks against it.
+   */
   mayServeUnseen(id: PeerId): boolean {
-    if (!this.isSilent(id) || this.#isUnlinked(id)) return false
+    const hangs = ({ now }: PeerCheck): boolean =>
+      known(now.quorum) === false && now.quorumCode !== 'refused'
+    if (!this.isSilent(id) || (this.#isUnlinked(id) && this.#viewsOf(id).some(hangs))) return false
     const listsFollowers = this.leader !== undefined && this.check(this.leader)?.role === 'leader'
     if (listsFollowers && this.rule.voters.includes(id)) return this.follower(id) !== undefined
     return this.ids.some(other => this.serves(other) === true)
@@ -233,8 +238,12 @@ export class EnsembleFacts {
 
   /** A voter that runs has sent its vote to the others, over connections that stay open. */
   #isUnlinked(id: PeerId): boolean {
-    const views = [...this.#members.keys()].flatMap(other => this.peer(other, id) ?? [])
+    const views = this.#viewsOf(id)
     return views.length > 0 && views.every(({ isLinked }) => isLinked === false)
+  }
+
+  #viewsOf(id: PeerId): readonly PeerCheck[] {
+    return [...this.#members.keys()].flatMap(other => this.peer(other, id) ?? [])
   }
 
   #differingRule(id: PeerId | undefined): QuorumRule | undefined {

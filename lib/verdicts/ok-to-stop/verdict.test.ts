@@ -119,6 +119,24 @@ const CASES: readonly (readonly [string, EnsembleEvidence, string])[] = [
     'disk disk disk',
   ],
   [
+    'a follower without a free byte keeps the sessions alive while the other one is down',
+    ensemble(3, [
+      on([1], { logProblem: 'full', createProblem: 'full', createCode: 'full' }),
+      down(2),
+    ]),
+    'down unknown disk+down',
+  ],
+  [
+    'so does a follower with any other disk fault',
+    ensemble(3, [on([1], { logProblem: 'hangs' }), down(2)]),
+    'down unknown disk+down',
+  ],
+  [
+    'a voter that is down cannot store the epoch of the next leader',
+    ensemble(5, [down(1), on([2, 3, 5], { logProblem: 'hangs', createProblem: 'hangs' })]),
+    'unknown yes yes down+disk down+disk',
+  ],
+  [
     'the leader may go for its own cure as soon as one follower has room',
     ensemble(3, [on([2, 3], { logProblem: 'full', createProblem: 'full' })]),
     'disk yes yes',

@@ -116,7 +116,7 @@ export function obstaclesToLeading(evidence: EnsembleEvidence, id: PeerId): read
   const isToIt = ({ member, peer = id }: StopReason): boolean =>
     lost.includes(member === id ? peer : member) && (member === id || peer === id)
   return distinct([
-    ...(unfit?.kind === 'disk' ? [unfit] : []),
+    ...(unfit?.kind === 'disk' || unfit?.kind === 'down' ? [unfit] : []),
     ...failedConnections(facts, facts.rule.voters).filter(isToIt),
   ])
 }
@@ -195,14 +195,17 @@ function keepsWrites(facts: EnsembleFacts, id: PeerId, canCommit: boolean): Know
 }
 
 /**
- * Whether reads and sessions would stop too, because too few voters can create files. A voter needs
- * a new file for the epoch of each leader, and for its transaction log after each start.
+ * Whether reads and sessions would stop too, because too few other voters serve or can create
+ * files. A voter needs a new file for the epoch of each leader, and for its transaction log after
+ * each start. Only a member that starts anew, as with a larger volume, is worth a pause.
  */
 function carriesReads(facts: EnsembleFacts, id: PeerId): boolean {
   if (facts.leader === undefined) return false
+  const stays = (each: PeerId): boolean => each !== id && facts.serves(each) !== false
+  if (facts.serves(id) !== false && !facts.startsAnew(id) && !isQuorumNow(facts, stays)) return true
   const staysFull = isFullToLastByte(facts.check(id)) && !facts.startsAnew(id)
   const mayVote = (each: PeerId): boolean =>
-    each === id ? !staysFull : facts.canCreateFiles(each) !== false
+    each === id ? !staysFull : stays(each) && facts.canCreateFiles(each) !== false
   return (id === facts.leader || staysFull) && !isQuorum(facts.rule, mayVote)
 }
 
@@ -336,7 +339,8 @@ function comesBack(
   const ofDisk = facts.startsAnew(id) ? undefined : lastingDiskFault(facts, id)
   if (ofDisk !== undefined) return { answer: false, reasons: [ofDisk] }
   // A member that doesn't serve has nothing to lose.
-  const isOut = check === undefined ? facts.serves(id) === false : check.role === 'none'
+  const mayVote = facts.rule.voters.includes(id) && facts.mayServeUnseen(id)
+  const isOut = check === undefined ? facts.serves(id) === false && !mayVote : check.role === 'none'
   if (facts.startsAnew(id) || isOut) return { answer: true, reasons: [] }
   if (check === undefined) return { answer: undefined, reasons: [] }
   if (check.startProblem !== undefined) {

@@ -75,10 +75,16 @@ test('a successor is refused only for faults that keep it from leading all voter
     })
   const full = (id: number) => (check: SelfCheck) =>
     check.id === id ? { ...check, logProblem: 'full' } : check
+  const mute = { isLinked: false, now: { ...now, election: 'timed out' } }
+  const frozen = (id: number) => (check: SelfCheck) => ({
+    ...check,
+    peers: check.peers.map(peer => (peer.id === id ? { ...peer, ...mute } : peer)),
+  })
   const membership = [1, 2, 3].map(id => `server.${id}=zk${id}:2888:3888`).join('\n')
   for (const [change, expected, logins] of [
     [closed(3, 1), /not fit to lead.*Member 3 cannot open .* of member 1/, 0],
     [full(1), /not fit to lead.*Member 1 cannot write/, 0],
+    [frozen(1), /not fit to lead.*Member 1 does not serve/, 0],
     [closed(1, 3), /^member 1 is the leader now/, 1],
     [full(3), /^member 1 is the leader now/, 1],
   ] as const) {

@@ -30,7 +30,7 @@ export const BLOCKED_WAYS: Readonly<Record<string, Incident>> = {
       await site.machineOf(sick).drop([`${FROM_ZK} tcp dport ${sick.port}`])
       await expectOfZk(site, 'status', /^Quorum: 2 of 3 voters serve/m, /recover/)
     },
-    first: 'Member $other is down.*If one more voter fails',
+    first: 'Member $other (is down|refuses connections).*If one more voter fails',
   },
   'successor-out-of-reach': {
     plant: async site => {

@@ -125,10 +125,13 @@ export const INCIDENTS: Readonly<Record<string, Incident>> = {
     plant: site => site.machineOf(site.sick).drop([`${from(site.leader)} numgen random mod 10 0`]),
     first: '(between members|network of member) [\\d and]*$sick',
   },
-  'follower-down': { plant: site => site.sick.server.kill(), first: 'Member $sick is down' },
+  'follower-down': {
+    plant: site => site.sick.server.kill(),
+    first: 'Member $sick (is down|refuses connections)',
+  },
   'majority-down': {
     plant: site => Promise.all([site.leader.server.kill(), site.sick.server.kill()]),
-    first: '(Members|The server) \\S+ and .* are down',
+    first: '(Members|The server) \\S+ and .* (are down|refuse connections)',
     pageOf: 'other',
     fails: true,
   },
