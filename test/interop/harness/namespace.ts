@@ -51,15 +51,18 @@ export class Namespace {
 
   /**
    * From now on, drops the arriving packets that one of these nftables expressions matches. The
-   * sender gets no signal.
+   * sender gets no signal, unless `how` says so.
    */
-  async drop(matches: readonly string[]): Promise<void> {
+  async drop(
+    matches: readonly string[],
+    how: 'drop' | 'reject with tcp reset' = 'drop',
+  ): Promise<void> {
     const [program = '', ...args] = this.prefix
     const commands = [
       'add table ip faults',
       'add chain ip faults arriving { type filter hook input priority 0; }',
       'flush chain ip faults arriving',
-      ...matches.map(match => `add rule ip faults arriving ${match} drop`),
+      ...matches.map(match => `add rule ip faults arriving ${match} ${how}`),
     ]
     await run(program, [...args, 'nft', commands.join('; ')])
   }

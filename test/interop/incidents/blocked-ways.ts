@@ -32,6 +32,34 @@ export const BLOCKED_WAYS: Readonly<Record<string, Incident>> = {
     },
     first: 'Member $other (is down|refuses connections).*If one more voter fails',
   },
+  'zk-is-rejected': {
+    plant: async site => {
+      const { leader, sick, other, observer, ensemble } = site
+      await site.zk('status', '--wait', '60')
+      for (const member of [observer, leader, sick]) {
+        const ports = `{ ${ensemble.members.map(each => each.ports.election).join(', ')} }`
+        const rules = [`${FROM_ZK} meta l4proto tcp`, `tcp dport ${ports}`, `tcp sport ${ports}`]
+        await site.machineOf(member).drop(rules, 'reject with tcp reset')
+        await expectOfZk(site, 'status', new RegExp(`Member ${member.id} is running`), /start it/)
+        doesNotMatch((await site.zk('ok-to-stop')).out, /serve anyway/)
+        if (member !== sick) await site.machineOf(member).drop([])
+      }
+      await other.server.kill()
+      await expectOfZk(site, 'status', /^There is a quorum/m, /recover/)
+      await site.machineOf(sick).drop([])
+    },
+    first: 'Member $other (is down|refuses connections).*If one more voter fails',
+  },
+  'successor-frozen': {
+    plant: async site => {
+      await site.zk('status', '--wait', '60')
+      await site.sick.server.suspend()
+      const { out, exitCode } = await site.zk('hand-over', '--to', String(site.sick.id))
+      match(out, /not fit to lead\n.*does not serve.*down or frozen/s)
+      equal(exitCode, 1)
+    },
+    first: 'Member $sick does not answer',
+  },
   'successor-out-of-reach': {
     plant: async site => {
       const { leader, sick, other, ensemble } = site
