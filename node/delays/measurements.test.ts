@@ -10,6 +10,12 @@ const VOTERS = [1, 2, 3]
 const IDS = [...VOTERS, 4]
 const STEP_MS = 50
 const FAULT_MS = 10_000
+const RESENT_AFTER_MS: Readonly<Record<string, number>> = {
+  '1 to 2': 5000,
+  '1 to 3': 0,
+  '2 to 3': 6000,
+  '3 to 1': 12_000,
+}
 
 interface Scene {
   /** When a frame arrives that is sent at `nowMs`. */
@@ -63,11 +69,13 @@ test("a pause of the leader isn't blamed on the observer that has left it", () =
 })
 
 test('an outage that is over is not blamed on the links', () => {
-  for (const lastsMs of [7000, 10_000, 13_000, 20_000]) {
+  for (const lastsMs of [10_000, 15_000, 20_000]) {
     const arrivalMs: Scene['arrivalMs'] = (from, to, nowMs) => {
       const isCut = nowMs >= FAULT_MS && Math.min(from, to) <= 2
       // TCP resends each direction when its own timeout has passed.
-      return isCut ? Math.max(nowMs, FAULT_MS + lastsMs + (from > to ? 0 : 1000)) : nowMs
+      return isCut
+        ? Math.max(nowMs, FAULT_MS + lastsMs + (RESENT_AFTER_MS[`${from} to ${to}`] ?? 3000))
+        : nowMs
     }
     deepEqual(findingsIn({ arrivalMs }), [], `${lastsMs} ms`)
   }

@@ -125,6 +125,15 @@ export function missingVotersReason(facts: EnsembleFacts, member: PeerId): StopR
   }
 }
 
+export function unlinkedReason(member: PeerId): StopReason {
+  return {
+    kind: 'down',
+    member,
+    text: `Member ${member} does not answer the leader's self-check.`,
+    remedy: 'Check whether it is down or frozen, and whether its election port can be reached.',
+  }
+}
+
 const DISK_REMEDY = 'Repair or enlarge that disk first.'
 
 /** For a member with a `createProblem`. */

@@ -23,6 +23,7 @@ import {
   sizeReason,
   startReason,
   unfitReason,
+  unlinkedReason,
   unlistedLeaderReason,
 } from './reasons.ts'
 
@@ -112,11 +113,13 @@ export function judgeStops(evidence: EnsembleEvidence): StopVerdicts {
 export function obstaclesToLeading(evidence: EnsembleEvidence, id: PeerId): readonly StopReason[] {
   const facts = new EnsembleFacts(evidence)
   const unfit = unfitReason(facts, id)
+  const isUnlinked = facts.leader !== undefined && facts.peer(facts.leader, id)?.isLinked === false
   const lost = facts.rule.voters.filter(other => facts.canFollow(other, id) === false)
   const isToIt = ({ member, peer = id }: StopReason): boolean =>
     lost.includes(member === id ? peer : member) && (member === id || peer === id)
   return distinct([
-    ...(unfit?.kind === 'disk' || unfit?.kind === 'down' ? [unfit] : []),
+    ...(unfit?.kind === 'disk' ? [unfit] : []),
+    ...(isUnlinked ? [unlinkedReason(id)] : []),
     ...failedConnections(facts, facts.rule.voters).filter(isToIt),
   ])
 }

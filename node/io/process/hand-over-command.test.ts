@@ -75,7 +75,7 @@ test('a successor is refused only for faults that keep it from leading all voter
     })
   const full = (id: number) => (check: SelfCheck) =>
     check.id === id ? { ...check, logProblem: 'full' } : check
-  const mute = { isLinked: false, now: { ...now, election: 'timed out' } }
+  const mute = { isLinked: false, now: { election: null, quorum: null } }
   const frozen = (id: number) => (check: SelfCheck) => ({
     ...check,
     peers: check.peers.map(peer => (peer.id === id ? { ...peer, ...mute } : peer)),
@@ -84,7 +84,7 @@ test('a successor is refused only for faults that keep it from leading all voter
   for (const [change, expected, logins] of [
     [closed(3, 1), /not fit to lead.*Member 3 cannot open .* of member 1/, 0],
     [full(1), /not fit to lead.*Member 1 cannot write/, 0],
-    [frozen(1), /not fit to lead.*Member 1 does not serve/, 0],
+    [frozen(1), /not fit to lead.*Member 1 does not answer/, 0],
     [closed(1, 3), /^member 1 is the leader now/, 1],
     [full(3), /^member 1 is the leader now/, 1],
   ] as const) {

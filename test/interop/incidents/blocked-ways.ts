@@ -55,7 +55,7 @@ export const BLOCKED_WAYS: Readonly<Record<string, Incident>> = {
       await site.zk('status', '--wait', '60')
       await site.sick.server.suspend()
       const { out, exitCode } = await site.zk('hand-over', '--to', String(site.sick.id))
-      match(out, /not fit to lead\n.*does not serve.*down or frozen/s)
+      match(out, /not fit to lead\n.*does not answer.*\n.*down or frozen/)
       equal(exitCode, 1)
     },
     first: 'Member $sick does not answer',
