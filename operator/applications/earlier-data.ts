@@ -71,6 +71,6 @@ export async function reportNewLogins(kube: KubeApi, { meta }: ZkCluster): Promi
     type: 'Warning',
     reason: 'PasswordReplaced',
     message:
-      "this ZkCluster has started on the PVCs of an earlier one. Generated passwords are new unless their Secrets were kept, so clients must read their ZkUser's Secret again",
+      "this ZkCluster has started on the PVCs of an earlier one. Generated passwords and client certificates are new unless their Secrets were kept, so clients must read their ZkUser's Secret again",
   })
 }

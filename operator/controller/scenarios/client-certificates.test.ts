@@ -45,6 +45,17 @@ test('one line opens the TLS port, with a CA that the members do not trust for e
   deepEqual(uids(world), pods)
 })
 
+test('turning it on in a running ensemble warns of no missing Secret', async () => {
+  const world = await settled({})
+  world.edit(MANAGED)
+  ok(await world.settle())
+  equal(modeOf(world), 'need')
+  deepEqual(
+    world.kube.events.filter(({ reason }) => reason === 'SecretMissing'),
+    [],
+  )
+})
+
 test('a client that reloads its Secret every other month can connect for seven years', async () => {
   const world = await withUser(MANAGED)
   const pods = uids(world)

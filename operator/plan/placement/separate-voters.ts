@@ -74,7 +74,7 @@ export function separationObstacle(observed: ObservedState): string | undefined 
   if (spec.paused) return 'spec.paused is true'
   if (spec.update.strategy === 'OnDelete') return 'update.strategy is OnDelete'
   if (voterPods(observed).every(pod => pod.otherNodes === undefined)) {
-    return 'the operator may not read nodes, so it moves no voter'
+    return 'the operator knows of no other node, either because voters are still changing or because it may not read nodes'
   }
   const margin = marginOf(observed)
   const room = [...new Set(voterPods(observed).flatMap(pod => pod.otherNodes ?? []))]

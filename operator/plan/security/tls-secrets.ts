@@ -5,7 +5,7 @@
 import type { ClientTls } from '../../api/types.ts'
 import type { DesiredState } from '../../desired/desired.ts'
 import { KEYTAB_KEY } from '../../desired/kerberos.ts'
-import { type TlsSecret, tlsSecrets, tlsSecretsOf } from '../../desired/tls.ts'
+import { managesClientTls, type TlsSecret, tlsSecrets, tlsSecretsOf } from '../../desired/tls.ts'
 import type { ObservedState } from '../../ports/observed.ts'
 import { ageMs, lastCondition } from '../clocks.ts'
 import {
@@ -80,8 +80,10 @@ function missingPodSecret(observed: ObservedState, { input }: DesiredState): str
 export function secretProblem(observed: ObservedState, desired: DesiredState): string | undefined {
   const problem = missingPodSecret(observed, desired)
   if (problem !== undefined) return `${problem}, and no member starts without it`
-  const { tls: { clients, members } = {}, kerberos } = observed.cluster.spec
-  const secretName = members?.secretName
+  const { tls, kerberos } = observed.cluster.spec
+  // The operator is about to create the Secrets that it manages itself.
+  const clients = managesClientTls(observed.cluster) ? undefined : tls?.clients
+  const secretName = tls?.members?.secretName
   const missing = missingSecret(observed, [
     ...tlsSecrets({ clients, members: secretName === undefined ? undefined : { secretName } }),
     ...keytabSecrets(kerberos),
