@@ -126,7 +126,7 @@ test('a missing Secret of the spec does not prevent repairs', async () => {
 })
 
 test('while a Secret in use is missing, only steps that start no pod run', async () => {
-  const world = new TestWorld(SEED, { ...ON, voters: 5 })
+  const world = new TestWorld(SEED, { ...ON, voters: 5 }).withoutCreationDefaults()
   world.issue('members')
   ok(await world.settle())
   world.revoke('members')
@@ -140,6 +140,23 @@ test('while a Secret in use is missing, only steps that start no pod run', async
   world.issue('members')
   ok(await world.settle())
   assertHealthy(world)
+})
+
+test('without the CA that verifies the members, the operator changes no voters', async () => {
+  const world = new TestWorld(SEED, { ...ON, voters: 5 })
+  world.issue('members')
+  ok(await world.settle())
+  world.revoke('members')
+  world.log.length = 0
+  world.edit({ voters: 3 })
+  equal(await world.settle(200), false)
+  deepEqual([voters(world), restarts(world)], [[1, 2, 3, 4, 5], 0])
+  equal(world.condition('QuorumAvailable')['status'], 'True')
+  match(textAt(world.condition('Degraded'), 'message') ?? '', /Secret members/)
+  world.issue('members')
+  ok(await world.settle())
+  assertHealthy(world)
+  deepEqual(voters(world), [1, 2, 3])
 })
 
 test('while a Secret is missing, a leader that must leave is not restarted', async () => {

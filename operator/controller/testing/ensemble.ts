@@ -644,6 +644,9 @@ export class TestEnsemble implements EnsembleApi {
     const { leader } = this
     if (this.handOverFails) return Promise.resolve('unknown command')
     if (leader === undefined || leader.address !== host) return Promise.resolve('it does not lead')
+    if (as.trust?.certificate === '') {
+      return Promise.resolve(`Secret ${as.trust.secretName} has no certificate`)
+    }
     if (!this.#logsIn(leader, as)) return Promise.resolve('who is that?')
     const successor = this.#syncedVoters(leader).find(
       each => each !== leader && (to === undefined || each.id === to),
