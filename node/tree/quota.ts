@@ -145,9 +145,8 @@ export class Quotas {
 
   /**
    * Returns the quota limit that a change would exceed, or undefined if the change stays within the
-   * limits. `pending` is what earlier writes will add to the usage once they are applied. A change
-   * that frees room is always within the limits. Calls `onMalformed` with the path of each of the
-   * quota's znodes whose text is malformed.
+   * limits. `pending` is what earlier writes will add to the usage once they are applied. Calls
+   * `onMalformed` with the path of each of the quota's znodes whose text is malformed.
    */
   excess(
     subject: string,
@@ -168,7 +167,7 @@ export class Quotas {
       countDifference === 0
         ? undefined
         : over(subject, 'count', countHardLimit, limits.count, usage.count + countDifference)
-    if (count?.hard === true || bytesDifference <= 0) return count
+    if (count?.hard === true || bytesDifference === 0) return count
     const bytes = over(subject, 'bytes', byteHardLimit, limits.bytes, usage.bytes + bytesDifference)
     // A change can exceed both the soft limit for the znode count and the hard limit for bytes.
     // Only one limit is returned, so prefer the hard one.

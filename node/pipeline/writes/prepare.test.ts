@@ -148,15 +148,6 @@ test('a multi cannot exceed a hard quota, and a failed one uses up nothing', () 
   assert.equal(createAll('1', '2'), 3)
 })
 
-test('a value may shrink while its subtree is above a hard quota', () => {
-  const client = withQuota('byteHardLimit=100')
-  client.setData('/a', new Uint8Array(50))
-  const lowered = utf8Bytes('count=-1,bytes=-1=;byteHardLimit=10')
-  errorOf(client, client.setData(`${QUOTA_PATH}/a/zookeeper_limits`, lowered))
-  assert.equal(errorOf(client, client.setData('/a', new Uint8Array(40))), ErrorCode.ok)
-  assert.equal(errorOf(client, client.setData('/a', new Uint8Array(41))), ErrorCode.quotaExceeded)
-})
-
 test('the growth that a write announces is that of the tree', () => {
   const member = new TestMember()
   const client = member.connect()

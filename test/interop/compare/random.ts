@@ -92,7 +92,8 @@ class Draw {
     if (kind < 14) {
       const parts: PartStep[] = [
         { do: 'create', path, data },
-        { do: 'setData', path: root, data, version: -1 },
+        // A second write below the quota would show a known difference (behaviour 113).
+        { do: 'setData', path: quotas, data, version: -1 },
       ]
       return { do: 'multi', parts }
     }
