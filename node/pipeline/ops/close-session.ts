@@ -2,10 +2,12 @@
  * The operation closeSession (-11), which runs when a client closes its session or when the session
  * expires (client.md "Rules of each operation").
  */
+
 import type { ErrorCode } from '../../../lib/wire/errors.ts'
 import { int64FromWords, type SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import type { CloseSessionTxn, MultiTxn } from '../../../lib/wire/records/txn.ts'
+import { Field } from '../../tree/memory/columns.ts'
 import type { PendingNode } from '../writes/pending-nodes.ts'
 import type { Requester, WriteChecks } from '../writes/write-checks.ts'
 import type { WriteOperation, WritePreparation } from './operation.ts'
@@ -55,11 +57,14 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
  */
 export function canListEphemerals(checks: WriteChecks, sessionId: SessionId): boolean {
   let lengthLeft = checks.config.sessions.closeSessionTxn ? lengthMax(checks) : 0
-  for (const path of candidates(checks, sessionId)) {
-    lengthLeft -= path.length + LISTED_BYTES
+  // Counting bytes instead of characters errs on the safe side, and spares decoding each path.
+  const { changes, tree } = checks
+  for (const node of tree.ephemerals.of(sessionId)) {
+    lengthLeft -= tree.columns.get(node, Field.pathLength) + LISTED_BYTES
     if (lengthLeft < 0) return false
   }
-  return true
+  for (const { length } of changes.ephemeralsOf(sessionId)) lengthLeft -= length + LISTED_BYTES
+  return lengthLeft >= 0
 }
 
 /** Divides up to `most` ephemeral znodes of the session into batches that each fit into a multi. */
