@@ -21,6 +21,8 @@ const CREATES: ReadonlySet<number> = new Set([
   OpCode.createTtl,
 ])
 
+const QUOTA_PREFIX = `${QUOTA_PATH}/`
+
 /**
  * The part of a tree to keep: the chosen znodes, their parents, and all quotas. The kept znodes
  * have their correct data, ACLs and sequence counters. Their `numChildren` counts only the children
@@ -77,12 +79,11 @@ export class TreeScope {
   }
 
   #holds(path: string): boolean {
-    if (this.#paths.has(path) || path.startsWith(`${QUOTA_PATH}/`)) return true
-    return this.#prefixes.some(
-      prefix =>
-        path.startsWith(prefix) &&
-        (this.#depth === 'subtree' || !path.includes('/', prefix.length)),
-    )
+    for (const prefix of this.#prefixes) {
+      if (!path.startsWith(prefix)) continue
+      if (this.#depth === 'subtree' || !path.includes('/', prefix.length)) return true
+    }
+    return this.#paths.has(path) || path.startsWith(QUOTA_PREFIX)
   }
 
   #isCheckDue(): boolean {

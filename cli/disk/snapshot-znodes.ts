@@ -3,7 +3,7 @@
  * two snapshots.
  */
 
-import type { ExportedZnode } from '../../client/subtree/export-file.ts'
+import { type ExportedZnode, toRelativePath } from '../../client/subtree/export-file.ts'
 import { isIncludedInCopy } from '../../client/subtree/read.ts'
 import { sequenceCounterOf } from '../../client/subtree/sequence.ts'
 import { type AclJson, aclJson, type DataJson, dataJson } from '../../client/subtree/znode-json.ts'
@@ -11,7 +11,7 @@ import { isSameBytes } from '../../lib/base/bytes.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { QUOTA_LIMITS_NAME, QUOTA_PATH } from '../../lib/wire/paths.ts'
 import { parseQuota } from '../../lib/wire/quota-text.ts'
-import type { Stat } from '../../lib/wire/records/data.ts'
+import type { Acl, Stat } from '../../lib/wire/records/data.ts'
 import { NOT_FOUND, ROOT } from '../../node/tree/data-tree.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { Field } from '../../node/tree/memory/columns.ts'
@@ -39,6 +39,14 @@ export function* znodesBelow({ tree }: Database, top: string): Generator<StoredZ
     }
     id = next
   }
+}
+
+export function ephemeralsBelow(database: Database, top: string): readonly string[] {
+  const paths: string[] = []
+  for (const { id, path } of znodesBelow(database, top)) {
+    if (database.tree.ownerKind(id) === OwnerKind.ephemeral) paths.push(path)
+  }
+  return paths
 }
 
 function aclOf({ tree }: Database, id: number): readonly AclJson[] {
@@ -85,26 +93,55 @@ function quotaOf({ tree }: Database, path: string): ExportedZnode['quota'] {
   return Object.fromEntries(Object.entries(numbers).filter(([, limit]) => limit >= 0))
 }
 
+/** Most znodes have never had a child, and building their whole stat would be slow. */
+function counterOf({ tree }: Database, id: number): number {
+  return tree.columns.get(id, Field.cversion) === 0 ? 0 : sequenceCounterOf(tree.stat(id))
+}
+
+const BATCH_COUNT = 1000
+const BATCH_BYTES: number = 1 << 20
+
 /**
- * Yields the znodes in the form that `zk import` reads. As in an export, ephemeral znodes and
- * /zookeeper are left out.
+ * Yields batches of the znodes in the form that `zk import` reads, with paths that are relative to
+ * `chroot`. As in an export, ephemeral znodes and /zookeeper are left out. The values aren't copied,
+ * so the tree must not change afterwards.
  */
 export function* znodesForExport(
   database: Database,
   top: string,
+  chroot: string = '/',
 ): Generator<readonly ExportedZnode[]> {
   const { tree } = database
   const first = tree.find(top)
   if (first === NOT_FOUND || tree.ownerKind(first) === OwnerKind.ephemeral) {
     throw new CommandError(`The snapshot has no ${escapeName(top)}, or it is ephemeral`)
   }
+  const limited = new Set(tree.quotas.subjects)
+  const acls = new Map<readonly Acl[], ExportedZnode['acl']>()
+  let batch: ExportedZnode[] = []
+  let bytes = 0
   for (const { id, path } of znodesBelow(database, top)) {
     if (tree.ownerKind(id) === OwnerKind.ephemeral || !isIncludedInCopy(path, top)) continue
-    const acl = tree.acl(id).map(({ perms, id }) => ({ perms, ...id }))
-    const sequence = sequenceCounterOf(tree.stat(id)) || undefined
-    const quota = quotaOf(database, path)
-    yield [{ path, data: tree.data(id), acl, ...modeOf(database, id), sequence, quota }]
+    const stored = tree.acl(id)
+    const acl = acls.get(stored) ?? stored.map(({ perms, id }) => ({ perms, ...id }))
+    const data = tree.borrowedData(id)
+    acls.set(stored, acl)
+    batch.push({
+      path: toRelativePath(path, chroot),
+      data,
+      acl,
+      sequence: counterOf(database, id) || undefined,
+      quota: limited.size > 0 && limited.has(path) ? quotaOf(database, path) : undefined,
+      ...modeOf(database, id),
+    })
+    bytes += data?.length ?? 0
+    if (batch.length < BATCH_COUNT && bytes < BATCH_BYTES) continue
+    yield batch
+    batch = []
+    bytes = 0
+    acls.clear()
   }
+  yield batch
 }
 
 export interface ZnodeDifference {

@@ -237,12 +237,14 @@ async function reusedNames(
  * appear below the new znode.
  */
 function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): ReadonlySet<string> {
+  if (tops.size === 0) return tops
   const paths = new Set(tops)
   for (const path of states.keys()) if (paths.has(parentOf(path))) paths.add(path)
   return paths
 }
 
 function without(source: ZnodeSource, paths: ReadonlySet<string>): ZnodeSource {
+  if (paths.size === 0) return source
   return async function* () {
     for await (const batch of source()) yield batch.filter(({ path }) => !paths.has(path))
   }

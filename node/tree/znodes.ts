@@ -187,12 +187,18 @@ export class Znodes {
 
   /** A copy of the value, null when it is null. */
   data(id: number): Uint8Array | null {
+    const borrowed = this.borrowedData(id)
+    return borrowed === null || borrowed === EMPTY ? borrowed : borrowed.slice()
+  }
+
+  /** Like `data`, but without a copy. The result is valid only until the tree changes. */
+  borrowedData(id: number): Uint8Array | null {
     const length = this.columns.get(id, Field.dataLength)
     if (length < 0) return null
     if (length === 0) return EMPTY
     const ref = this.columns.get(id, Field.dataRef)
     const offset = this.slabs.offset(ref)
-    return this.slabs.bytes(ref).slice(offset, offset + length)
+    return this.slabs.bytes(ref).subarray(offset, offset + length)
   }
 
   childCount(id: number): number {

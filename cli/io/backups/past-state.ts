@@ -5,11 +5,7 @@ import type { HistoryEnd, PastState, PastStateSource } from '../../../archive/hi
 import type { TreeScope } from '../../../archive/scope.ts'
 import { parseDuration, type RestoreTarget, timeText } from '../../../archive/target.ts'
 import { parseAddresses } from '../../../client/addresses.ts'
-import {
-  type ExportedZnode,
-  toFullPath,
-  toRelativePath,
-} from '../../../client/subtree/export-file.ts'
+import { type ExportedZnode, toFullPath } from '../../../client/subtree/export-file.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
 import { hex } from '../../../lib/wire/ids.ts'
 import { invalidPathReason } from '../../../lib/wire/paths.ts'
@@ -118,9 +114,6 @@ export function findPastZnode(state: PastState, full: string): number {
   throw new CommandError(`Node does not exist: ${escapeName(full)}`, advice)
 }
 
-const BATCH = 200
-const BATCH_BYTES: number = 1 << 20
-
 /** Yields the znodes of the subtree at `top` in batches. Their paths are relative to `chroot`. */
 export function* pastZnodeBatches(
   { database }: PastState,
@@ -128,18 +121,8 @@ export function* pastZnodeBatches(
   top: string,
   chroot: string,
 ): Generator<readonly ExportedZnode[]> {
-  let batch: ExportedZnode[] = []
-  let bytes = 0
-  for (const znodes of znodesForExport(database, top)) {
-    for (const znode of znodes) {
-      batch.push({ ...znode, path: toRelativePath(znode.path, chroot) })
-      bytes += znode.data?.length ?? 0
-    }
-    if (batch.length < BATCH && bytes < BATCH_BYTES) continue
+  for (const batch of znodesForExport(database, top, chroot)) {
     scope.checkMemory()
     yield batch
-    batch = []
-    bytes = 0
   }
-  yield batch
 }

@@ -1,12 +1,12 @@
 /** `zk undo`: reads the earlier state of a subtree for `cli/transfer/undo.ts`. */
-import type { PastState } from '../../../archive/history.ts'
+
 import { toFullPath, toRelativePath } from '../../../client/subtree/export-file.ts'
 import { sequenceCounterOf } from '../../../client/subtree/sequence.ts'
 import { escapeName } from '../../../lib/base/escape-text.ts'
 import { parentOf } from '../../../lib/wire/paths.ts'
 import { parseIntegerArgument } from '../../argument-values.ts'
 import type { CommandArgs, CommandResult } from '../../command.ts'
-import { znodesBelow } from '../../disk/snapshot-znodes.ts'
+import { ephemeralsBelow } from '../../disk/snapshot-znodes.ts'
 import { CommandError } from '../../errors.ts'
 import { atRate } from '../../rate-option.ts'
 import { DEFAULT_COUNTER_STEPS_MAX } from '../../transfer/copy-commands.ts'
@@ -19,7 +19,6 @@ import { foreignHistoryWarning } from './foreign-history.ts'
 import { historyLocation, historySourceText, targetFromOptions } from './history-source.ts'
 import { lastDeletion, type UndoMoment } from './last-deletion.ts'
 import {
-  type ChrootedPath,
   chrootedPathArgument,
   describePointInTime,
   findPastZnode,
@@ -74,7 +73,7 @@ export async function undoSubtree(given: CommandArgs, world: ToolContext): Promi
     source: historySourceText(historyLocation(given), state),
     znodes: () => pastZnodeBatches(state, scope, toFullPath(chroot, highest), chroot),
     parentSequence: sequenceCounterOf(tree.stat(findPastZnode(state, parentOf(full) || '/'))),
-    ephemerals: ephemeralsOf(state, paths),
+    ephemerals: ephemeralsBelow(state.database, full).map(each => toRelativePath(each, chroot)),
     hints,
   }
   const isRisky = flags.has('overwrite') || flags.has('prune') || warning !== undefined
@@ -88,14 +87,6 @@ export async function undoSubtree(given: CommandArgs, world: ToolContext): Promi
     restartsCounters: flags.has('restart-counters'),
     show: text => void (world.wantsJson || world.terminal.print(text)),
   })
-}
-
-function ephemeralsOf({ database }: PastState, { full, chroot }: ChrootedPath): readonly string[] {
-  const ephemerals: string[] = []
-  for (const { id, path } of znodesBelow(database, full)) {
-    if (database.tree.stat(id).ephemeralOwner !== 0n) ephemerals.push(toRelativePath(path, chroot))
-  }
-  return ephemerals
 }
 
 /**
