@@ -84,10 +84,9 @@ function quorumOf(live: LiveEnsembleState): 'present' | 'lost' | 'electing' {
  * Whether a member has only just lost its role, and gives no reason. Members report at different
  * moments, so its leader may be gone although the page still shows that leader.
  */
-export function isChangingRole(member: Member, { samples }: LiveEnsembleState): boolean {
+export function isChangingRole(member: Member, live: LiveEnsembleState): boolean {
   if (member.role !== 'looking' || hasReason(member) || member.refusal !== null) return false
-  const earlier = samples.slice(-ELECTION_SAMPLES).flatMap(({ members }) => members)
-  return earlier.some(each => each.id === member.id && stateOf(each) === 'serving')
+  return (live.samplesSinceServing.get(member.id) ?? ELECTION_SAMPLES) < ELECTION_SAMPLES
 }
 
 function hasReason({ joinTrouble, diskTrouble }: Member): boolean {

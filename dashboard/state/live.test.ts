@@ -338,7 +338,8 @@ test('the survivors of a leader are not blamed, in whichever order the reports a
     [third, dead, second, leads, follows],
     [second, leads, third, follows, dead],
   ]) {
-    let live = addChartSample(liveOf(THREE), 0)
+    // The page has just been opened, and has taken no sample yet.
+    let live = liveOf(THREE)
     for (const report of reports) {
       live = applyLiveMessage(live, { type: 'members', members: [report] })
       doesNotMatch(mostUrgentAdvice(live).text, /members? [23]/i)

@@ -23,6 +23,8 @@ export interface LiveEnsembleState {
   /** The events, newest first. */
   readonly events: readonly LiveEvent[]
   readonly samples: readonly ChartSample[]
+  /** For each member that the page has seen serving, the number of samples taken since then. */
+  readonly samplesSinceServing: ReadonlyMap<number, number>
   /** Absent until the member has sent them. */
   readonly selfChecks?: LiveSelfChecks | undefined
 }
@@ -44,6 +46,7 @@ export const INITIAL_LIVE_STATE: LiveEnsembleState = {
   awaited: [],
   events: [],
   samples: [],
+  samplesSinceServing: new Map(),
 }
 
 /** Applies a message to the state. Unknown messages, which a newer member may send, are ignored. */
@@ -59,6 +62,7 @@ export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage):
         isWritable,
         members: byId(members.map(withHeardRole)),
         awaited,
+        samplesSinceServing: notingWhoServes(live, 0),
         events: sorted,
         selfChecks,
       }
@@ -68,7 +72,8 @@ export function applyLiveMessage(live: LiveEnsembleState, message: LiveMessage):
       const others = live.members.filter(({ id }) => !changed.has(id))
       // A member that joins later must not hide what the page already knows.
       const awaited = live.awaited.length > 0 ? (message.awaited ?? []) : live.awaited
-      return { ...live, members: byId([...others, ...message.members.map(withHeardRole)]), awaited }
+      const members = byId([...others, ...message.members.map(withHeardRole)])
+      return { ...live, members, awaited, samplesSinceServing: notingWhoServes(live, 0) }
     }
     case 'event':
       return { ...live, events: addLiveEvent(live.events, message.event) }
@@ -91,7 +96,16 @@ export function markLinkLost(live: LiveEnsembleState): LiveEnsembleState {
 /** Adds a sample, once a second. While the connection is lost, the chart has a gap. */
 export function addChartSample(live: LiveEnsembleState, atMs: number): LiveEnsembleState {
   const members = isComplete(live) ? live.members : []
-  return { ...live, samples: [...live.samples.slice(1 - SAMPLES_MAX), { atMs, members }] }
+  const samples = [...live.samples.slice(1 - SAMPLES_MAX), { atMs, members }]
+  return { ...live, samples, samplesSinceServing: notingWhoServes(live, 1) }
+}
+
+function notingWhoServes(live: LiveEnsembleState, newSamples: number): ReadonlyMap<number, number> {
+  const ages = new Map([...live.samplesSinceServing].map(([id, age]) => [id, age + newSamples]))
+  for (const { id, role } of live.members) {
+    if (role !== 'looking' && role !== 'down' && role !== 'unknown') ages.set(id, 0)
+  }
+  return ages
 }
 
 /** A member that accepts no new connections keeps its role on those that it has. */
