@@ -190,6 +190,8 @@ async function voidProposalBelowSnapshot(ensemble: Ensemble): Promise<void> {
   member.keepOff(false)
   invariant(hasFile(member, '/data/version-2/snapshot.2'), 'the member has got a snapshot')
   leaveProposal(member, proposal)
+  // Without its lineage, the member can learn only from its leader that the reconfig is void.
+  if (ensemble.world.random.chance(50)) member.volume.remove('/data/version-2/lineage')
   member.isHarmed = true
   member.start()
   await serve(ensemble, member)
