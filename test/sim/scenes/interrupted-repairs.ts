@@ -95,6 +95,10 @@ async function saveWithHole(ensemble: Ensemble): Promise<void> {
   for (const view of views) void view.snapshots.save()
   await ensemble.until('they have saved', () => views.every(view => view.lostFiles === undefined))
   stopAll(ensemble, false)
+  // The last commit would show the loss too, but Apache's data has no such record.
+  if (ensemble.world.random.chance(50)) {
+    for (const { volume } of machines) volume.remove('/data/version-2/lastCommitted')
+  }
   start(...machines)
   const isServing = await ensemble.run(15_000, () => machines.some(({ serving }) => serving))
   invariant(!isServing, 'only an administrator gives up acknowledged writes')
