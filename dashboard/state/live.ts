@@ -100,6 +100,10 @@ export function addChartSample(live: LiveEnsembleState, atMs: number): LiveEnsem
   return { ...live, samples, samplesSinceServing: notingWhoServes(live, 1) }
 }
 
+/**
+ * Takes the state from before a message, so that a member which has just lost its role counts as
+ * having served until now. The chart's samples can't tell that on a page that has just been opened.
+ */
 function notingWhoServes(live: LiveEnsembleState, newSamples: number): ReadonlyMap<number, number> {
   const ages = new Map([...live.samplesSinceServing].map(([id, age]) => [id, age + newSamples]))
   for (const { id, role } of live.members) {
