@@ -13,7 +13,7 @@ import type { ZkBackupStatus } from '../api/types.ts'
 import { ARCHIVER_TOKEN_KEY } from '../desired/backup.ts'
 import { names } from '../desired/names.ts'
 import { observeBackupRequests } from '../observe/backups.ts'
-import { backupHealth } from '../plan/recovery/backups.ts'
+import { backupProblem } from '../plan/recovery/backups.ts'
 import { type ConditionFinding, conditionFalse, conditionTrue } from '../plan/status/finding.ts'
 import type { KubeApi } from '../ports/kube-api.ts'
 import type { ObservedState } from '../ports/observed.ts'
@@ -32,9 +32,9 @@ export async function serveBackupRequests(
   observed: ObservedState,
 ): Promise<boolean> {
   const { backups, nowMs } = observed
-  const health = backupHealth(observed)
+  const trouble = backupProblem(observed)
   const { answer, address } = backups.archiver ?? {}
-  let isBusy = health?.status === 'Unknown' && address !== undefined
+  let isBusy = trouble?.isUnknown === true && address !== undefined
   for (const request of backups.requests.filter(isOpen)) {
     const write = (finding: ConditionFinding, copy: ZkBackupStatus = {}): Promise<void> =>
       writeBackupStatus(ports.kube, request, finding, copy, nowMs)
@@ -43,16 +43,18 @@ export async function serveBackupRequests(
       const { timeline, zxid, time, znodes, bytes } = copy
       const message = `the copy of ${zxid} is stored and verified`
       await write(conditionTrue('Verified', message), { timeline, zxid, time, znodes, bytes })
-    } else if (health === undefined) {
+    } else if (observed.cluster.spec.backup === undefined) {
       await write(conditionFalse('NoDestination', 'the ZkCluster has no spec.backup'))
-    } else if (answer === undefined || address === undefined || health.reason === 'Stopped') {
-      await write(conditionFalse(health.reason, health.message))
+    } else if (answer === undefined || address === undefined || trouble?.reason === 'Stopped') {
+      const { reason, message } = trouble ?? answer!
+      await write(conditionFalse(reason, message))
     } else {
       isBusy = true
       const refusal = copy === null ? undefined : await ask(ports, observed, address, request)
       if (refusal !== undefined)
         await write(conditionFalse('ArchiverUnheard', `the archiver refuses: ${refusal}`))
-      else if (health.status === 'False') await write(conditionFalse(health.reason, health.message))
+      else if (trouble && !trouble.isUnknown)
+        await write(conditionFalse(trouble.reason, trouble.message))
       else await write(conditionFalse('Copying', 'the archiver takes the copy, and verifies it'))
     }
   }

@@ -17,7 +17,8 @@ import type { MemberAnswer } from '../ports/ensemble-api.ts'
 import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember } from '../ports/observed.ts'
 import { allMembers, type ObservedPod, type ObservedState } from '../ports/observed.ts'
-import { isFresh } from './clocks.ts'
+import { ageMs, isFresh, lastCondition } from './clocks.ts'
+import { knownVoters, voterPods } from './context.ts'
 import { splitBrainText } from './recovery/split-brain.ts'
 import { podNameOf } from './status/pod-names.ts'
 
@@ -149,13 +150,36 @@ export function unknownLeaderReason(observed: ObservedState): string | undefined
   return unreachableReason(observed) ?? unknown
 }
 
+export const HANDING_OVER = {
+  reason: 'HandingOver',
+  message: 'the leader is handing over to another voter',
+} as const
+
+/** A hand-over takes less than a second. After this time it has failed. */
+const HAND_OVER_MS = 10_000
+
+/**
+ * Whether the ensemble has no leader only because the last one is handing over, either at the
+ * operator's request or because its pod is stopping.
+ */
+export function isHandingOver(observed: ObservedState): boolean {
+  const pods = voterPods(observed)
+  const staying = pods.filter(pod => pod.answer !== undefined && !pod.isTerminating)
+  if (staying.length < quorumSize(knownVoters(observed).length)) return false
+  const before = lastCondition(observed, 'QuorumAvailable')
+  if (before?.reason === HANDING_OVER.reason) return ageMs(observed, before) < HAND_OVER_MS
+  if (before?.status !== 'True') return false
+  const leader = pods.find(pod => pod.name === observed.cluster.status.leader)
+  return lastCondition(observed, 'Ready')?.reason === 'PassLead' || leader?.isTerminating === true
+}
+
 function noLeaderReason(observed: ObservedState): string {
   const unreachable = unknownLeaderReason(observed)
   if (unreachable !== undefined) return unreachable
   const leaders = allMembers(observed).filter(pod => pod.answer?.role === 'leader')
-  return leaders.length > 1
-    ? `${leaders.map(pod => pod.name).join(' and ')} both claim to be the leader`
-    : 'there is no leader'
+  if (leaders.length > 1)
+    return `${leaders.map(pod => pod.name).join(' and ')} both claim to be the leader`
+  return isHandingOver(observed) ? HANDING_OVER.message : 'there is no leader'
 }
 
 function unsettledReason(

@@ -210,3 +210,7 @@ export type ChangingStep = Exclude<Step, { step: 'wait' | 'refused' | 'settled' 
 export function isChangingStep(step: Step): step is ChangingStep {
   return step.step !== 'wait' && step.step !== 'refused' && step.step !== 'settled'
 }
+
+export function isPausedStep(step: Step): boolean {
+  return step.step === 'refused' && step.reason === 'Paused'
+}

@@ -12,7 +12,7 @@ import { ageMs, lastCondition } from '../plan/clocks.ts'
 import { isInitialized, joinWithAnd, voterPods, voterSetOf } from '../plan/context.ts'
 import { desiredInput } from '../plan/facts.ts'
 import { planNextStep } from '../plan/plan.ts'
-import { backupHealth } from '../plan/recovery/backups.ts'
+import { backupProblem } from '../plan/recovery/backups.ts'
 import { writeOutage } from '../plan/status/health.ts'
 import { SETTLED_STEP } from '../plan/steps.ts'
 import { areFaultsIgnored, refusedVoters } from '../plan/stops/hidden-faults.ts'
@@ -44,7 +44,7 @@ export async function takeUpgradeTurn(
   const waiting = isPinned(desired) ? undefined : whileWaiting(observed, settings)
   const isDue = waiting !== undefined && waiting.obstacle === undefined
   const request: Request = {
-    wanted: isDue ? { image, hadBackups: backupHealth(observed)?.status === 'True' } : undefined,
+    wanted: isDue ? { image, hadBackups: hasWorkingBackups(observed) } : undefined,
     renew: turn => renewed(observed, desired, turn),
   }
   const order = upgradeOrder(observed.cluster.spec)
@@ -163,7 +163,7 @@ function renewed(
     voterSetOf(observed)?.image === image &&
     ready?.status === 'True' &&
     ageMs(observed, ready) >= PROVEN_MS &&
-    (!turn.hadBackups || (backupHealth(observed)?.status ?? 'True') === 'True') &&
+    (!turn.hadBackups || backupProblem(observed) === undefined) &&
     obstacleOf(observed, desired) === undefined
   return isProven ? undefined : turn
 }
@@ -190,4 +190,8 @@ export function withUpgrade(
   if (upgrade === undefined) return status
   const summary = status.summary === SETTLED_STEP.message ? upgrade.message : undefined
   return { ...status, upgrade, ...(summary === undefined ? {} : { summary }) }
+}
+
+function hasWorkingBackups(observed: ObservedState): boolean {
+  return observed.cluster.spec.backup !== undefined && backupProblem(observed) === undefined
 }

@@ -73,8 +73,10 @@ test('a planned hand-over is no lost quorum, unless it leaves the ensemble witho
   world.ensemble.isCut = true
   await world.settle(1)
   match(said(world, 'QuorumAvailable'), /^Unknown HandingOver/)
+  match(said(world, 'ScaleAllowed'), /the leader is handing over/)
   await world.settle(11)
   match(said(world, 'QuorumAvailable'), /^False Electing/)
+  match(said(world, 'ScaleAllowed'), /there is no leader/)
 
   const unplanned = await settled()
   unplanned.ensemble.isCut = true

@@ -24,7 +24,7 @@ import {
 } from '../context.ts'
 import { problemSuffix } from '../gate.ts'
 import { startArchiver } from '../recovery/backups.ts'
-import type { ConditionFinding } from '../status/finding.ts'
+import { type Problem, problem, uncertainty } from '../status/finding.ts'
 import type { Step } from '../steps.ts'
 import { deletedClaims, lostFilesWarning } from '../storage/keep-last-copy.ts'
 import { lastCopiesInMemory } from '../storage/last-copy.ts'
@@ -54,7 +54,7 @@ export const stopCluster: PlanRule = world => {
  * - A migration is in progress. The ensemble may need the new members for its quorum, so stopping
  *   them could also cut off the clients of the old members.
  */
-function stopBlocker(observed: ObservedState): string | undefined {
+export function stopBlocker(observed: ObservedState): string | undefined {
   if (!observed.cluster.spec.stopped || isStopping(observed)) return undefined
   const lost = lastCopiesInMemory(observed).length > 0 ? lostFilesWarning(observed) : undefined
   const message =
@@ -106,39 +106,18 @@ function scaleToZero({ observed, desired }: PlanContext): Step | undefined {
   return { step: 'apply', objects, message: 'spec.stopped is true: no member runs' }
 }
 
-/** The condition Stopped. */
-export function stopFinding(observed: ObservedState): ConditionFinding {
-  if (isStopped(observed)) return { status: 'True', reason: 'Stopped', message: STOPPED_TEXT }
-  if (!observed.cluster.spec.stopped) {
-    return { status: 'False', reason: 'NotAsked', message: 'spec.stopped is false' }
-  }
-  const message = stopBlocker(observed) ?? 'members still have pods'
-  return { status: 'False', reason: 'Stopping', message }
-}
-
 /**
- * Returns the status conditions of a cluster that is stopping or stopped. They don't treat the
- * missing members as a fault.
+ * What there is to report about a cluster that is stopping or stopped. These entries come early in
+ * the list of problems, so that the missing members aren't reported as a fault.
  */
-export function stoppedClusterFindings(
-  observed: ObservedState,
-  step: Step,
-): ReadonlyMap<string, ConditionFinding> {
-  const found = new Map<string, ConditionFinding>()
-  if (!isStopping(observed)) return found
-  const set = (type: string, status: ConditionFinding['status']): unknown =>
-    found.set(type, { status, reason: 'Stopped', message: STOPPED_TEXT })
-  for (const type of ['QuorumAvailable', 'FaultTolerant', 'MembersAligned']) set(type, 'Unknown')
-  set('ScaleAllowed', 'False')
-  if (!isStopped(observed)) return found
-  const isPaused = step.step === 'refused' && step.reason === 'Paused'
-  if (step.step === 'settled' || isPaused) set('Ready', 'True')
-  set('Degraded', 'False')
-  const lost = withoutDisks(observed)
-  if (lost.length > 0) {
-    found.set('DataAtRisk', { status: 'True', reason: 'DiskLost', message: lostDisksText(lost) })
-  }
-  return found
+export function stopProblems(observed: ObservedState): readonly (Problem | undefined)[] {
+  if (!isStopping(observed)) return []
+  const lost = isStopped(observed) ? withoutDisks(observed) : []
+  return [
+    uncertainty('Stopped', STOPPED_TEXT, ['QuorumAvailable', 'FaultTolerant', 'MembersAligned']),
+    problem('Stopped', STOPPED_TEXT, ['ScaleAllowed', ...(isStopped(observed) ? ['Stopped'] : [])]),
+    problem('DiskLost', lost.length > 0 && lostDisksText(lost), ['DataAtRisk']),
+  ]
 }
 
 /**

@@ -2,7 +2,7 @@
 import { omitUndefined } from '../../../lib/base/omit-undefined.ts'
 import { KINDS, type Kind } from '../../api/kinds.ts'
 import { shortKey } from '../../api/manifest.ts'
-import type { BackupDestination, BackupStatus, Condition } from '../../api/types.ts'
+import type { BackupDestination, BackupStatus } from '../../api/types.ts'
 import { archiverObjects, hasFixedRestoreTarget } from '../../desired/backup.ts'
 import { names } from '../../desired/names.ts'
 import { claimForBackup, FROM_BACKUP_PREFIX } from '../../desired/restored-claims.ts'
@@ -22,6 +22,7 @@ import {
   voterSetOf,
   waitStep,
 } from '../context.ts'
+import { type Problem, problem, uncertainty } from '../status/finding.ts'
 import type { Step } from '../steps.ts'
 
 export function ownObject(
@@ -213,31 +214,25 @@ export const startArchiver: PlanRule = world => {
   return object && { step: 'remove', object, message: 'the spec no longer asks for backups' }
 }
 
-/**
- * The condition BackupHealthy, which is True only if the archiver itself reports that it is
- * healthy.
- */
-export function backupHealth(
-  observed: ObservedState,
-): Pick<Condition, 'status' | 'reason' | 'message'> | undefined {
+/** Backups only count as healthy if the archiver itself reports that they are. */
+export function backupProblem(observed: ObservedState): Problem | undefined {
   const { cluster, backups } = observed
+  const healthy = ['BackupHealthy']
   if (cluster.spec.backup === undefined) return undefined
-  if (isStopping(observed)) {
-    return { status: 'Unknown', reason: 'Stopped', message: 'spec.stopped is true' }
-  }
-  if (observed.migration !== undefined) {
-    const message = 'the archiver starts when the migration has finished'
-    return { status: 'Unknown', reason: 'Migrating', message }
-  }
-  const { answer, problem, address } = backups.archiver ?? {}
+  if (isStopping(observed)) return uncertainty('Stopped', 'spec.stopped is true', healthy)
+  if (observed.migration !== undefined)
+    return uncertainty('Migrating', 'the archiver starts when the migration has finished', healthy)
+  const { answer, problem: crash, address } = backups.archiver ?? {}
+  if (answer?.reason === 'Archiving') return undefined
   if (answer !== undefined) {
     const { reason, message } = answer
-    const status = reason === 'Archiving' ? 'True' : reason === 'Starting' ? 'Unknown' : 'False'
-    return { status, reason, message }
+    return { reason, message, conditions: healthy, isUnknown: reason === 'Starting' }
   }
-  if (problem !== undefined) return { status: 'False', reason: 'ArchiverDown', message: problem }
   const what = address === undefined ? 'does not run yet' : 'does not answer'
-  return { status: 'Unknown', reason: 'ArchiverUnheard', message: `the archiver ${what}` }
+  return (
+    problem('ArchiverDown', crash, healthy) ??
+    uncertainty('ArchiverUnheard', `the archiver ${what}`, healthy)
+  )
 }
 
 /**

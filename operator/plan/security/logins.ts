@@ -6,14 +6,9 @@
 import type { ObservedPod, ObservedState } from '../../ports/observed.ts'
 import { ageMs, lastCondition } from '../clocks.ts'
 import { joinWithAnd, type PlanRule, refusedStep } from '../context.ts'
-import {
-  type ConditionFinding,
-  conditionFalse,
-  conditionTrue,
-  conditionUnknown,
-} from '../status/finding.ts'
+import { type Problem, problem, uncertainty } from '../status/finding.ts'
 
-export const LOGINS_APPLIED = 'LoginsApplied'
+const LOGINS_APPLIED = 'LoginsApplied'
 
 /**
  * How long members may take to load new logins before they are reported as outdated. A kubelet
@@ -21,20 +16,21 @@ export const LOGINS_APPLIED = 'LoginsApplied'
  */
 const DELIVERY_MS = 180_000
 
-/** The condition LoginsApplied. Undefined for a cluster without passwords. */
-export function loginsFinding(observed: ObservedState): ConditionFinding | undefined {
-  const { revision, failure, deletedUsers = [] } = observed.logins ?? {}
-  if (revision === undefined || observed.cluster.spec.kerberos !== undefined) return undefined
+export function hasPasswords({ logins, cluster }: ObservedState): boolean {
+  return logins?.revision !== undefined && cluster.spec.kerberos === undefined
+}
+
+export function loginsProblem(observed: ObservedState): Problem | undefined {
+  if (!hasPasswords(observed)) return undefined
+  const { revision = 0, failure, deletedUsers = [] } = observed.logins ?? {}
+  const applied = [LOGINS_APPLIED]
   if (deletedUsers.length > 0) {
-    const users = joinWithAnd(deletedUsers)
-    return conditionFalse(
-      'Paused',
-      `deleted ZkUsers can still log in while spec.paused is true: ${users}`,
-    )
+    const text = `deleted ZkUsers can still log in while spec.paused is true: ${joinWithAnd(deletedUsers)}`
+    return problem('Paused', text, applied)
   }
   if (failure !== undefined) {
     const text = `the users can't be updated, so deleted users and replaced passwords may still work: ${failure}`
-    return conditionFalse(isOverdue(observed) ? 'LoginsOutdated' : 'UpdateFailed', text)
+    return problem(isOverdue(observed) ? 'LoginsOutdated' : 'UpdateFailed', text, applied)
   }
   // Skip members that report no revision of the logins, because they don't use these passwords at
   // all.
@@ -43,14 +39,13 @@ export function loginsFinding(observed: ObservedState): ConditionFinding | undef
   )
   if (behind.length > 0) {
     const text = `these members lack the last change of users, and still accept any deleted users or replaced passwords: ${namesOf(behind)}`
-    return conditionFalse(isOverdue(observed) ? 'LoginsOutdated' : 'Delivering', text)
+    return problem(isOverdue(observed) ? 'LoginsOutdated' : 'Delivering', text, applied)
   }
   // A member that doesn't answer matters only if it is ready. An unready member serves no clients,
   // and will report which logins it has when it is back.
   const unheard = observed.pods.filter(({ isReady, answer }) => isReady && answer === undefined)
-  return unheard.length > 0
-    ? conditionUnknown('MembersUnheard', `members do not report their users: ${namesOf(unheard)}`)
-    : conditionTrue('Applied', 'all members have the present users and passwords')
+  const text = unheard.length > 0 && `members do not report their users: ${namesOf(unheard)}`
+  return uncertainty('MembersUnheard', text, applied)
 }
 
 /**
@@ -58,7 +53,7 @@ export function loginsFinding(observed: ObservedState): ConditionFinding | undef
  * normal delay doesn't affect the conditions Ready and Degraded.
  */
 export const reportOutdatedLogins: PlanRule = ({ observed }) => {
-  const finding = loginsFinding(observed)
+  const finding = loginsProblem(observed)
   if (finding?.reason !== 'LoginsOutdated') return undefined
   const remedy = 'see docs/troubleshooting/alerts.md#zkloginsoutdated'
   return refusedStep('LoginsOutdated', `${finding.message}; ${remedy}`)

@@ -16,12 +16,15 @@ import {
   voterSetOf,
 } from '../context.ts'
 import { problemSuffix, unreachableReason } from '../gate.ts'
+import { stopProblems } from '../lifecycle/stop.ts'
 import { budgetConflictText } from '../placement/disruption-budgets.ts'
 import type { Plan } from '../plan.ts'
+import { backupProblem } from '../recovery/backups.ts'
 import { splitDecision } from '../recovery/recover.ts'
 import { setAsideData } from '../recovery/set-aside.ts'
+import { loginsProblem } from '../security/logins.ts'
 import { secretProblem } from '../security/tls-secrets.ts'
-import { reasonOfStep } from '../steps.ts'
+import { isPausedStep, reasonOfStep } from '../steps.ts'
 import { strandedSuffix } from '../stops/connections.ts'
 import { hasDiskFault } from '../stops/evidence.ts'
 import { diskSentences } from '../stops/fault-text.ts'
@@ -33,10 +36,12 @@ import { downgradeText } from '../updates/held-values.ts'
 import { RELEASE_UNSUPPORTED, unsupportedReleaseText } from '../updates/unsupported-release.ts'
 import { unreplacedVoters } from '../voters/missing-voters.ts'
 import { isUnreadyTooLong, lostDisks, lostDisksText } from '../voters/repair.ts'
-import { type Problem, problem, type StepFailure } from './finding.ts'
+import { listed, type Problem, problem, type StepFailure } from './finding.ts'
 import { closedRoot, fullTree, heldStops, writeOutage } from './health.ts'
 import { expiredClientCertificate, missingQuorum } from './outages.ts'
 import { withPodNames } from './pod-names.ts'
+import { unfinishedChanges } from './progress.ts'
+import { absentLeader, missingMargin } from './quorum.ts'
 
 /** Returns the problems, outages first. The plan's step has been tried after the observation. */
 export function findProblems(
@@ -49,7 +54,7 @@ export function findProblems(
   const outage = unwritable ?? missingQuorum(observed)
   const holds = heldStops(observed, failure ? undefined : step, unwritable !== undefined)
   const isAbsenceExplained = [outage, holds].some(each => each?.explainsAbsence === true)
-  const refusal = step.step === 'refused' && step.reason !== 'Paused' ? step : undefined
+  const refusal = step.step === 'refused' && !isPausedStep(step) ? step : undefined
   const failed = failure?.isTransient === true && !isUnreadyForLong(observed) ? undefined : failure
   // A skipped step may keep failing for a long time, so its error must not hide other problems.
   const isSecondary = failed?.isSkipped === true || observed.split !== undefined
@@ -58,6 +63,8 @@ export function findProblems(
   return [
     outage,
     expiredClientCertificate(observed),
+    ...stopProblems(observed),
+    absentLeader(observed),
     !isSecondary && failed,
     problem('TwoEnsembles', splitDecision(observed), degraded),
     problem('SecretMissing', missingSecret(observed, plan), degraded),
@@ -79,6 +86,10 @@ export function findProblems(
     closedRoot(observed),
     holds,
     isSecondary && failed && { ...failed, brief: failed.message },
+    missingMargin(observed, unwritable !== undefined),
+    backupProblem(observed),
+    loginsProblem(observed),
+    ...unfinishedChanges(observed, plan),
   ].filter(each => each !== undefined && each !== false)
 }
 
@@ -132,16 +143,6 @@ function dataProblems(observed: ObservedState, degraded: readonly string[]): Fou
     problem('WrongDisk', refused.join('; '), risk),
     problem('ClaimDeleting', deletedClaims(observed), risk),
   ]
-}
-
-/** Returns `what: a and b`, or undefined if there are no objects. */
-export function listed(
-  what: string,
-  objects: readonly { readonly name: string }[],
-): string | undefined {
-  return objects.length === 0
-    ? undefined
-    : `${what}: ${joinWithAnd(objects.map(each => each.name))}`
 }
 
 /** A missing Secret is reported at once, even while the operator is busy with another change. */

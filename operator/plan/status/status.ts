@@ -32,7 +32,7 @@ import { planObserverDrain } from '../observers/drain-observers.ts'
 import { expectedReplicas } from '../placement/no-room.ts'
 import { roomStatus } from '../placement/room.ts'
 import type { Plan } from '../plan.ts'
-import { backupHealth, backupStatus } from '../recovery/backups.ts'
+import { backupStatus } from '../recovery/backups.ts'
 import { recoveryStatus } from '../recovery/recover.ts'
 import { restoreStatus } from '../recovery/restored-limit.ts'
 import { setAsideData } from '../recovery/set-aside.ts'
@@ -141,7 +141,7 @@ function quietText(
   observed: ObservedState,
   findings: ReadonlyMap<string, ConditionFinding>,
 ): string {
-  const backup = backupHealth(observed)
+  const backup = findings.get('BackupHealthy')
   if (backup?.status === 'False') return `backups fail: ${backup.message}`
   const tolerance = findings.get('FaultTolerant')
   if (tolerance?.reason === 'SharedNode') return tolerance.message
