@@ -1,6 +1,15 @@
 /** Damages the disk of a stopped member in different ways. */
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { RECORD_FILES } from '../../../node/storage/metadata/side-files.ts'
 import type { Member } from '../ensemble/ensemble.ts'
@@ -9,9 +18,18 @@ import { files } from '../storage/disk.ts'
 const EPOCH_SHIFT = 32n
 type EpochFile = 'acceptedEpoch' | 'currentEpoch'
 
-/** `folder` is a data directory or a log volume. */
+/** `folder` is a data directory or a log volume. Its member may be running. */
 export function copyDisk(folder: string, to: string): void {
-  cpSync(join(folder, 'version-2'), to, { recursive: true })
+  const from = join(folder, 'version-2')
+  mkdirSync(to, { recursive: true })
+  for (const name of readdirSync(from)) {
+    try {
+      copyFileSync(join(from, name), join(to, name))
+    } catch (error) {
+      // The member has renamed a temporary file. `cp -r` would also go on.
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    }
+  }
 }
 
 /** Replaces the member's data with the copy. The member keeps its myid. */
