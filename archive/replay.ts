@@ -12,8 +12,8 @@ import { type TreeScope, WHOLE_TREE } from './scope.ts'
 import { isAfterTarget, type RestoreTarget } from './target.ts'
 
 /** Creates an empty database that accepts the data of any ensemble. */
-export function newDatabase(): Database {
-  return new Database({ extendedTypes: true, emulate353: false, digestEnabled: true, hashSeed: 1 })
+export function newDatabase(digestEnabled: boolean = true): Database {
+  return new Database({ extendedTypes: true, emulate353: false, digestEnabled, hashSeed: 1 })
 }
 
 /** Reads an uncompressed snapshot, and verifies its checksums. The caller sets `lastZxid`. */

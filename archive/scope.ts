@@ -1,9 +1,13 @@
 /** Limits a replay to a part of the tree, so that reading a past state needs little memory. */
+
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import { CONFIG_PATH, parentOf, QUOTA_PATH } from '../lib/wire/paths.ts'
 import type { Reader } from '../lib/wire/reader.ts'
+import type { PathAndData } from '../lib/wire/records/path-and-data.ts'
 import type { Txn } from '../lib/wire/records/txn.ts'
+import { utf8Bytes } from '../lib/wire/utf8.ts'
+import { dataViewOf, isSameRange } from '../lib/wire/views.ts'
 import { databaseTarget, type TreeTarget } from '../node/storage/snapshots/tree-stream.ts'
 import type { Database } from '../node/tree/database.ts'
 
@@ -35,6 +39,7 @@ export class TreeScope {
   readonly checkMemory: () => void
   readonly #paths = new Set([''])
   readonly #prefixes: readonly string[]
+  readonly #firstSubtree: DataView | undefined
   readonly #depth: ScopeDepth
   #uncheckedBytes = 0
 
@@ -43,6 +48,8 @@ export class TreeScope {
     this.checkMemory = checkMemory
     this.#depth = depth
     this.#prefixes = depth === 'znode' ? [] : tops.map(top => (top === '/' ? top : `${top}/`))
+    const [first] = depth === 'subtree' ? this.#prefixes : []
+    this.#firstSubtree = first === undefined ? undefined : dataViewOf(utf8Bytes(first))
     for (const top of [...tops, QUOTA_PATH, CONFIG_PATH]) {
       for (let path = top; path !== ''; path = parentOf(path)) this.#paths.add(path)
     }
@@ -71,11 +78,18 @@ export class TreeScope {
       if (this.isWhole || err !== ErrorCode.ok || node < 0 || !CREATES.has(body.type)) return
       // Delete a new znode that is outside the scope. It had to be created first, so that its
       // parent's counters are updated.
-      if (!this.#holds(body.path)) database.tree.delete(node)
+      if (!this.#isInFirstSubtree(body.znode) && !this.#holds(body.path)) database.tree.delete(node)
     })
     if (!this.#isCheckDue()) return
     if (database.isWasteful) while (database.compact());
     this.checkMemory()
+  }
+
+  /** Decides the usual case without decoding the path. */
+  #isInFirstSubtree({ view, pathStart, pathLength }: PathAndData): boolean {
+    const prefix = this.#firstSubtree
+    if (prefix === undefined || pathLength < prefix.byteLength) return false
+    return isSameRange(view, pathStart, prefix, 0, prefix.byteLength)
   }
 
   #holds(path: string): boolean {

@@ -1,7 +1,17 @@
 /** An archive in a folder: a volume, or a mounted network file system. */
 import { randomBytes } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, readdir, rename, rm, rmdir, stat, unlink, writeFile } from 'node:fs/promises'
+import {
+  mkdir,
+  readdir,
+  readFile,
+  rename,
+  rm,
+  rmdir,
+  stat,
+  unlink,
+  writeFile,
+} from 'node:fs/promises'
 import { dirname, join, relative, resolve, sep } from 'node:path'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { fileErrorKind } from '../../lib/base/file-errors.ts'
@@ -11,6 +21,8 @@ import { remedyFor } from '../../node/storage/error-reactions.ts'
 import { isDiskFullError } from '../../node/storage/storage-error.ts'
 import { ArchiveError, damagedObjectError } from '../errors.ts'
 import { type ByteChunks, fullObjectName, type ListedObject, type ObjectStore } from '../store.ts'
+
+const CHUNK_BYTES: number = 1 << 20
 
 const UNFINISHED = /\.[0-9a-f]{8}\.unfinished$/
 /** A temporary file that hasn't changed for this long is no longer being written. */
@@ -78,7 +90,10 @@ export class FolderStore implements ObjectStore {
 
   async *read(key: string): AsyncGenerator<Uint8Array> {
     try {
-      yield* createReadStream(this.#path(key), { highWaterMark: 1 << 20 })
+      // Most objects are small segments. A large buffer for each would keep V8 collecting garbage.
+      const path = this.#path(key)
+      if ((await stat(path)).size <= CHUNK_BYTES) yield await readFile(path)
+      else yield* createReadStream(path, { highWaterMark: CHUNK_BYTES })
     } catch (error) {
       if (!isMissing(error)) throw this.#failure(key, error)
       // A volume that isn't mounted must not look like a damaged archive.

@@ -9,6 +9,7 @@ import { createGunzip, createGzip, gunzip, gzipSync } from 'node:zlib'
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import { hex } from '../../lib/wire/ids.ts'
 import { matchesAnyTxnForm, txnHeaderOf } from '../../lib/wire/records/txn-identity.ts'
+import { dataViewOf } from '../../lib/wire/views.ts'
 import { SnapshotParser } from '../../node/storage/snapshots/snapshot-format.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { ArchiveError, damagedObjectError, WriteRefusal } from '../errors.ts'
@@ -179,14 +180,25 @@ export async function unpackSegment(
   packed: Uint8Array,
 ): Promise<ReadSegment> {
   const place = fullObjectName(store, objectKeyOf(segment))
-  const bytes = await promisify(gunzip)(packed, GZIP).catch((error: unknown) => {
-    throw damagedObjectError(place, `cannot be unpacked: ${errorMessageOf(error)}`)
-  })
+  const bytes = await promisify(gunzip)(packed, { chunkSize: unpackingChunkBytes(packed) }).catch(
+    (error: unknown) => {
+      throw damagedObjectError(place, `cannot be unpacked: ${errorMessageOf(error)}`)
+    },
+  )
   const start = bytes.indexOf(NEWLINE) + 1
   const fields = parseRecord(segment, bytes.subarray(0, start), place)
   const log = new Uint8Array(bytes.buffer, bytes.byteOffset + start, bytes.length - start)
   checkSum(place, sha256(log), fields.sha256)
   return { ...fields, segment, log, place }
+}
+
+/**
+ * A gzip file ends with the size of its content. A chunk of that size saves zlib from allocating and
+ * joining several. The size may be damaged, so it is only a hint.
+ */
+function unpackingChunkBytes(packed: Uint8Array): number {
+  const stated = packed.length < 4 ? 0 : dataViewOf(packed).getUint32(packed.length - 4, true)
+  return Math.min(stated + 1024, 8 << 20)
 }
 
 function checkSum(place: string, found: string, expected: string): void {
@@ -263,7 +275,8 @@ export async function readCopy(
   const key = objectKeyOf(snapshotOfCopy(copy))
   const place = fullObjectName(store, key)
   const { chunks, sum } = summed(store.read(key))
-  const database = newDatabase()
+  // There is no digest to compare with that of a part of the tree.
+  const database = newDatabase(scope.isWhole)
   const parser = new SnapshotParser(scope.loader(database))
   try {
     for await (const chunk of through(chunks, createGunzip(GZIP))) {
