@@ -82,7 +82,8 @@ function faultOf(options: unknown, rules: OptionRules): string | undefined {
   if (Object.prototype.toString.call(options) !== '[object Object]') {
     return `the options are ${shown(options)}; ${expected()}`
   }
-  for (const [name, value] of Object.entries(options as object)) {
+  for (const name of Object.keys(options as object)) {
+    const value = (options as Record<string, unknown>)[name]
     if (value === undefined) continue
     if (!Object.hasOwn(rules, name)) return `there is no option ${name}; ${expected()}`
     const fault = valueFault(name, value, rules[name]!)

@@ -81,12 +81,8 @@ export const op: {
     const asked = { operation: 'create', path }
     checkOptions(options, CREATE_RULES, asked, surplus)
     const suffix = options.sequential ? '0' : ''
-    const read = (result: MultiResult, chroot: Chroot): Created => {
-      if (result.type !== OpCode.create2 && result.type !== OpCode.create) return unexpected(result)
-      const stat = result.type === OpCode.create2 ? result.stat : NO_STAT
-      return { path: chroot.strip(result.path ?? ''), stat }
-    }
-    return { ...asked, kind: 'write', suffix, ...buildCreateRequest(data, options, asked), read }
+    const { type, write } = buildCreateRequest(data, options, asked)
+    return { operation: 'create', path, kind: 'write', suffix, type, write, read: readCreated }
   },
   delete: (path, version, ...[surplus]: unknown[]) => versioned('delete', path, version, surplus),
   setData: (path, data, given, ...[surplus]: unknown[]) => {
@@ -114,6 +110,12 @@ export const op: {
   }),
 }
 
+function readCreated(result: MultiResult, chroot: Chroot): Created {
+  if (result.type !== OpCode.create2 && result.type !== OpCode.create) return unexpected(result)
+  const stat = result.type === OpCode.create2 ? result.stat : NO_STAT
+  return { path: chroot.strip(result.path ?? ''), stat }
+}
+
 function reading(
   operation: 'getData' | 'getChildren',
   path: string,
@@ -137,8 +139,8 @@ function versioned(
   const asked = { operation, path }
   checkNoMoreArguments(surplus, asked)
   const version = checkedVersion(given, asked)
-  const request = buildPathRequest(operation, path => ({ path, version }))
-  return { ...asked, kind: 'write', ...request, read: () => undefined }
+  const { type, write } = buildPathRequest(operation, path => ({ path, version }))
+  return { operation, path, kind: 'write', type, write, read: () => undefined }
 }
 
 function unexpected(result: MultiResult): never {

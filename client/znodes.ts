@@ -159,26 +159,27 @@ export function buildPathRequest<N extends OperationName>(
  * Builds the request that creates a znode. The opcode depends on the kind of znode. Throws ZkError
  * if the options contradict each other.
  */
-export function buildCreateRequest(data: Data, options: CreateOptions, asked: Asked): PathRequest {
+export function buildCreateRequest(given: Data, options: CreateOptions, asked: Asked): PathRequest {
   const { mode = 'persistent', sequential = false, ttlMs, acl = OPEN } = options
-  const fields = { data: encodeZnodeData(data, asked), acl: checkedAcl(acl, asked) }
+  const data = encodeZnodeData(given, asked)
+  checkedAcl(acl, asked)
   if (ttlMs !== undefined) {
     if (mode !== 'persistent') throw badOptions(`a ${mode} znode has no ttlMs`, asked)
     if (!Number.isSafeInteger(ttlMs)) throw badOptions(`ttlMs is ${ttlMs}`, asked)
     const ttl = BigInt(ttlMs)
     const flags = sequential ? CreateMode.persistentSequentialWithTtl : CreateMode.persistentWithTtl
-    return buildPathRequest('createTtl', path => ({ ...fields, path, flags, ttl }))
+    return buildPathRequest('createTtl', path => ({ path, data, acl, flags, ttl }))
   }
   if (mode === 'container') {
     if (sequential) throw badOptions('a container is not sequential', asked)
     const flags = CreateMode.container
-    return buildPathRequest('createContainer', path => ({ ...fields, path, flags }))
+    return buildPathRequest('createContainer', path => ({ path, data, acl, flags }))
   }
   if (!Object.hasOwn(FLAGS, mode)) {
     throw badOptions(`mode is ${mode}; expected persistent, ephemeral and container`, asked)
   }
   const flags = FLAGS[mode][sequential ? 1 : 0]
-  return buildPathRequest('create2', path => ({ ...fields, path, flags }))
+  return buildPathRequest('create2', path => ({ path, data, acl, flags }))
 }
 
 const FLAGS = {

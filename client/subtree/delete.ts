@@ -13,6 +13,7 @@ import { op } from '../multi.ts'
 import { readEach } from '../read-each.ts'
 import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
+import { writeAll } from '../write-all.ts'
 import { type AclEntry, grantsToEveryone } from '../znodes.ts'
 import type { SubtreeWalkOptions } from './job.ts'
 import { SubtreeError, UnfinishedError } from './job.ts'
@@ -132,8 +133,8 @@ async function readFamily(
   zk: ZkClient,
   path: string,
 ): Promise<{ readonly acl: readonly AclEntry[]; readonly children?: ChildNameReader }> {
-  const children = await ChildNameReader.open(zk, path)
-  return children.listBytes === 0 ? { acl: [] } : { acl: (await zk.getAcl(path)).acl, children }
+  const [children, { acl }] = await Promise.all([ChildNameReader.open(zk, path), zk.getAcl(path)])
+  return children.listBytes === 0 ? { acl } : { acl, children }
 }
 
 /**
@@ -250,7 +251,10 @@ class DeleteBatch {
     this.#bytes = 0
     if (this.#pace !== undefined) await this.#pace.wait(paths.length)
     try {
-      await this.#zk.multi(paths.map(path => op.delete(path)))
+      await writeAll(
+        this.#zk,
+        paths.map(path => op.delete(path)),
+      )
       this.deleted += paths.length
       return true
     } catch (error) {
@@ -298,7 +302,10 @@ export async function deleteUnchanged(
     for (const batch of splitIntoBatches(znodes.toReversed(), batchSize, sizeOf)) {
       await pace?.wait(batch.length)
       progress?.('deleting', deleted, znodes.length)
-      await zk.multi(batch.map(({ path, version }) => op.delete(path, version)))
+      await writeAll(
+        zk,
+        batch.map(({ path, version }) => op.delete(path, version)),
+      )
       deleted += batch.length
     }
   } catch (error) {

@@ -76,5 +76,7 @@ export function topNamespace(path: string): string {
 
 /** Whether `path` is `top` or lies below it. */
 export function isWithin(path: string, top: string): boolean {
-  return top === '/' || path === top || path.startsWith(`${top}/`)
+  return (
+    top === '/' || path === top || (path.charCodeAt(top.length) === SLASH && path.startsWith(top))
+  )
 }

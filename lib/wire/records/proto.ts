@@ -133,7 +133,14 @@ export interface CreateRequest {
 
 const createFields: Fields<CreateRequest> = { path: string, data: buffer, acl: acls, flags: int }
 
-export const createRequest: Codec<CreateRequest> = record<CreateRequest>(createFields)
+export const createRequest: Codec<CreateRequest> = {
+  read: record<CreateRequest>(createFields).read,
+  // An import writes millions of these, and the loop of `record` would take twice as long.
+  write: (writer, { path, data, acl, flags }) => {
+    acls.write(writer.string(path).buffer(data), acl)
+    writer.int(flags)
+  },
+}
 
 export interface CreateTtlRequest extends CreateRequest {
   readonly ttl: bigint
@@ -350,7 +357,7 @@ export interface MultiOp {
 /** The body of a multi or multiRead request. */
 export function writeMulti(writer: Writer, ops: readonly MultiOp[]): void {
   for (const op of ops) {
-    multiHeader.write(writer, { type: op.type, done: false, err: -1 })
+    writer.int(op.type).boolean(false).int(-1)
     op.write(writer)
   }
   multiHeader.write(writer, MULTI_END)
