@@ -38,6 +38,7 @@ export function createBytes(
   dataBytes: number,
   { acl, ttlMs }: { readonly acl: readonly AclEntry[]; readonly ttlMs?: number | undefined },
 ): number {
-  const aclBytes = acl.reduce((sum, { scheme, id }) => sum + 12 + utf8Length(scheme + id), 4)
+  let aclBytes = 4
+  for (const { scheme, id } of acl) aclBytes += 12 + utf8Length(scheme) + utf8Length(id)
   return setDataBytes(chroot, path, dataBytes) + aclBytes + (ttlMs === undefined ? 0 : TTL_BYTES)
 }

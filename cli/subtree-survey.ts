@@ -40,7 +40,10 @@ export interface SubtreeSurvey {
 const LIST_HEAD_BYTES: number = 16 + 4 + 68
 
 export function utf8Length(text: string): number {
-  return /[^ -~]/.test(text) ? plainUtf8Bytes(text).length : text.length
+  for (let i = 0; i < text.length; i++) {
+    if (text.charCodeAt(i) >= 0x80) return plainUtf8Bytes(text).length
+  }
+  return text.length
 }
 
 /**

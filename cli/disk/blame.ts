@@ -24,11 +24,14 @@ function pathsOf(change: SingleTxn): readonly string[] {
  */
 export function subtreeChangesInTxn(txn: Txn, top: string, isExact: boolean): readonly Txn[] {
   const isIn = (path: string): boolean => (isExact ? path === top : isWithin(path, top))
-  return znodeChangesInTxn(txn).flatMap(change => {
+  const changes: Txn[] = []
+  for (const change of znodeChangesInTxn(txn)) {
     const paths = pathsOf(change).filter(isIn)
-    if (paths.length === 0) return []
-    return [{ ...txn, body: change.type === OpCode.closeSession ? { ...change, paths } : change }]
-  })
+    if (paths.length === 0) continue
+    const body = change.type === OpCode.closeSession ? { ...change, paths } : change
+    changes.push({ ...txn, body })
+  }
+  return changes
 }
 
 /**

@@ -10,7 +10,7 @@ import type { Txn, TxnBody } from '../../lib/wire/records/txn.ts'
 import { apacheSnapshotJson, apacheSnapshotLines, apacheTxnText } from './apache-text.ts'
 import { parseClientLine, subtreeChangesInTxn } from './blame.ts'
 import { compareTrees, differenceText, znodesForExport } from './snapshot-znodes.ts'
-import { txnJson, txnText } from './txn-text.ts'
+import { bytesPreview, txnJson, txnText } from './txn-text.ts'
 
 const acl = [{ perms: 1, id: { scheme: 'ip', id: '::1' } }]
 const DELETE = { type: OpCode.delete, path: '/a' } as const
@@ -178,4 +178,14 @@ test("Apache's formats of a snapshot have the stat, the sessions and the nesting
       ],
     ],
   ])
+})
+
+test('the preview of a long value is cut between characters, or gives the whole size', () => {
+  for (const start of ['', 'a', 'ab', 'abc']) {
+    const text = start + '😀€'.repeat(1000)
+    equal(bytesPreview(bytes(text)), `"${text.slice(0, 60)}…"`)
+  }
+  equal(bytesPreview(bytes('short')), '"short"')
+  equal(bytesPreview(new Uint8Array(5000).fill(0x80)), '(5000 bytes)')
+  equal(bytesPreview(null), '')
 })

@@ -2,7 +2,7 @@
 import type { PastStateSource } from '../../archive/history.ts'
 import type { SessionId, Zxid } from '../../lib/wire/ids.ts'
 import { OpCode } from '../../lib/wire/opcodes.ts'
-import type { Txn } from '../../lib/wire/records/txn.ts'
+import type { DeleteTxn, Txn } from '../../lib/wire/records/txn.ts'
 import { subtreeChangesInTxn } from './blame.ts'
 
 /** A run of consecutive deletes by one session, such as `deleteall` makes. */
@@ -95,6 +95,14 @@ export async function findDeletions(
   return await search(Number.NEGATIVE_INFINITY)
 }
 
+function isDelete(body: Txn['body']): body is DeleteTxn {
+  return body.type === OpCode.delete || body.type === OpCode.deleteContainer
+}
+
+function deletes(body: Txn['body']): boolean {
+  return body.type === OpCode.multi ? body.txns.some(isDelete) : isDelete(body)
+}
+
 class DeletionFinder implements DeletionRuns {
   ofTop: DeletionRun | undefined = undefined
   before: readonly DeletionRun[] = []
@@ -129,11 +137,14 @@ class DeletionFinder implements DeletionRuns {
 
   take(txn: Txn): void {
     this.#reached = txn.zxid
+    const isDuringDeletion = txn.timeMs - this.#lastMs < PAUSE_MS
+    // Most of a history has nothing to do with a deletion, and its paths needn't be decoded.
+    const endsRun = this.#running.size > 0 && this.#running.has(txn.clientId)
+    if (!isDuringDeletion && !endsRun && !deletes(txn.body)) return
     const changes = subtreeChangesInTxn(txn, this.#top, false)
-    if (txn.timeMs - this.#lastMs < PAUSE_MS) this.#noteWrites(changes)
-    const paths = changes.flatMap(({ body }) =>
-      body.type === OpCode.delete || body.type === OpCode.deleteContainer ? [body.path] : [],
-    )
+    if (isDuringDeletion) this.#noteWrites(changes)
+    const paths: string[] = []
+    for (const { body } of changes) if (isDelete(body)) paths.push(body.path)
     const isMixed = paths.length < changes.length
     if (isMixed || txn.body.type === OpCode.closeSession) this.#running.delete(txn.clientId)
     const path = paths.at(-1)

@@ -18,33 +18,41 @@ import { Field } from '../../node/tree/memory/columns.ts'
 import { OwnerKind, ttlOf } from '../../node/tree/owner.ts'
 import { CommandError } from '../errors.ts'
 import { statJson } from '../stat-text.ts'
-import { dataPreview } from './txn-text.ts'
+import { bytesPreview } from './txn-text.ts'
 
 export interface StoredZnode {
   readonly id: number
   readonly path: string
 }
 
+/** Returns the znode after `id` in the subtree of `top`, parents first, or NOT_FOUND at its end. */
+function nextBelow({ tree }: Database, top: number, id: number): number {
+  let next = tree.firstChild(id)
+  for (let above = id; next < 0; above = tree.parent(above)) {
+    if (above === top) return NOT_FOUND
+    next = tree.nextSibling(above)
+  }
+  return next
+}
+
+function pathOf({ tree }: Database, id: number): string {
+  return id === ROOT ? '/' : tree.path(id)
+}
+
 /** Yields a znode and its descendants, parents first. Yields nothing if it doesn't exist. */
-export function* znodesBelow({ tree }: Database, top: string): Generator<StoredZnode> {
-  const begin = tree.find(top)
-  if (begin === NOT_FOUND) return
-  for (let id = begin; ; ) {
-    yield { id, path: id === ROOT ? '/' : tree.path(id) }
-    let next = tree.firstChild(id)
-    while (next < 0) {
-      if (id === begin) return
-      next = tree.nextSibling(id)
-      if (next < 0) id = tree.parent(id)
-    }
-    id = next
+export function* znodesBelow(database: Database, top: string): Generator<StoredZnode> {
+  const first = database.tree.find(top)
+  for (let id = first; id !== NOT_FOUND; id = nextBelow(database, first, id)) {
+    yield { id, path: pathOf(database, id) }
   }
 }
 
 export function ephemeralsBelow(database: Database, top: string): readonly string[] {
+  const { tree } = database
   const paths: string[] = []
-  for (const { id, path } of znodesBelow(database, top)) {
-    if (database.tree.ownerKind(id) === OwnerKind.ephemeral) paths.push(path)
+  const first = tree.ephemerals.count === 0 ? NOT_FOUND : tree.find(top)
+  for (let id = first; id !== NOT_FOUND; id = nextBelow(database, first, id)) {
+    if (tree.ownerKind(id) === OwnerKind.ephemeral) paths.push(pathOf(database, id))
   }
   return paths
 }
@@ -72,18 +80,16 @@ export function storedZnodeJson(database: Database, { id, path }: StoredZnode): 
   return { path, ...data, acl: aclOf(database, id), stat: statJson(statOf(database, id)) }
 }
 
-export function storedZnodeText({ path, stat, acl, ...data }: StoredZnodeJson): string {
-  const acls = acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`).join(',')
-  const words = [path, dataPreview(data), `version ${stat['dataVersion']}`, stat['mtime'], acls]
+export function storedZnodeText(database: Database, { id, path }: StoredZnode): string {
+  const stat = statJson(statOf(database, id))
+  const acls = aclOf(database, id).map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`)
+  const data = bytesPreview(database.tree.borrowedData(id))
+  const words = [path, data, `version ${stat['dataVersion']}`, stat['mtime'], acls.join(',')]
   return escapeName(words.filter(word => word !== '').join('  '))
 }
 
-function modeOf({ tree }: Database, id: number): Pick<ExportedZnode, 'mode' | 'ttlMs'> {
-  const { columns } = tree
-  const kind = tree.ownerKind(id)
-  if (kind === OwnerKind.container) return { mode: 'container' }
-  if (kind !== OwnerKind.ttl) return {}
-  return { ttlMs: ttlOf(columns.get(id, Field.owner), columns.get(id, Field.owner + 1)) }
+function ttlMsOf({ tree: { columns } }: Database, id: number): number {
+  return ttlOf(columns.get(id, Field.owner), columns.get(id, Field.owner + 1))
 }
 
 function quotaOf({ tree }: Database, path: string): ExportedZnode['quota'] {
@@ -120,19 +126,25 @@ export function* znodesForExport(
   const acls = new Map<readonly Acl[], ExportedZnode['acl']>()
   let batch: ExportedZnode[] = []
   let bytes = 0
-  for (const { id, path } of znodesBelow(database, top)) {
-    if (tree.ownerKind(id) === OwnerKind.ephemeral || !isIncludedInCopy(path, top)) continue
+  for (let id = first; id !== NOT_FOUND; id = nextBelow(database, first, id)) {
+    const kind = tree.ownerKind(id)
+    const path = pathOf(database, id)
+    if (kind === OwnerKind.ephemeral || !isIncludedInCopy(path, top)) continue
     const stored = tree.acl(id)
-    const acl = acls.get(stored) ?? stored.map(({ perms, id }) => ({ perms, ...id }))
+    if (!acls.has(stored))
+      acls.set(
+        stored,
+        stored.map(({ perms, id }) => ({ perms, ...id })),
+      )
     const data = tree.borrowedData(id)
-    acls.set(stored, acl)
     batch.push({
       path: toRelativePath(path, chroot),
       data,
-      acl,
+      acl: acls.get(stored)!,
+      mode: kind === OwnerKind.container ? 'container' : undefined,
+      ttlMs: kind === OwnerKind.ttl ? ttlMsOf(database, id) : undefined,
       sequence: counterOf(database, id) || undefined,
       quota: limited.size > 0 && limited.has(path) ? quotaOf(database, path) : undefined,
-      ...modeOf(database, id),
     })
     bytes += data?.length ?? 0
     if (batch.length < BATCH_COUNT && bytes < BATCH_BYTES) continue

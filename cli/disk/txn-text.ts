@@ -98,11 +98,21 @@ const SHOWN_MAX = 60
 /**
  * Returns the beginning of text data, or the size of binary data. Returns '' if there is no data.
  */
-export function dataPreview({ data, base64 }: DataJson): string {
+function dataPreview({ data, base64 }: DataJson): string {
   if (base64 !== undefined)
     return `(${Math.floor((base64.replace(/=+$/, '').length * 3) / 4)} bytes)`
   if (typeof data !== 'string') return ''
   return `"${data.length > SHOWN_MAX ? `${data.slice(0, SHOWN_MAX)}…` : data}"`
+}
+
+/** Like `dataPreview`, but only decodes as much of a value as it can show. */
+export function bytesPreview(data: Uint8Array | null): string {
+  if (data === null) return ''
+  // A character has up to four bytes, and the cut must not split one.
+  let end = 4 * (SHOWN_MAX + 2)
+  for (let back = 0; back < 3 && ((data[end] ?? 0) & 0xc0) === 0x80; back++) end--
+  const head = dataJson(data.subarray(0, end))
+  return head.base64 === undefined ? dataPreview(head) : `(${data.length} bytes)`
 }
 
 function changeText({ type, path, data, base64, ...change }: ChangeJson): string {

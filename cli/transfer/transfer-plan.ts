@@ -25,6 +25,7 @@ import {
   type SizedWrite,
   setDataBytes,
 } from '../request-size.ts'
+import { PathStates } from './path-states.ts'
 
 /**
  * The znodes to copy. Each call yields all of them again, parents first, so they needn't fit into
@@ -67,7 +68,7 @@ export interface SequenceCounter {
 }
 
 export interface TransferPlan {
-  readonly states: ReadonlyMap<string, ZnodeCopyState>
+  readonly states: PathStates<ZnodeCopyState>
   /** The missing ancestors of the copied znodes, from the top down. */
   readonly parents: readonly string[]
   /** The sequence counter of each znode that has or had children. */
@@ -115,8 +116,9 @@ export async function planTransfer(job: SubtreeJob, source: ZnodeSource): Promis
 
 interface Comparison {
   readonly znode: ExportedZnode
-  /** The znode's parent, if the source has it. */
-  readonly parent: string | undefined
+  /** The positions of the znode and of its parent in the source. A parent outside it has -1. */
+  readonly position: number
+  readonly parentPosition: number
   state: ZnodeCopyState
   /** The current value of the znode's sequence counter. */
   reached: number
@@ -124,7 +126,7 @@ interface Comparison {
 
 class Planner {
   readonly #job: SubtreeJob
-  readonly #states = new Map<string, ZnodeCopyState>()
+  readonly #states = new PathStates<ZnodeCopyState>()
   readonly #parents = new Set<string>()
   /** The parents outside the source that have been looked for. */
   readonly #sought = new Set<string>()
@@ -139,6 +141,7 @@ class Planner {
     missing: new Map<string, UsedAclId>(),
     differing: new Map<string, UsedAclId>(),
   }
+  #lastParent = -1
   #hasChanges = false
   #writesProtectedZnodes = false
 
@@ -151,20 +154,27 @@ class Planner {
     const states = this.#states
     const comparisons = items.map((znode): Comparison => {
       const { path } = znode
-      const parent = parentOrRoot(path)
-      const above = states.get(parent)
+      const parentPosition = this.#parentPositionOf(path)
       // Any other state is provisional, until `record` replaces it.
-      const state = above === 'missing' ? above : 'same'
-      const { size } = states
-      if (states.set(path, state).size === size) {
+      const state = states.at(parentPosition) === 'missing' ? 'missing' : 'same'
+      const position = states.add(path, state)
+      if (position < 0) {
         throw new CommandError(`${escapeName(path)} occurs twice`, 'nothing was changed')
       }
-      return { znode, parent: above === undefined ? undefined : parent, state, reached: 0 }
+      return { znode, position, parentPosition, state, reached: 0 }
     })
     const open = comparisons.filter(({ state }) => state !== 'missing')
     await compareAll(this.#job.zk, open)
-    for (const { znode, state } of open) states.set(znode.path, state)
+    for (const { position, state } of open) states.setAt(position, state)
     return comparisons
+  }
+
+  /** Most znodes have the same parent as the one before them, which saves a lookup. */
+  #parentPositionOf(path: string): number {
+    const last = this.#lastParent < 0 ? undefined : this.#states.paths[this.#lastParent]
+    const isSibling = last?.length === path.lastIndexOf('/') && path.startsWith(last)
+    if (!isSibling) this.#lastParent = this.#states.positionOf(parentOrRoot(path))
+    return this.#lastParent
   }
 
   /** Adds the results to the plan. They must come in the order of the source. */
@@ -177,7 +187,7 @@ class Planner {
         throw new CommandError(fault, 'nothing was changed')
       }
       this.#add(each)
-      if (each.parent !== undefined || each.state !== 'missing') continue
+      if (each.parentPosition >= 0 || each.state !== 'missing') continue
       if (this.#sought.has(parentOf(path))) continue
       this.#sought.add(parentOf(path))
       for (const parent of await missingParents(zk, path)) this.#parents.add(parent)
@@ -187,12 +197,12 @@ class Planner {
   }
 
   #add(comparison: Comparison): void {
-    const { znode, parent, reached, state } = comparison
+    const { znode, position, parentPosition, reached, state } = comparison
     const { acl, path, sequence } = znode
-    const above = parent === undefined ? undefined : this.#states.get(parent)
+    const above = this.#states.at(parentPosition)
     if (isLostAcl(acl)) this.#lost.push(path)
     if (state === 'ephemeral' || above === 'ephemeral') {
-      this.#states.set(path, 'ephemeral')
+      this.#states.setAt(position, 'ephemeral')
       return
     }
     // A copy protects a znode only when all its children exist, so this parent is someone else's.
@@ -202,7 +212,7 @@ class Planner {
     if (sequence !== undefined && state !== 'unreadable') {
       this.#counters.set(path, { wanted: sequence, reached, isKnown: true, getsChildren: false })
     }
-    if (parent !== undefined && above !== 'unreadable') this.#countChild(parent, comparison)
+    if (above !== undefined && above !== 'unreadable') this.#countChild(comparison)
     if (state === 'same' || state === 'unreadable') return
     this.#hasChanges = true
     this.#writesProtectedZnodes ||= !grantsToEveryone(acl, Perms.all)
@@ -222,7 +232,8 @@ class Planner {
     }
   }
 
-  #countChild(parent: string, { znode, state }: Comparison): void {
+  #countChild({ znode, parentPosition, state }: Comparison): void {
+    const parent = this.#states.paths[parentPosition]!
     let counter = this.#counters.get(parent)
     if (counter === undefined) {
       const reached = this.#present.get(parent) ?? 0
@@ -267,8 +278,8 @@ class Planner {
     if (!this.#hasChanges && !raisesCounter) throw unreadableError(first.znode.path)
     const { note, skip } = this.#job
     let ours = 0
-    for (const { znode, parent } of this.#unreadable) {
-      if (this.#states.get(parent ?? '') === 'unfinished') ours++
+    for (const { znode, parentPosition } of this.#unreadable) {
+      if (this.#states.at(parentPosition) === 'unfinished') ours++
       else skip(znode.path, 'it exists, and you may not read and compare it')
     }
     if (ours === 0) return
@@ -289,16 +300,6 @@ function requestBytes(chroot: string, znode: ExportedZnode, kind: 'create' | 'se
   const mayGetTemporaryAcl = sequence !== undefined && !grantsToEveryone(acl, Perms.all)
   const extraBytes = MULTI_OVERHEAD_BYTES + (mayGetTemporaryAcl ? TEMPORARY_ACL_BYTES : 0)
   return createBytes(chroot, path, data?.length ?? 0, znode) + extraBytes
-}
-
-/** The paths that have one of these states, parents first. */
-export function pathsInStates(
-  { states }: TransferPlan,
-  ...wanted: readonly ZnodeCopyState[]
-): string[] {
-  const paths: string[] = []
-  for (const [path, state] of states) if (wanted.includes(state)) paths.push(path)
-  return paths
 }
 
 export function parentOrRoot(path: string): string {

@@ -17,6 +17,7 @@ import {
 } from '../../client/subtree/requests.ts'
 import { raiseSequenceCounters } from '../../client/subtree/sequence.ts'
 import { OrderedWrites } from '../../client/subtree/window.ts'
+import { writeAll } from '../../client/write-all.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from '../errors.ts'
@@ -25,7 +26,6 @@ import type { WritingJob } from '../request-size.ts'
 import { checkAclIds, checkAcls, isLoggedIn, permsAtRisk, temporaryAcl } from './transfer-acls.ts'
 import {
   parentOrRoot,
-  pathsInStates,
   planTransfer,
   type TransferPlan,
   type ZnodeCopyState,
@@ -68,7 +68,7 @@ export async function writeZnodes(
   options: WriteOptions,
 ): Promise<WrittenZnodes> {
   const plan = await planTransfer(job, source)
-  const having = (...states: readonly ZnodeCopyState[]): string[] => pathsInStates(plan, ...states)
+  const having = (...states: readonly ZnodeCopyState[]): string[] => plan.states.having(...states)
   const [ephemeral] = having('ephemeral')
   if (ephemeral !== undefined) {
     throw new CommandError(
@@ -146,7 +146,7 @@ export async function writeBesideClients(
   options: WriteOptions,
 ): Promise<ReadonlySet<string>> {
   const changes = options.overwrites ? (['otherData', 'otherAcl', 'otherBoth'] as const) : []
-  const total = pathsInStates(plan, 'missing', 'unfinished', ...changes).length
+  const total = plan.states.having('missing', 'unfinished', ...changes).length
   const taken = new Set<string>()
   await new Transfer(job, plan, options, total, taken).run(source)
   return taken
@@ -154,7 +154,11 @@ export async function writeBesideClients(
 
 /** Whether the name may be that of a sequential znode. */
 export function hasSequenceSuffix(path: string): boolean {
-  return /^\d{10}$/.test(path.slice(-10))
+  for (let i = path.length - 10; i < path.length; i++) {
+    const code = path.charCodeAt(i)
+    if (!(code >= 0x30 && code <= 0x39)) return false
+  }
+  return true
 }
 
 const CREATES_AT_ONCE = 500
@@ -309,11 +313,12 @@ class Transfer {
     await this.#writes.add({ count, bytes, send, recover })
   }
 
-  async #createAll(znodes: readonly ExportedZnode[], signal?: Signal): Promise<unknown> {
+  async #createAll(znodes: readonly ExportedZnode[], signal?: Signal): Promise<true> {
     const creates = znodes.map(({ path, data, acl, mode, ttlMs }) =>
       op.create(path, data, { acl, mode, ttlMs }),
     )
-    return await this.#job.zk.multi(creates, { signal })
+    await writeAll(this.#job.zk, creates, signal)
+    return true
   }
 
   async #createRest(batch: readonly ExportedZnode[], isRepeated: boolean): Promise<void> {

@@ -1,6 +1,8 @@
 import { deepEqual, match, rejects, throws } from 'node:assert/strict'
 import { test } from 'node:test'
 import type { SubtreeJob } from '../../client/subtree/job.ts'
+import { PathStates } from './path-states.ts'
+import type { ZnodeCopyState } from './transfer-plan.ts'
 import {
   breaksSequenceOrder,
   counterChanges,
@@ -18,9 +20,11 @@ function changesOf(numbers: number[], stepsMax: number) {
     ['/q', counter(5, 100_005)],
     ['/same', counter(3, 3)],
   ])
+  const states = new PathStates<ZnodeCopyState>()
+  for (const path of paths) states.add(path, 'missing')
   return counterChanges(
     {
-      states: new Map(paths.map(path => [path, 'missing'])),
+      states,
       parents: [],
       counters,
       largest: {},

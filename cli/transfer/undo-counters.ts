@@ -47,7 +47,7 @@ export function counterChanges(
   stepsMax: number,
 ): readonly CounterChange[] {
   const highest = new Map<string, number>()
-  for (const path of plan.states.keys()) {
+  for (const path of plan.states.paths) {
     if (!hasSequenceSuffix(path)) continue
     const parent = parentOrRoot(path)
     const number = Number(path.slice(-10))

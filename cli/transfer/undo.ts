@@ -13,14 +13,7 @@ import type { CommandContext, CommandResult } from '../command.ts'
 import { CommandError } from '../errors.ts'
 import type { WritingJob } from '../request-size.ts'
 import { checkWritable, hasSequenceSuffix, writeBesideClients } from './transfer.ts'
-import {
-  parentOrRoot,
-  pathsInStates,
-  planTransfer,
-  type TransferPlan,
-  type ZnodeCopyState,
-  type ZnodeSource,
-} from './transfer-plan.ts'
+import { parentOrRoot, planTransfer, type TransferPlan, type ZnodeSource } from './transfer-plan.ts'
 import {
   breaksSequenceOrder,
   type CounterChange,
@@ -96,7 +89,7 @@ export async function restorePastSubtree(
   const { top, ephemerals, hints } = past
   const whole = await planTransfer(world, past.znodes)
   const { states } = whole
-  const different = pathsInStates(whole, 'otherData', 'otherAcl', 'otherBoth')
+  const different = states.having('otherData', 'otherAcl', 'otherBoth')
   const reused = withDescendants(whole, await reusedNames(world, overwrites ? [] : different, past))
   const orphans = new Set([...reused].filter(path => reused.has(parentOf(path))))
   const znodes = without(past.znodes, orphans)
@@ -113,12 +106,12 @@ export async function restorePastSubtree(
     )
   }
   const plan: Changes = {
-    created: pathsInStates(found, 'missing', 'unfinished'),
+    created: found.states.having('missing', 'unfinished'),
     changed: overwrites ? different : [],
     deleted: prunes ? newer.map(({ path }) => path) : [],
     keptChanged: overwrites ? [] : different.filter(path => !reused.has(path)),
     keptNewer: prunes ? [] : newer.map(({ path }) => path),
-    taken: [...reused, ...pathsInStates(found, 'ephemeral')],
+    taken: [...reused, ...found.states.having('ephemeral')],
     ephemerals,
     counters: counterChanges(found, world.zk.chroot, stepsMax),
     hints,
@@ -133,9 +126,11 @@ export async function restorePastSubtree(
       isDry,
       stepsMax,
     })
-    if (taken.size > 0) show(lines(LISTED_MAX, 'leave out', [...taken], TAKEN).join('\n'))
-    plan.created = plan.created.filter(path => !taken.has(path))
-    plan.taken = [...plan.taken, ...taken]
+    if (taken.size > 0) {
+      show(lines(LISTED_MAX, 'leave out', [...taken], TAKEN).join('\n'))
+      plan.created = plan.created.filter(path => !taken.has(path))
+      plan.taken = [...plan.taken, ...taken]
+    }
     if (prunes) await prune(world, newer)
     if (!restartsCounters)
       await verifySequenceOrder(world, plan.counters, 'with --at and the zxid of this plan')
@@ -239,7 +234,7 @@ async function reusedNames(
 function withDescendants({ states }: TransferPlan, tops: ReadonlySet<string>): ReadonlySet<string> {
   if (tops.size === 0) return tops
   const paths = new Set(tops)
-  for (const path of states.keys()) if (paths.has(parentOf(path))) paths.add(path)
+  for (const path of states.paths) if (paths.has(parentOf(path))) paths.add(path)
   return paths
 }
 
@@ -262,7 +257,7 @@ interface Newer {
 async function newerZnodes(
   job: SubtreeJob,
   top: string,
-  past: ReadonlyMap<string, ZnodeCopyState>,
+  past: TransferPlan['states'],
 ): Promise<readonly Newer[]> {
   const live = subtreePaths(await readSubtree(job, top))
   const paths = live.filter(path => !past.has(path) && isIncludedInCopy(path, top))

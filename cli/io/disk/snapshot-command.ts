@@ -103,8 +103,9 @@ async function printZnodes(
   let isFound = false
   for (const each of znodesBelow(database, top)) {
     isFound = true
-    const znode = storedZnodeJson(database, each)
-    terminal.print(wantsJson ? escapedJson(znode, 0) : storedZnodeText(znode))
+    terminal.print(
+      wantsJson ? escapedJson(storedZnodeJson(database, each), 0) : storedZnodeText(database, each),
+    )
     await terminal.drained()
   }
   if (!isFound) terminal.printError(`${file} has no ${escapeName(top)}`)
