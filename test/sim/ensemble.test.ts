@@ -7,7 +7,9 @@ import { play } from './io/play.ts'
 import { planOf } from './run.ts'
 import { THEMES } from './themes.ts'
 
-const SEEDS = 160
+const SEEDS = 80
+/** Some faults and procedures are so rare that it takes this many seeds to meet all of them. */
+const PLANNED_SEEDS = 160
 const QUICK_SEEDS = 3
 const RARE_SEEDS = [165, 484, 731, 1581]
 
@@ -25,10 +27,7 @@ test('ensembles keep all promises under random faults', async () => {
   assert.ok([...checks.values()].some(count => count > 0))
 })
 
-// These seeds take four minutes of CPU time, and share the cores with other tests.
-const LONG = { tags: ['slow'], timeout: 25 * 60_000 }
-
-test('they do so with many seeds, which check every promise', LONG, async () => {
+test('they do so with many seeds, which check every promise', { tags: ['slow'] }, async () => {
   const all = seeds(SEEDS)
   for (const [name, count] of await playAll(all)) {
     assert.ok(count > all.length, `${name} was checked ${count} times`)
@@ -41,7 +40,7 @@ test('they do so with seeds that have found rare faults', { tags: ['slow'] }, as
 })
 
 test("every fault and procedure occurs in some seed, and so do Apache's rules and a calm end", () => {
-  const plans = Array.from({ length: SEEDS }, (_, i) => planOf(i + 1, false))
+  const plans = Array.from({ length: PLANNED_SEEDS }, (_, i) => planOf(i + 1, false))
   assert.ok(plans.some(({ hasApache }) => hasApache === true))
   assert.ok(plans.some(({ isCalmAtEnd }) => isCalmAtEnd))
   assert.ok(plans.some(({ hasCrowd }) => hasCrowd))

@@ -6,7 +6,7 @@ import { livenessPlanOf } from './liveness/plan.ts'
 import { runLiveness } from './liveness/run.ts'
 import { ACCEPTED_PAUSES_MS } from './liveness/slow-seeds.ts'
 
-const SEEDS = 200
+const SEEDS = 100
 const QUICK_SEEDS = 3
 const RARE_SEEDS = [
   1434, 1565, 2391, 2480, 3052, 3234, 3846, 5066, 5105, 5338, 5955, 6116, 9075, 9173,

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { constants, setPriority } from 'node:os'
 import { join } from 'node:path'
 import type { Result } from './reporter.ts'
 
@@ -17,6 +18,8 @@ export interface Job {
    * server running.
    */
   readonly limitMs: number
+  /** True if the job only gets the CPU time that other jobs leave. */
+  readonly isBackground?: boolean
 }
 
 export interface Finished {
@@ -44,6 +47,8 @@ export async function runJob(
     stdio: isLive ? 'inherit' : ['ignore', log, log],
   })
   closeSync(log)
+  if (job.isBackground === true && child.pid !== undefined)
+    setPriority(child.pid, constants.priority.PRIORITY_LOW)
   const end = (): void => {
     child.kill()
     // Follow up with SIGKILL, because a test that is stuck in a computation doesn't handle SIGTERM.

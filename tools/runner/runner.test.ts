@@ -38,13 +38,26 @@ function run(t: TestContext, suite: string, ...sources: readonly string[]) {
   return spawnSync(process.execPath, args, { cwd, env: { ZKCLUSTER_SEED: '42' }, encoding: 'utf8' })
 }
 
-test('every test file belongs to a suite of test:all', () => {
+test('every test file belongs to a suite', () => {
   const jobs = ['quick', 'slow', 'interop'].flatMap(name => SUITES[name]!([]).workers.flat())
   deepEqual(new Set(jobs.flatMap(({ files }) => files)), new Set(FILES))
   deepEqual(
     SLOW_FILES.filter(file => !existsSync(file)),
     [],
   )
+})
+
+test('the long suite has the slow and the interop tests, and names those that it leaves out', () => {
+  const jobsOf = (suite: string) => SUITES[suite]!([]).workers.flat()
+  const own = new Set(jobsOf('long').map(({ name }) => name))
+  const missing = new Set(
+    [...jobsOf('slow'), ...jobsOf('interop')].map(({ name }) => name),
+  ).difference(own)
+  deepEqual(missing, new Set(SUITES['long']!([]).hint?.match(/test\/\S+\.ts/g)))
+  const background = jobsOf('long').filter(({ isBackground }) => isBackground)
+  ok(background.some(({ files }) => files.includes('test/sim/ensemble.test.ts')))
+  // Tests with sockets would miss their timeouts in the background.
+  ok(!background.some(({ files }) => files.some(file => /\/(io|interop)\//.test(file))))
 })
 
 test('the apache suite has exactly the files that the interop suite runs without Apache', () => {

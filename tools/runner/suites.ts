@@ -38,6 +38,18 @@ const PROVEN_ON_APACHE = `test/interop/{${[
 
 /** The interop tests that write to dist/, and therefore run one after the other. */
 const BUILDING = 'test/interop/{dashboard,memory,package}/*.test.ts'
+/**
+ * The interop tests that `long` leaves out, so that CI takes less than an hour on two slow cores.
+ * They take minutes each, or install large peers. `interop` and the release tests run them.
+ */
+const LONGEST = `test/interop/{${[
+  'backups/stores',
+  'days/days',
+  'ensemble/packagings',
+  'memory/greedy',
+  'package/consumers',
+  'restarts/restarts',
+].join()}}.test.ts`
 const INTEROP_BUNDLE = resolve('build', 'interop-member')
 
 /** Tests start many processes. With this cache, each module is compiled once for all of them. */
@@ -71,6 +83,7 @@ export const SUITES: Readonly<Record<string, (filters: readonly string[]) => Pla
   unit: filters => planOf(jobsOf(find(OWN, filters).filter(isPure))),
   io: filters => planOf(jobsOf(find(OWN, filters).filter(file => !isPure(file)))),
   interop,
+  long,
   apache,
   apps,
   coverage,
@@ -154,6 +167,41 @@ function interop(filters: readonly string[]): Plan {
   }
 }
 
+/**
+ * The plan for `slow` and `interop` together. The interop tests leave a fifth of the CPU time
+ * unused, so the simulations run in the background meanwhile.
+ */
+function long(filters: readonly string[]): Plan {
+  const [all = []] = slow(filters).workers
+  const waiting = all.filter(job => !isComputing(job))
+  const background = all.filter(isComputing).map(inBackground)
+  const leftOut = find(LONGEST, filters)
+  const { workers, setUp } = interop(filters)
+  const servers = workers.map(jobs => jobs.filter(({ name }) => !leftOut.includes(name)))
+  return {
+    workers: [
+      ...servers.map(jobs => [...waiting, ...jobs]),
+      waiting,
+      waiting,
+      background,
+      background,
+    ],
+    ...(setUp && { setUp }),
+    hint: `These files were left out, and \`npm run test:interop\` runs them: ${leftOut.join(', ')}`,
+  }
+}
+
+function inBackground(job: Job): Job {
+  const limitMs = 80 * MINUTE_MS
+  // Node.js uses the last value of a flag.
+  return {
+    ...job,
+    flags: [...job.flags, ...(job.files.length > 0 ? [`--test-timeout=${limitMs}`] : [])],
+    limitMs,
+    isBackground: true,
+  }
+}
+
 /** The plan for the repetitions on Apache that `interop` leaves out. */
 function apache(filters: readonly string[]): Plan {
   const files = find(PROVEN_ON_APACHE, filters)
@@ -216,6 +264,10 @@ function isPure(file: string): boolean {
   return !file.includes('/io/') && !file.startsWith('test/interop/')
 }
 
+function isComputing({ files }: Job): boolean {
+  return files.every(isPure)
+}
+
 function withTags(filter: string): string {
   return `--experimental-test-tag-filter=${filter}`
 }
@@ -255,8 +307,8 @@ function jobOf(
  * on those right away.
  */
 function planOf(jobs: readonly Job[]): Plan {
-  const { computing = [], waiting = [] } = Object.groupBy(jobs, ({ files }) =>
-    files.every(isPure) ? 'computing' : 'waiting',
+  const { computing = [], waiting = [] } = Object.groupBy(jobs, job =>
+    isComputing(job) ? 'computing' : 'waiting',
   )
   const cores = Array.from({ length: availableParallelism() }, () => [...computing, ...waiting])
   return { workers: [...cores, waiting, waiting] }
