@@ -352,7 +352,15 @@ export class ZkClient {
   ): Promise<multi.Results<T>> {
     checkOptions(options, ABORTABLE_RULES, { operation: 'multi', path: undefined }, arguments[2])
     const records = multi.multiRecordsOf(ops, 'write', this.#chroot)
-    const answer = await this.#ask('multi', undefined, { ops: records }, options)
+    const read = multi.answerReaderFor(ops)
+    const answer = await sendOperation(
+      this.#driver,
+      'multi',
+      undefined,
+      { ops: records },
+      options.signal,
+      read,
+    )
     const results = await multi.fillInMissingStats(answer, full =>
       this.exists(this.#chroot.strip(full)),
     )

@@ -5,7 +5,7 @@
 import { ErrorCode } from '../lib/wire/errors.ts'
 import { OpCode } from '../lib/wire/opcodes.ts'
 import type { Stat } from '../lib/wire/records/data.ts'
-import type { MultiOp, MultiResult } from '../lib/wire/records/proto.ts'
+import { type MultiOp, type MultiResult, readMultiResults } from '../lib/wire/records/proto.ts'
 import {
   checkArgument,
   checkNoMoreArguments,
@@ -110,6 +110,26 @@ export const op: {
   }),
 }
 
+const noResult = (): undefined => undefined
+
+/** For bulk writes, in which decoding the results would take as long as sending the requests. */
+export function withoutResult(given: WriteOp<unknown>): WriteOp<undefined> {
+  const { operation, path, kind, suffix = '', type, write } = given
+  return { operation, path, kind, suffix, type, write, read: noResult }
+}
+
+/** Returns the function that reads the answer to a multi, as far as its operations need it. */
+export function answerReaderFor(ops: readonly Op<unknown>[]): typeof readMultiResults {
+  if (!ops.every(({ read }) => read === noResult)) return readMultiResults
+  return reader => {
+    // All results of a failed multi are errors, so the type of the first one is enough.
+    const { position } = reader
+    const hasFailed = reader.int() === OpCode.error
+    reader.position = position
+    return hasFailed ? readMultiResults(reader) : []
+  }
+}
+
 function readCreated(result: MultiResult, chroot: Chroot): Created {
   if (result.type !== OpCode.create2 && result.type !== OpCode.create) return unexpected(result)
   const stat = result.type === OpCode.create2 ? result.stat : NO_STAT
@@ -140,7 +160,7 @@ function versioned(
   checkNoMoreArguments(surplus, asked)
   const version = checkedVersion(given, asked)
   const { type, write } = buildPathRequest(operation, path => ({ path, version }))
-  return { operation, path, kind: 'write', type, write, read: () => undefined }
+  return { operation, path, kind: 'write', type, write, read: noResult }
 }
 
 function unexpected(result: MultiResult): never {

@@ -82,8 +82,9 @@ export function sendOperation<N extends OperationName>(
   path: string | undefined,
   fields: FieldsOf<N>,
   signal: Signal | undefined,
+  read: (reader: Reader) => ResultOf<N> = OPERATIONS[operation].read,
 ): Promise<ResultOf<N>> {
-  const { type, write, read } = OPERATIONS[operation]
+  const { type, write } = OPERATIONS[operation]
   const request = {
     operation,
     path,

@@ -193,8 +193,8 @@ export async function unpackSegment(
 }
 
 /**
- * A gzip file ends with the size of its content. A chunk of that size saves zlib from allocating and
- * joining several. The size may be damaged, so it is only a hint.
+ * A gzip file ends with the size of its content. A chunk of that size saves zlib from allocating
+ * and joining several. The size may be damaged, so it is only a hint.
  */
 function unpackingChunkBytes(packed: Uint8Array): number {
   const stated = packed.length < 4 ? 0 : dataViewOf(packed).getUint32(packed.length - 4, true)

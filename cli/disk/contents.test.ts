@@ -142,6 +142,7 @@ test('the export of a snapshot has TTLs, counters and quotas, but no ephemeral o
       path: '/a',
       data: bytes('x'),
       acl: [{ perms: 1, scheme: 'ip', id: '::1' }],
+      mode: undefined,
       ttlMs: 2 ** 33 + 5,
       sequence: 1,
       quota: { bytes: 0 },

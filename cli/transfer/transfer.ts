@@ -2,7 +2,7 @@
  * Writes copied znodes to their destination. It writes their data first. Then it sets the quotas
  * and the counters that number sequential children, and finally the ACLs.
  */
-import { op } from '../../client/multi.ts'
+import { op, withoutResult } from '../../client/multi.ts'
 import type { QuotaLimits } from '../../client/quota.ts'
 import { hasErrorCode, ignoreErrorCode, type Signal } from '../../client/retry.ts'
 import type { ExportedZnode } from '../../client/subtree/export-file.ts'
@@ -17,7 +17,6 @@ import {
 } from '../../client/subtree/requests.ts'
 import { raiseSequenceCounters } from '../../client/subtree/sequence.ts'
 import { OrderedWrites } from '../../client/subtree/window.ts'
-import { writeAll } from '../../client/write-all.ts'
 import type { AclEntry } from '../../client/znodes.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { CommandError, commandError, EXIT_STOPPED, errorWithOutcome } from '../errors.ts'
@@ -313,12 +312,11 @@ class Transfer {
     await this.#writes.add({ count, bytes, send, recover })
   }
 
-  async #createAll(znodes: readonly ExportedZnode[], signal?: Signal): Promise<true> {
+  async #createAll(znodes: readonly ExportedZnode[], signal?: Signal): Promise<unknown> {
     const creates = znodes.map(({ path, data, acl, mode, ttlMs }) =>
-      op.create(path, data, { acl, mode, ttlMs }),
+      withoutResult(op.create(path, data, { acl, mode, ttlMs })),
     )
-    await writeAll(this.#job.zk, creates, signal)
-    return true
+    return await this.#job.zk.multi(creates, { signal })
   }
 
   async #createRest(batch: readonly ExportedZnode[], isRepeated: boolean): Promise<void> {

@@ -13,7 +13,6 @@ import { op } from '../multi.ts'
 import { readEach } from '../read-each.ts'
 import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
-import { writeAll } from '../write-all.ts'
 import { type AclEntry, grantsToEveryone } from '../znodes.ts'
 import type { SubtreeWalkOptions } from './job.ts'
 import { SubtreeError, UnfinishedError } from './job.ts'
@@ -251,10 +250,7 @@ class DeleteBatch {
     this.#bytes = 0
     if (this.#pace !== undefined) await this.#pace.wait(paths.length)
     try {
-      await writeAll(
-        this.#zk,
-        paths.map(path => op.delete(path)),
-      )
+      await this.#zk.multi(paths.map(path => op.delete(path)))
       this.deleted += paths.length
       return true
     } catch (error) {
@@ -302,10 +298,7 @@ export async function deleteUnchanged(
     for (const batch of splitIntoBatches(znodes.toReversed(), batchSize, sizeOf)) {
       await pace?.wait(batch.length)
       progress?.('deleting', deleted, znodes.length)
-      await writeAll(
-        zk,
-        batch.map(({ path, version }) => op.delete(path, version)),
-      )
+      await zk.multi(batch.map(({ path, version }) => op.delete(path, version)))
       deleted += batch.length
     }
   } catch (error) {

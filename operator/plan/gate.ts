@@ -18,7 +18,6 @@ import { isBehind } from '../ports/lag.ts'
 import type { ObservedMember } from '../ports/observed.ts'
 import { allMembers, type ObservedPod, type ObservedState } from '../ports/observed.ts'
 import { ageMs, isFresh, lastCondition } from './clocks.ts'
-import { knownVoters, voterPods } from './context.ts'
 import { splitBrainText } from './recovery/split-brain.ts'
 import { podNameOf } from './status/pod-names.ts'
 
@@ -163,9 +162,9 @@ const HAND_OVER_MS = 10_000
  * operator's request or because its pod is stopping.
  */
 export function isHandingOver(observed: ObservedState): boolean {
-  const pods = voterPods(observed)
+  const pods = observed.pods.filter(pod => pod.isVoter)
   const staying = pods.filter(pod => pod.answer !== undefined && !pod.isTerminating)
-  if (staying.length < quorumSize(knownVoters(observed).length)) return false
+  if (staying.length < quorumSize(observed.cluster.status.voters ?? 0)) return false
   const before = lastCondition(observed, 'QuorumAvailable')
   if (before?.reason === HANDING_OVER.reason) return ageMs(observed, before) < HAND_OVER_MS
   if (before?.status !== 'True') return false

@@ -50,9 +50,8 @@ test('every test file belongs to a suite', () => {
 test('the long suite has the slow and the interop tests, and names those that it leaves out', () => {
   const jobsOf = (suite: string) => SUITES[suite]!([]).workers.flat()
   const own = new Set(jobsOf('long').map(({ name }) => name))
-  const missing = new Set(
-    [...jobsOf('slow'), ...jobsOf('interop')].map(({ name }) => name),
-  ).difference(own)
+  const all = [...jobsOf('slow'), ...jobsOf('interop')]
+  const missing = new Set(all.map(({ name }) => name).filter(name => !own.has(name)))
   deepEqual(missing, new Set(SUITES['long']!([]).hint?.match(/test\/\S+\.ts/g)))
   const background = jobsOf('long').filter(({ isBackground }) => isBackground)
   ok(background.some(({ files }) => files.includes('test/sim/ensemble.test.ts')))
