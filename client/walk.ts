@@ -53,6 +53,8 @@ const NAMES_BYTES: number = 4 << 20
  * take a lot of memory, and the process may share its memory limit with a member.
  */
 const KEPT_PATH_LENGTH = 256
+/** Every this many levels, a long path is stored too, so that rebuilding one takes few steps. */
+const KEPT_LEVELS = 32
 
 /** A znode that the walk has entered and not yet left. */
 class Place<T> {
@@ -63,16 +65,17 @@ class Place<T> {
   /** The number of children that have been started but not finished. */
   pending = 0
   /**
-   * The znode's full path, which begins with a slash, or only its name if the path is longer than
-   * `KEPT_PATH_LENGTH`.
+   * The znode's full path, which begins with a slash, or only its name (see `KEPT_PATH_LENGTH`).
    */
   readonly #text: string
+  readonly #level: number
 
   constructor({ path, name, parent }: Next<T>, { state, children }: EnteredZnode<T>) {
     this.parent = parent
     this.state = state
     this.names = children instanceof ChildNameReader ? children : children?.values()
-    this.#text = parent === undefined || path.length <= KEPT_PATH_LENGTH ? path : name
+    this.#level = parent === undefined ? 0 : parent.#level + 1
+    this.#text = this.#level % KEPT_LEVELS === 0 || path.length <= KEPT_PATH_LENGTH ? path : name
   }
 
   get path(): string {

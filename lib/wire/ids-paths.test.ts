@@ -154,6 +154,8 @@ test('every character, and every short path of slashes and dots, is judged by th
   const paths = ['']
   for (const path of paths) if (path.length < 7) paths.push(`${path}/`, `${path}.`, `${path}a`)
   for (let code = 0; code <= 0xffff; code++) paths.push(`/${String.fromCharCode(code)}`)
+  // Long paths take a shortcut.
+  for (const path of paths.slice()) paths.push(`/${'a'.repeat(70)}${path}`)
   assert.deepEqual(
     paths.filter(path => (invalidPathReason(path) === undefined) !== isValidPath(path)),
     [],

@@ -9,6 +9,7 @@ export function invalidPathReason(path: string): string | undefined {
   if (path.charCodeAt(0) !== SLASH) return "path does not start with '/'"
   if (path.length === 1) return undefined
   if (path.charCodeAt(path.length - 1) === SLASH) return "path ends with '/'"
+  if (path.length > LONG_PATH && !UNUSUAL.test(path)) return undefined
   let componentStart = 1
   for (let i = 1; i <= path.length; i++) {
     const unit = i === path.length ? SLASH : path.charCodeAt(i)
@@ -23,6 +24,10 @@ export function invalidPathReason(path: string): string | undefined {
   return undefined
 }
 
+/** For a long path, a regular expression is much faster than the loop. */
+const LONG_PATH = 64
+/** Anything that could make a path invalid. */
+const UNUSUAL = /[^ -~]|\/[./]/
 const SLASH = 0x2f
 const DOT = 0x2e
 
