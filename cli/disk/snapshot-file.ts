@@ -24,11 +24,14 @@ import type { TreeTarget } from '../../node/storage/snapshots/tree-stream.ts'
 import { StorageError } from '../../node/storage/storage-error.ts'
 import type { Database } from '../../node/tree/database.ts'
 import { findLostAcls } from '../../node/tree/lost-acls.ts'
+import { shorteningValues } from './shortened-values.ts'
 
 export interface SnapshotRead {
   readonly file: string
   /** A database with everything that could be read. */
   readonly database: Database
+  /** The number of bytes that are missing at the end of each shortened value, by path. */
+  readonly dropped: ReadonlyMap<string, number>
   /** Undefined if the file is damaged. */
   readonly trailer: SnapshotTrailer | undefined
   /** The number of znodes that were read, not counting the built-in ones. */
@@ -51,10 +54,14 @@ export async function readSnapshotFile(
   compression: Compression,
   path: string,
   scope: TreeScope = WHOLE_TREE,
+  values: 'whole' | 'shortened' = 'whole',
 ): Promise<SnapshotRead> {
   const database = newDatabase()
   const seen = { znodes: 0, bytes: SNAPSHOT_HEADER_BYTES + COUNT_BYTES }
-  const parser = new SnapshotParser(counting(scope.loader(database), seen))
+  const dropped = new Map<string, number>()
+  const loader = scope.loader(database)
+  const target = values === 'whole' ? loader : shorteningValues(loader, database, dropped)
+  const parser = new SnapshotParser(counting(target, seen))
   let trailer: SnapshotTrailer | undefined
   let problem: string | undefined
   try {
@@ -71,7 +78,7 @@ export async function readSnapshotFile(
   const named = zxidOfName(name)
   if (named !== null && named >= 0n) database.lastZxid = named
   const { znodes, bytes: readableBytes } = seen
-  return { file: path, database, trailer, znodes, readableBytes, problem }
+  return { file: path, database, dropped, trailer, znodes, readableBytes, problem }
 }
 
 async function parse(source: ByteSource, parser: SnapshotParser): Promise<SnapshotTrailer> {
@@ -132,7 +139,10 @@ export function snapshotReport(read: SnapshotRead): SnapshotReport {
     znodes,
     sessions: sessions.size,
     ephemerals: tree.ephemerals.count,
-    dataBytes: tree.approximateDataSize,
+    dataBytes: [...read.dropped.values()].reduce(
+      (sum, bytes) => sum + bytes,
+      tree.approximateDataSize,
+    ),
     lastZxid: hex(newest > lastZxid ? newest : lastZxid),
     lostAcls: findLostAcls(tree, Number.POSITIVE_INFINITY),
     readableBytes,

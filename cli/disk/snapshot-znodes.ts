@@ -18,6 +18,7 @@ import { Field } from '../../node/tree/memory/columns.ts'
 import { OwnerKind, ttlOf } from '../../node/tree/owner.ts'
 import { CommandError } from '../errors.ts'
 import { statJson } from '../stat-text.ts'
+import type { SnapshotRead } from './snapshot-file.ts'
 import { bytesPreview } from './txn-text.ts'
 
 export interface StoredZnode {
@@ -80,10 +81,16 @@ export function storedZnodeJson(database: Database, { id, path }: StoredZnode): 
   return { path, ...data, acl: aclOf(database, id), stat: statJson(statOf(database, id)) }
 }
 
-export function storedZnodeText(database: Database, { id, path }: StoredZnode): string {
+export function storedZnodeText(
+  { database, dropped }: SnapshotRead,
+  { id, path }: StoredZnode,
+): string {
   const stat = statJson(statOf(database, id))
   const acls = aclOf(database, id).map(({ scheme, id, perms }) => `${scheme}:${id}:${perms}`)
-  const data = bytesPreview(database.tree.borrowedData(id))
+  const data = bytesPreview(
+    database.tree.borrowedData(id),
+    dropped.size === 0 ? 0 : dropped.get(path),
+  )
   const words = [path, data, `version ${stat['dataVersion']}`, stat['mtime'], acls.join(',')]
   return escapeName(words.filter(word => word !== '').join('  '))
 }

@@ -105,14 +105,17 @@ function dataPreview({ data, base64 }: DataJson): string {
   return `"${data.length > SHOWN_MAX ? `${data.slice(0, SHOWN_MAX)}…` : data}"`
 }
 
-/** Like `dataPreview`, but only decodes as much of a value as it can show. */
-export function bytesPreview(data: Uint8Array | null): string {
+/** The bytes that `bytesPreview` needs. A character has up to four. */
+export const PREVIEW_BYTES: number = 4 * (SHOWN_MAX + 2)
+
+/** Like `dataPreview`, but only decodes the beginning. `data` may lack its last `droppedBytes`. */
+export function bytesPreview(data: Uint8Array | null, droppedBytes: number = 0): string {
   if (data === null) return ''
-  // A character has up to four bytes, and the cut must not split one.
-  let end = 4 * (SHOWN_MAX + 2)
+  // The cut must not split a character.
+  let end = PREVIEW_BYTES - 1
   for (let back = 0; back < 3 && ((data[end] ?? 0) & 0xc0) === 0x80; back++) end--
   const head = dataJson(data.subarray(0, end))
-  return head.base64 === undefined ? dataPreview(head) : `(${data.length} bytes)`
+  return head.base64 === undefined ? dataPreview(head) : `(${data.length + droppedBytes} bytes)`
 }
 
 function changeText({ type, path, data, base64, ...change }: ChangeJson): string {

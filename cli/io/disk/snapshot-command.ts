@@ -40,6 +40,7 @@ export async function readSnapshot(
   file: string,
   terminal?: Terminal,
   top: string = '/',
+  values: 'whole' | 'shortened' = 'whole',
 ): Promise<SnapshotRead> {
   if (fileSizeBytes(file) === undefined) throw new CommandError(`${file} is a folder`)
   return await readSnapshotFile(
@@ -47,6 +48,7 @@ export async function readSnapshot(
     COMPRESSION,
     file,
     memoryGuardedScope(top, 'subtree', terminal),
+    values,
   )
 }
 
@@ -85,7 +87,8 @@ export async function readSnapshots(
   }
   let exitCode = 0
   for (const file of files) {
-    const read = await readSnapshot(file, terminal)
+    const printsValues = wantsJson && !flags.has('check')
+    const read = await readSnapshot(file, terminal, '/', printsValues ? 'whole' : 'shortened')
     if (!flags.has('check') && !(await printZnodes(read, top, world))) exitCode = 1
     const report = snapshotReport(read)
     terminal.print(wantsJson ? escapedJson(report, 0) : snapshotReportText(report))
@@ -96,15 +99,16 @@ export async function readSnapshots(
 
 /** Prints the znodes. Returns false if the requested znode doesn't exist. */
 async function printZnodes(
-  { file, database }: SnapshotRead,
+  read: SnapshotRead,
   top: string,
   { terminal, wantsJson }: ToolContext,
 ): Promise<boolean> {
+  const { file, database } = read
   let isFound = false
   for (const each of znodesBelow(database, top)) {
     isFound = true
     terminal.print(
-      wantsJson ? escapedJson(storedZnodeJson(database, each), 0) : storedZnodeText(database, each),
+      wantsJson ? escapedJson(storedZnodeJson(database, each), 0) : storedZnodeText(read, each),
     )
     await terminal.drained()
   }
