@@ -187,7 +187,9 @@ function long(filters: readonly string[]): Plan {
       background,
     ],
     ...(setUp && { setUp }),
-    hint: `These files were left out, and \`npm run test:interop\` runs them: ${leftOut.join(', ')}`,
+    ...(leftOut.length > 0 && {
+      hint: `These files were left out, and \`npm run test:interop\` runs them: ${leftOut.join(', ')}`,
+    }),
   }
 }
 
