@@ -1,4 +1,4 @@
-/** A memory limit below the size of the data reaches only one voter, and a revert is the cure. */
+/** A memory limit below the size of the data restarts no voter, and a revert is the cure. */
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { connect } from '../../../client/io/connect.ts'
@@ -30,7 +30,7 @@ function limit(memory: string): object {
 
 after(removeEnsemble)
 
-void test('a rollout that lowers the memory limit too far stops at the first voter', async () => {
+void test('a rollout that lowers the memory limit too far restarts no voter', async () => {
   await installOperator()
   await createEnsemble({ voters: 3, update: { minReadySeconds: 1 }, ...limit('1Gi') })
   await ready(3)
@@ -42,14 +42,15 @@ void test('a rollout that lowers the memory limit too far stops at the first vot
   await patch(limit('256Mi'))
   const { reason } = await awaitCondition('Degraded', 'True', /limit of 256Mi is too low/)
   assert.equal(reason, 'MemoryLimitTooLow')
-  // Long enough for the next restart, if there were one.
+  // Long enough for a restart, if there were one.
   await pause(25_000)
-  assert.equal(await kept(old), 2)
-  assert.match((await eventMessages('MemberRestartedChanged')).join(), /the resources changed/)
+  assert.equal(await kept(old), 3)
+  assert.deepEqual(await eventMessages('MemberRestartedChanged'), [])
+  await zkIn('default', `${NAME}-0`, 'create', '/meanwhile', 'value')
 
   await patch(limit('1Gi'))
   await ready(3)
   await awaitCondition('Degraded', 'False', /all members are synchronised/)
-  assert.equal(await kept(old), 2)
+  assert.equal(await kept(old), 3)
   await zkIn('default', `${NAME}-0`, 'create', '/accepted', 'value')
 })
