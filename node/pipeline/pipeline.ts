@@ -539,12 +539,13 @@ export class Pipeline implements ConnectionOwner {
    * client doesn't read the replies can still expire.
    */
   keepWaitingSessions(): void {
-    const { limits, queue } = this
-    if (queue.length + limits.heldBack.size === 0) return
+    const { limits, queue, sessions } = this
+    if (queue.length + limits.heldBack.size + sessions.awaitingWrites.size === 0) return
     this.cycle(() => {
       for (const each of this.connections) {
         const isHeldByMember =
-          each.isPausedFor(PauseReason.backPressure) && !hasTooMuchUnreadOutput(each)
+          each.isPausedFor(PauseReason.earlierWrites) ||
+          (each.isPausedFor(PauseReason.backPressure) && !hasTooMuchUnreadOutput(each))
         if (isHeldByMember || (each.isQueued && each.hasWork)) each.keepSession()
       }
     })
@@ -581,7 +582,7 @@ export class Pipeline implements ConnectionOwner {
       const isServing = this.isServing && this.ports.ensemble?.isLeaseOverdue !== true
       this.whereabouts.onClosed(session.id, this.#factsOf(connection), reason, isServing)
     }
-    this.sentToLeader.forget(connection)
+    this.sessions.awaitingWrites.delete(connection)
     this.gate.forget(connection)
     if (session !== undefined && this.role === 'learner' && !attached.has(session.id)) {
       global.remove(session.id)

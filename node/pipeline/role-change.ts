@@ -65,7 +65,7 @@ export function loseRole(pipeline: Pipeline, reason: string): void {
   // served, and the member may have replaced that database since.
   lastRole.loss ??= { database, atMs: ports.clock.monotonicMs() }
   for (const connection of connections) {
-    if (connection.phase === ConnectionPhase.fresh || mayWait(pipeline, connection)) continue
+    if (connection.phase === ConnectionPhase.fresh || mayWait(connection)) continue
     connection.close(reason)
   }
   forgetRequests(pipeline)
@@ -121,7 +121,6 @@ export function assumeRole(
   invariant(connections.size === 0 || !pipeline.isServing, 'no client is served between two roles')
   pipeline.role = role
   forgetRequests(pipeline)
-  pipeline.sentToLeader.begin()
   pipeline.startOver(pipeline.database)
   const nowMs = ports.clock.monotonicMs()
   for (const connection of connections) {
@@ -187,19 +186,18 @@ function closeReason(
  * - A connection with a local session must close, because that session ends with the role.
  * - A connection must close if it waits for a write that this member proposed itself. The member
  *   doesn't keep such a request, so it couldn't send it to the next leader.
+ * - A connection must close if it waits for the writes of its session's previous connection,
+ *   because those may never be committed.
  * - A connection that is still resuming its session may stay. Its client may have just left a
  *   leader that hangs, and would go back to that leader if this member refused it.
  */
-function mayWait({ sentToLeader }: Pipeline, connection: Connection): boolean {
+function mayWait(connection: Connection): boolean {
   const { phase, session, waiting } = connection
   if (connection.wanted !== undefined) return !connection.isHungUp
   if (phase !== ConnectionPhase.attached || session === undefined) return false
   if (session.isLocal || session.isClosing) return false
-  for (let i = 0; i < waiting.length; i++) {
-    const { waits } = waiting.at(i)!
-    if (waits === 'commit') return false
-    if (waits === 'forwarded' && sentToLeader.isPassingOver(connection)) return false
-  }
+  if (connection.isPausedFor(PauseReason.earlierWrites)) return false
+  for (let i = 0; i < waiting.length; i++) if (waiting.at(i)!.waits === 'commit') return false
   return true
 }
 

@@ -144,12 +144,10 @@ test('writes of a broken connection are committed without a reply', () => {
   const again = member.open()
   again.reattach(client.session!)
   again.read(OpCode.exists, '/e')
-  assert.equal(again.last.err, ErrorCode.noNode)
   member.settle()
-  again.read(OpCode.exists, '/e')
   assert.equal(again.last.err, ErrorCode.ok)
   assert.equal(client.replies.length, 0)
-  assert.equal(again.replies.length, 2)
+  assert.equal(again.replies.length, 1)
   member.checkQuiet()
 })
 

@@ -19,5 +19,7 @@ export const PauseReason = {
   noRole: 16,
   /** The member is about to close the connection. */
   drain: 32,
+  /** The session's previous connection has writes in flight (`earlier-writes.ts`). */
+  earlierWrites: 64,
 } as const
 export type PauseReason = (typeof PauseReason)[keyof typeof PauseReason]

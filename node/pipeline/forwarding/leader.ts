@@ -15,6 +15,7 @@ import {
 import type { Connection } from '../connections/connection.ts'
 import { operationOf } from '../ops/table.ts'
 import type { Pipeline } from '../pipeline.ts'
+import { lastZxidOfSession } from '../sessions/earlier-writes.ts'
 import { prepareForwardedWrite, proposeForwardedSession } from '../writes/prepare.ts'
 import { answerSync, beginSync } from './learner.ts'
 
@@ -96,10 +97,9 @@ function onRevalidate(pipeline: Pipeline, link: number, packet: QuorumPacket): v
     pipeline.sessions.attached.get(id)?.close('its session has moved to another member')
   }
   const data = encodeRevalidated(id, isValid)
-  // Send the zxid of the last proposal. The session's transactions up to this zxid come from
-  // requests on the client's earlier connections. With the zxid, a zkcluster learner can tell them
-  // apart from requests on the new connection. Apache's learners ignore the zxid.
-  const zxid = pipeline.lastProposed
+  // A zkcluster learner applies the transactions up to this zxid before it serves the client's new
+  // connection. Apache's learners ignore the zxid.
+  const zxid = lastZxidOfSession(pipeline, id)
   const answer = { type: PacketType.revalidate, zxid, data, authinfo: null }
   pipeline.ports.ensemble?.answer(link, answer)
 }

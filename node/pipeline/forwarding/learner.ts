@@ -23,6 +23,7 @@ import type { Pipeline } from '../pipeline.ts'
 import { enqueueRequest, REQUEST_HEADER_BYTES } from '../requests/replies.ts'
 import { ForwardedWrite, type OpenSync } from '../requests/request.ts'
 import { completeHandshake, refuseEndedSession } from '../sessions/attach.ts'
+import { awaitEarlierWrites } from '../sessions/earlier-writes.ts'
 import { serveWaitingRequests } from '../writes/commit.ts'
 
 const ROOT_PATH: Uint8Array = new Writer().string('/').copy()
@@ -57,8 +58,8 @@ function onRevalidated(pipeline: Pipeline, packet: QuorumPacket): void {
     refuseEndedSession(pipeline, connection, { id, timeoutMs }, 'the leader does not know it')
     return
   }
-  pipeline.sentToLeader.revalidated(open.connection, packet.zxid)
   completeHandshake(pipeline, open.connection, open.id, open.timeoutMs)
+  awaitEarlierWrites(pipeline, open.connection, packet.zxid)
   pipeline.wake(open.connection)
 }
 

@@ -18,15 +18,6 @@ function idOf(i: number): SessionId {
   return sessionId(BigInt(i + 1))
 }
 
-test('thousands of clients may disconnect while their sessions are created', () => {
-  const sent = new SentToLeader()
-  const all = connections()
-  for (const [i, connection] of all.entries()) sent.creating(idOf(i), connection)
-  const before = process.cpuUsage()
-  for (const connection of all.toReversed()) sent.forget(connection)
-  assert.ok(process.cpuUsage(before).user < LIMIT_MICROS)
-})
-
 test('thousands of clients may reconnect at once, and each gets the right reply', () => {
   const sent = new SentToLeader()
   const all = connections()

@@ -1,5 +1,5 @@
 import { RingQueue } from '../../../lib/base/ring.ts'
-import { NO_ZXID, type SessionId, type Zxid } from '../../../lib/wire/ids.ts'
+import type { SessionId } from '../../../lib/wire/ids.ts'
 import { OpCode } from '../../../lib/wire/opcodes.ts'
 import { encodeSessionTouches } from '../../../lib/wire/records/quorum.ts'
 import type { Txn } from '../../../lib/wire/records/txn.ts'
@@ -34,17 +34,6 @@ export class SentToLeader {
   readonly #syncs: RingQueue<OpenSyncOf> = new RingQueue()
   #touched: Session[] = []
   /**
-   * For each connection that has resumed an existing session, the leader's last zxid when it
-   * confirmed the session. The session's transactions up to that zxid were requested through an
-   * earlier connection.
-   */
-  readonly #since = new Map<Connection, Zxid>()
-  /**
-   * For each connection that has resumed a local session, the number of writes from earlier
-   * connections that are still in flight.
-   */
-  readonly #toSkip = new Map<Connection, number>()
-  /**
    * The connections whose session has moved. A connection is added when a write of its session is
    * committed, but that write came from another connection.
    */
@@ -73,16 +62,6 @@ export class SentToLeader {
     this.#relayed.clear()
   }
 
-  /** Starts over with a new leader, which has received no requests yet. */
-  begin(): void {
-    this.#toSkip.clear()
-  }
-
-  forget(connection: Connection): void {
-    this.#since.delete(connection)
-    this.#toSkip.delete(connection)
-  }
-
   /** Notes that a session is alive, which the next ping reply tells the leader. */
   touch(session: Session): void {
     session.isTouched = true
@@ -107,22 +86,6 @@ export class SentToLeader {
     for (const [session, timeoutMs] of this.#relayed) heardOf.push({ session, timeoutMs })
     this.#relayed.clear()
     return encodeSessionTouches(heardOf)
-  }
-
-  /**
-   * Records that the next `count` commits of this session were requested through an earlier
-   * connection, so that `askedBy` doesn't attribute them to `connection`.
-   */
-  passOver(connection: Connection, count: number): void {
-    if (count > 0) this.#toSkip.set(connection, count)
-  }
-
-  /**
-   * Checks whether the connection's session still has writes in flight that came from an earlier
-   * connection (see `passOver`).
-   */
-  isPassingOver(connection: Connection): boolean {
-    return this.#toSkip.has(connection)
   }
 
   creating(id: SessionId, connection: Connection): void {
@@ -153,16 +116,16 @@ export class SentToLeader {
    * oldest forwarded write has the transaction's cxid.
    */
   askedBy(
-    { attached, local }: Sessions,
+    { attached, awaitingWrites, local }: Sessions,
     txn: Txn,
   ): { readonly connection: Connection; readonly request: ForwardedWrite } | undefined {
     const isNew = txn.body.type === OpCode.createSession
     const connection = isNew ? this.#creating.get(txn.clientId) : attached.get(txn.clientId)
     if (isNew) this.#creating.delete(txn.clientId)
     else localCommitted(local, txn.clientId)
-    if (connection === undefined || (!isNew && this.#isSkipped(connection))) return undefined
-    if (this.#since.size > 0 && txn.zxid <= (this.#since.get(connection) ?? NO_ZXID))
-      return undefined
+    // A connection that waits for earlier writes has sent no request yet, and its session hasn't
+    // moved away.
+    if (connection === undefined || awaitingWrites.has(connection)) return undefined
     const request = oldestForwarded(connection)
     if (request?.xid !== txn.cxid) {
       // This connection didn't request the transaction. So another connection did, which means that
@@ -183,14 +146,6 @@ export class SentToLeader {
     return this.#moved.has(connection)
   }
 
-  #isSkipped(connection: Connection): boolean {
-    const left = this.#toSkip.size === 0 ? undefined : this.#toSkip.get(connection)
-    if (left === undefined) return false
-    if (left > 1) this.#toSkip.set(connection, left - 1)
-    else this.#toSkip.delete(connection)
-    return true
-  }
-
   /**
    * Removes and returns the oldest sync that is still waiting for the leader's answer. The sync's
    * connection may already have closed.
@@ -208,15 +163,6 @@ export class SentToLeader {
     const oldest = open?.shift()
     if (open?.length === 0) this.#revalidations.delete(id)
     return oldest
-  }
-
-  /**
-   * Records that the leader has confirmed the session that `connection` has resumed. `zxid` was the
-   * leader's last zxid at that time. The session's transactions up to `zxid` were requested through
-   * an earlier connection.
-   */
-  revalidated(connection: Connection, zxid: Zxid): void {
-    this.#since.set(connection, zxid)
   }
 }
 

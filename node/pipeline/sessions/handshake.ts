@@ -7,10 +7,12 @@ import type { Failure } from '../../../lib/wire/status/failure-kinds.ts'
 import type { RefusalKind } from '../../../lib/wire/status/refusals.ts'
 import { LOCAL_OWNER } from '../../sessions/tracker.ts'
 import { type Connection, ConnectionPhase } from '../connections/connection.ts'
+import { PauseReason } from '../connections/pause-reason.ts'
 import type { WantedSession } from '../limits/connection-throttle.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { onlySuperUser } from '../security/auth-requests.ts'
 import { completeHandshake, refuseEndedSession, refuseSession } from './attach.ts'
+import { awaitEarlierWrites, lastZxidOfSession } from './earlier-writes.ts'
 import { openLocalSession, reattachLocalSession } from './local-sessions.ts'
 
 /** Handles the first frame of a connection. No further frame is taken until the session exists. */
@@ -59,10 +61,7 @@ export function releaseConnects(pipeline: Pipeline): void {
   })
 }
 
-/**
- * Handles a ConnectRequest. Returns true if the connection is attached to its session by the end of
- * the call.
- */
+/** Handles a ConnectRequest. Returns true if the connection's next request may be taken at once. */
 function connect(pipeline: Pipeline, connection: Connection, request: ConnectRequest): boolean {
   const refusal = refusalOf(pipeline, connection, request)
   if (refusal !== undefined) {
@@ -90,7 +89,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
     if (limits.mustQueue()) {
       limits.throttle(connection, { timeoutMs, weight: 0, receivedAtMs: connection.heardAtMs })
     } else beginSession(pipeline, connection, timeoutMs)
-    return isAttached(connection)
+    return takesRequests(connection)
   }
   const id = sessionId(request.sessionId)
   if (request.passwd === null || !pipeline.ports.passwords.matches(id, request.passwd)) {
@@ -103,7 +102,7 @@ function connect(pipeline: Pipeline, connection: Connection, request: ConnectReq
   if (!reattachLocalSession(pipeline, connection, id, timeoutMs)) {
     pipeline.roleStages.reattach(pipeline, connection, id, timeoutMs)
   }
-  return isAttached(connection)
+  return takesRequests(connection)
 }
 
 export function beginSession(pipeline: Pipeline, connection: Connection, timeoutMs: number): void {
@@ -117,8 +116,9 @@ export function beginSession(pipeline: Pipeline, connection: Connection, timeout
   else pipeline.roleStages.newSession(pipeline, connection, timeoutMs)
 }
 
-function isAttached(connection: Connection): boolean {
-  return connection.phase === ConnectionPhase.attached
+function takesRequests(connection: Connection): boolean {
+  const { phase } = connection
+  return phase === ConnectionPhase.attached && !connection.isPausedFor(PauseReason.earlierWrites)
 }
 
 /** Returns the reason to close the connection without a reply, or undefined if it may continue. */
@@ -185,4 +185,5 @@ export function reattachHere(
   }
   known.owner = LOCAL_OWNER
   completeHandshake(pipeline, connection, id, timeoutMs)
+  awaitEarlierWrites(pipeline, connection, lastZxidOfSession(pipeline, id))
 }

@@ -13,6 +13,7 @@ import { hasEphemeral, multi } from '../ops/multi.ts'
 import type { Pipeline } from '../pipeline.ts'
 import { sendErrorInOrder, sendHeader } from '../requests/replies.ts'
 import { attachSession } from './attach.ts'
+import { awaitEarlierWrites, lastZxidOfSession } from './earlier-writes.ts'
 
 /** Opens a session that no other member knows. */
 export function openLocalSession(
@@ -40,9 +41,9 @@ export function reattachLocalSession(
   const known = pipeline.sessions.local.get(id)
   if (known === undefined || known.isClosing) return false
   known.isCloseAsked = false
-  pipeline.sentToLeader.passOver(connection, known.writesForwarded)
   pipeline.sessions.local.add(id, timeoutMs, pipeline.time.nowMs)
   attachSession(pipeline, connection, known)
+  awaitEarlierWrites(pipeline, connection, lastZxidOfSession(pipeline, id))
   return true
 }
 

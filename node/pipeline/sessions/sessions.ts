@@ -1,5 +1,5 @@
 import type { Clock } from '../../../lib/base/ports.ts'
-import type { SessionId } from '../../../lib/wire/ids.ts'
+import type { SessionId, Zxid } from '../../../lib/wire/ids.ts'
 import type { Config } from '../../config/config.ts'
 import { firstSessionId } from '../../sessions/ids.ts'
 import { SessionTracker } from '../../sessions/tracker.ts'
@@ -23,6 +23,11 @@ export class Sessions {
    * expired once its closeSession is applied.
    */
   readonly awaitingEnd: Map<SessionId, Connection> = new Map()
+  /**
+   * The connections that have resumed a session whose earlier writes are still in flight, each with
+   * the zxid for which it waits.
+   */
+  readonly awaitingWrites: Map<Connection, Zxid> = new Map()
   readonly #clock: Clock
   readonly #tickTimeMs: number
   #nextId: SessionId

@@ -36,6 +36,7 @@ import {
 import { type ForwardedWrite, type WaitingRequest, WriteRequest } from '../requests/request.ts'
 import { auditCommit } from '../security/audit.ts'
 import { completeHandshake, refuseSession } from '../sessions/attach.ts'
+import { resumeAfterEarlierWrites } from '../sessions/earlier-writes.ts'
 
 const entryReader = new Reader(undefined, UNLIMITED_FIELD_BYTES, true)
 
@@ -77,6 +78,7 @@ export function deliverEntry(
     pipeline.limits.committed(txn)
     pipeline.memory.charge(txnWeight(txn.body, entry.bytes.length))
   }
+  resumeAfterEarlierWrites(pipeline)
 }
 
 /** Applies a committed write that this member has prepared. */

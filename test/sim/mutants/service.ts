@@ -17,6 +17,13 @@ export const SERVICE: readonly Mutant[] = [
     scene: 'clients return while many sessions expire',
   },
   {
+    name: 'a read overtakes a write of the previous connection',
+    file: 'node/pipeline/sessions/earlier-writes.ts',
+    find: '!connection.isOpen ||',
+    replace: 'true ||',
+    scene: 'in flight when the client reconnects and reads',
+  },
+  {
     name: 'a reply overtakes the events that wait in a feed',
     file: 'node/pipeline/connections/output.ts',
     find: `if (this.#isBehind) this.takeEvents()

@@ -128,6 +128,28 @@ async function movedToMaster(ensemble: Ensemble): Promise<void> {
   await ensemble.rest()
 }
 
+/**
+ * A client loses its connection while its write waits for slow disks, and reads on its next
+ * connection. The read must not overtake the write.
+ */
+async function readAfterReconnect(ensemble: Ensemble): Promise<void> {
+  const client = ensemble.clients[0]!
+  const [path = ''] = REGISTERS
+  for (const machine of ensemble.machines) slowLog(machine, 2 * SLOW_MS)
+  for (let i = 0; i < 6; i++) {
+    client.ask({ kind: 'set', path, value: `in flight ${i}` })
+    await ensemble.run(20)
+    const written = leaderOf(ensemble).server!.pipeline.lastProposed
+    client.socket?.break()
+    await ensemble.until('it has left', () => !client.isConnected)
+    await ensemble.until('it is back', () => client.isConnected)
+    client.ask({ kind: 'read', path })
+    await ensemble.until('it has read', () => client.waiting === 0)
+    invariant(shown(client.machine!) >= written, 'the read follows the write')
+  }
+  await ensemble.rest()
+}
+
 /** The only client changes members until it has reached a suitable one, and waits for no answer. */
 async function moveTo(ensemble: Ensemble, fits: (machine: Machine) => boolean): Promise<Machine> {
   const client = ensemble.clients[0]!
@@ -148,6 +170,10 @@ export const IN_FLIGHT: readonly Scene[] = [
   }),
   scene('in flight when the session moves', moved, {
     size: { voters: 3, observers: 0, clients: 1 },
+    settings: ['syncLimit=100'],
+  }),
+  scene('in flight when the client reconnects and reads', readAfterReconnect, {
+    size: { voters: 3, observers: 1, clients: 1 },
     settings: ['syncLimit=100'],
   }),
   scene('in flight when the leader is killed', leaderKilled),
