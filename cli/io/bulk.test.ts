@@ -14,10 +14,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, afterEach, test } from 'node:test'
-import { connect, digestAcl, OPEN } from '../../client/io/index.ts'
+import { connect, digestAcl, OPEN, type ZkClient, ZkError } from '../../client/io/index.ts'
 import { deleteSubtree } from '../../client/subtree/delete.ts'
 import { readSubtree } from '../../client/subtree/paths.ts'
 import { type ReadZnode, readZnodes } from '../../client/subtree/read.ts'
+import { raiseSequenceCounters } from '../../client/subtree/sequence.ts'
 import { WINDOW } from '../../client/subtree/window.ts'
 import type { PaceClock } from '../../client/subtree/write-pace.ts'
 import { aclJson } from '../../client/subtree/znode-json.ts'
@@ -123,6 +124,42 @@ test('retries after a lost connection keep their order, and raise counters exact
   breakMultis(3, 1)
   await run(importing('/counted', [], { sequence: 3000 }))
   equal((await zk.create('/counted/', '', { sequential: true })).path, '/counted/0000003000')
+})
+
+/**
+ * Imitates a lost connection after which the client reaches a server that lags. That server applies
+ * the first multi only before the next write or sync.
+ */
+async function lagging(): Promise<ZkClient> {
+  const client = await connect(server.connectString)
+  const multi = client.multi.bind(client)
+  let late: (() => Promise<unknown>) | undefined
+  let isFirst = true
+  const catchUp = async () => {
+    const write = late
+    late = undefined
+    await write?.()
+  }
+  return Object.assign(client, {
+    sync: catchUp,
+    async multi(...args: Parameters<ZkClient['multi']>) {
+      if (!isFirst) return catchUp().then(() => multi(...args))
+      isFirst = false
+      late = () => multi(args[0])
+      throw new ZkError('connectionLoss', { operation: 'multi', path: undefined })
+    },
+  })
+}
+
+test("a retry doesn't repeat a write that the next server shows late", async () => {
+  await using importer = await lagging()
+  importing('/late', children(3))
+  const znodes = () => readExport(() => [readFileSync(join(folder, '/late'), 'utf8')], undefined)
+  const options = { overwrites: false, isDry: false, stepsMax: 0 }
+  equal((await writeZnodes({ ...job, zk: importer }, znodes, options)).created.length, 4)
+  await using raiser = await lagging()
+  await raiseSequenceCounters({ zk: raiser }, new Map([['/late', 10]]))
+  equal((await zk.create('/late/', '', { sequential: true })).path, '/late/0000000010')
 })
 
 test('an anonymous import is refused before its first write if an ACL would lock it out', async () => {

@@ -323,7 +323,9 @@ class Transfer {
     const { zk } = this.#job
     const taken = this.#taken
     // On a retry, skip the znodes that the earlier attempt has created. `znodeExists` finds a znode
-    // even if its ACL doesn't let the user read it.
+    // even if its ACL doesn't let the user read it. Without the sync, a server that lags could
+    // miss them.
+    if (isRepeated) await zk.sync()
     const areThere = isRepeated
       ? await mapConcurrently(batch, ({ path }) => znodeExists(zk, path))
       : []

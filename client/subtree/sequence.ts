@@ -107,6 +107,8 @@ export async function raiseSequenceCounters(
     } catch (error) {
       if (!hasErrorCode(error, 'connectionLoss') || attempt === ATTEMPTS) throw error
     }
+    // The next server may lag. If it showed an old counter, the same steps would be taken twice.
+    await zk.sync()
   }
 }
 
