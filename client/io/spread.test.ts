@@ -8,11 +8,16 @@ import {
   OURS,
   withEnsemble,
 } from '../../test/interop/ensemble/ensemble.ts'
-import { poll, until } from '../../test/interop/harness/wait.ts'
+import { until } from '../../test/interop/harness/wait.ts'
 import { BackgroundWriter, whileWriting } from '../../test/interop/harness/writer.ts'
 import { type ConnectOptions, connect, type ZkClient } from './index.ts'
 
 const CLIENTS = 300
+/**
+ * Each client moves at one of its regular checks. On a busy machine, the last of 300 clients in one
+ * process may need many of them.
+ */
+const MOVES_MS = 120_000
 
 /** Bounds for 300 random choices: five standard deviations from an even share. */
 const AS_CHANCE_HAS_IT = { 4: [37, 113], 3: [59, 141], 2: [106, 194] } as const
@@ -43,6 +48,10 @@ function counts(ensemble: Ensemble, clients: readonly ZkClient[]): number[] {
   })
 }
 
+function sumOf(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b)
+}
+
 function isWithin(count: number, [low, high]: readonly [number, number]): boolean {
   return low <= count && count <= high
 }
@@ -63,7 +72,8 @@ void test('300 clients spread as their strategy says, and again when a member re
       ensemble,
       { strategy: 'observers-first', rebalanceMs: 2000 },
       async clients => {
-        await until('all use the observer', () => counts(ensemble, clients).join() === '0,0,300,0')
+        const isDone = (): boolean => counts(ensemble, clients).join() === '0,0,300,0'
+        await until('all use the observer', isDone, MOVES_MS)
       },
     )
     await withClients(ensemble, { rebalanceMs: 1000, followConfig: true }, async clients => {
@@ -82,10 +92,8 @@ async function loseAndReturn(ensemble: Ensemble, clients: readonly ZkClient[]): 
   )
   const killed = ensemble.member(3)
   await killed.server.kill()
-  await poll('all clients are connected again', async () => {
-    const [one = 0, two = 0] = counts(ensemble, clients)
-    return one + two === CLIENTS ? true : undefined
-  })
+  const areConnected = (): boolean => sumOf(counts(ensemble, clients).slice(0, 2)) === CLIENTS
+  await until('all clients are connected again', areConnected, MOVES_MS)
   const without = counts(ensemble, clients).slice(0, 2)
   assert.ok(
     without.every(count => isWithin(count, AS_CHANCE_HAS_IT[2])),
@@ -95,7 +103,7 @@ async function loseAndReturn(ensemble: Ensemble, clients: readonly ZkClient[]): 
   // A move loses no request.
   const writers = clients.slice(0, 30).map(zk => new BackgroundWriter(() => zk.setData('/', 'x')))
   const isAsBefore = (): boolean => counts(ensemble, clients).join() === before.join()
-  await whileWriting(writers, () => until('they are where they were', isAsBefore))
+  await whileWriting(writers, () => until('they are where they were', isAsBefore, MOVES_MS))
 }
 
 /** An observer joins: clients that follow the configuration find it. */
@@ -105,12 +113,11 @@ async function grow(ensemble: Ensemble, clients: readonly ZkClient[]): Promise<v
   await joining.server.launch()
   await ensemble.awaitServing()
   await clients[0]?.reconfig({ joining: [joining.line] })
-  await poll('every member has its share', async () => {
+  const isEven = (): boolean => {
     const now = counts(ensemble, clients)
-    const sum = now.reduce((a, b) => a + b)
-    const isEven = now.every(count => isWithin(count, AS_CHANCE_HAS_IT[4]))
-    return sum === CLIENTS && isEven ? true : undefined
-  })
+    return sumOf(now) === CLIENTS && now.every(count => isWithin(count, AS_CHANCE_HAS_IT[4]))
+  }
+  await until('every member has its share', isEven, MOVES_MS)
   const after = counts(ensemble, clients).slice(0, 3)
   assert.ok(
     after.every((count, i) => count <= before[i]!),

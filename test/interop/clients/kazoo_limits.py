@@ -28,7 +28,7 @@ def in_transaction(i):
         raise result
 
 
-until_refused(lambda i: zk.exists(f"/kazoo-w{i}", watch=print))
+until_refused(lambda i: zk.exists(f"/kazoo-w{i}", watch=lambda event: None))
 until_refused(lambda i: zk.create(f"/kazoo-e{i}", ephemeral=True))
 until_refused(in_transaction)
 until_refused(lambda i: zk.exists("/"))
