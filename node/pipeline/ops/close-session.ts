@@ -56,15 +56,15 @@ function prepare(checks: WriteChecks, { sessionId }: Requester): CloseSessionTxn
  * znode at that path, or none, and a replay couldn't tell that the session once owned it.
  */
 export function canListEphemerals(checks: WriteChecks, sessionId: SessionId): boolean {
-  let lengthLeft = checks.config.sessions.closeSessionTxn ? lengthMax(checks) : 0
-  // Counting bytes instead of characters errs on the safe side, and spares decoding each path.
-  const { changes, tree } = checks
+  const { changes, config, tree } = checks
+  // Every member can read a list that is as long as the largest request.
+  let bytesLeft = config.sessions.closeSessionTxn ? config.limits.maxBufferBytes : 0
   for (const node of tree.ephemerals.of(sessionId)) {
-    lengthLeft -= tree.columns.get(node, Field.pathLength) + LISTED_BYTES
-    if (lengthLeft < 0) return false
+    bytesLeft -= tree.columns.get(node, Field.pathLength) + LISTED_BYTES
+    if (bytesLeft < 0) return false
   }
-  for (const { length } of changes.ephemeralsOf(sessionId)) lengthLeft -= length + LISTED_BYTES
-  return lengthLeft >= 0
+  for (const { length } of changes.ephemeralsOf(sessionId)) bytesLeft -= length + LISTED_BYTES
+  return bytesLeft >= 0
 }
 
 /** Divides up to `most` ephemeral znodes of the session into batches that each fit into a multi. */
@@ -92,7 +92,7 @@ export function* deletionBatches(
 }
 
 /**
- * The most characters that a transaction may list. Apache members can't read a transaction that
+ * The most characters that a multi may list. Apache members can't read a transaction that
  * exceeds the size limit for requests, either from the leader or from a log, and a character takes
  * up to three bytes.
  */

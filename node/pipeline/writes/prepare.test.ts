@@ -28,7 +28,8 @@ test('the log names each ephemeral znode that ends with its session', () => {
   const { closeSession, createSession, multi } = OpCode
   for (const [label, isListed, lengths, expected] of [
     ['short paths', true, [9, 10], [closeSession]],
-    ['long paths', true, [600, 601, 2000], [createSession, multi, multi, closeSession]],
+    ['paths that just fit', true, [600, 601, 2883], [closeSession]],
+    ['long paths', true, [600, 601, 2884], [createSession, multi, multi, closeSession]],
     ['no list', false, [9, 10], [createSession, multi, closeSession]],
     ['no list and no znodes', false, [], [closeSession]],
   ] as const) {

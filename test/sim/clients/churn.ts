@@ -19,7 +19,7 @@ const TIMEOUT_MS = 600
 const PAUSE_MS_BELOW = 900
 const FOLDERS: readonly string[] = ['/c0', '/c1']
 /** Two of the long names don't fit into a closeSession with the smallest `jute.maxbuffer`. */
-const NAMES: readonly string[] = ['a', 'ä', 'b'.repeat(170), 'c'.repeat(170), 'd'.repeat(170)]
+const NAMES: readonly string[] = ['a', 'ä', 'b'.repeat(510), 'c'.repeat(510), 'd'.repeat(510)]
 const OPEN: RawAcl = { perms: Perms.all, scheme: 'world', id: 'anyone' }
 
 /** Lines of zoo.cfg that allow TTL znodes, and let them and containers end within a run. */
