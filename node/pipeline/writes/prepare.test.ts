@@ -8,6 +8,7 @@ import { QUOTA_PATH } from '../../../lib/wire/paths.ts'
 import { Reader } from '../../../lib/wire/reader.ts'
 import { requestOf } from '../../../lib/wire/records/operations.ts'
 import { readMultiResults, writeMulti } from '../../../lib/wire/records/proto.ts'
+import { readTxn } from '../../../lib/wire/records/txn.ts'
 import { utf8Bytes } from '../../../lib/wire/utf8.ts'
 import { LOCAL_OWNER } from '../../sessions/tracker.ts'
 import { ROOT } from '../../tree/data-tree.ts'
@@ -40,7 +41,7 @@ test('the log names each ephemeral znode that ends with its session', () => {
     for (const length of lengths) client.create('/'.padEnd(length, 'x'), null, CreateMode.ephemeral)
     const before = member.log.entries.length
     assert.equal(errorOf(client, client.ask(closeSession)), ErrorCode.ok, label)
-    const txns = member.log.entries.slice(before).map(({ txn }) => txn)
+    const txns = member.log.entries.slice(before).map(({ bytes }) => readTxn(new Reader(bytes)))
     assert.deepEqual(
       txns.map(({ body }) => body.type),
       expected,
