@@ -46,6 +46,7 @@ const LONGEST = `test/interop/{${[
   'backups/stores',
   'days/days',
   'ensemble/packagings',
+  'ensemble/previous-release',
   'memory/greedy',
   'package/consumers',
   'restarts/restarts',
