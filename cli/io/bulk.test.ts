@@ -162,6 +162,19 @@ test("a retry doesn't repeat a write that the next server shows late", async () 
   equal((await zk.create('/late/', '', { sequential: true })).path, '/late/0000000010')
 })
 
+test('a copy that stops at the sequence counters says that they are unfinished', async () => {
+  breakMultis(1)
+  const line = importing('/unfinished', [], { sequence: 3000 })
+  await refused(line, /1 of 1 znodes are written, but their sequence counters are unfinished/)
+})
+
+test('a move that loses its connection says that more originals may be deleted', async () => {
+  await run(importing('/moving', children(1500)))
+  const { requests } = await trafficOf('cp /moving /copied')
+  breakMultis(requests.get(OpCode.multi)! + 1, 1)
+  await refused('mv /moving /moved', /at least 1000 of 1501 originals are deleted/)
+})
+
 test('an anonymous import is refused before its first write if an ACL would lock it out', async () => {
   const acl = aclJson(PRIVATE)
   const line = importing('/anonymous', [{ path: '/a', acl }, { path: '/a/b' }])

@@ -57,7 +57,7 @@ test('a copy fails if every connection breaks', async t => {
     Array.from({ length: 9 }, () => 'before' as const),
   )
   const writing = writeZnodes(jobFor(server, []), SOURCE, OPTIONS)
-  await assert.rejects(writing, /connectionLoss\); 0 of 3 znodes are written/)
+  await assert.rejects(writing, /connectionLoss\); at least 0 of 3 znodes are written/)
   assert.equal(server.writes, 5)
 })
 

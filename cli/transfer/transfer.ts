@@ -6,7 +6,7 @@ import { op, withoutResult } from '../../client/multi.ts'
 import type { QuotaLimits } from '../../client/quota.ts'
 import { hasErrorCode, ignoreErrorCode, type Signal } from '../../client/retry.ts'
 import type { ExportedZnode } from '../../client/subtree/export-file.ts'
-import type { SubtreeJob } from '../../client/subtree/job.ts'
+import { atLeastAfter, type SubtreeJob } from '../../client/subtree/job.ts'
 import {
   BATCH_COUNT,
   type Batch,
@@ -197,6 +197,7 @@ class Transfer {
 
   async run(source: ZnodeSource): Promise<void> {
     const { zk } = this.#job
+    let lacksCounters = false
     try {
       this.#usesTemporaryAcls = this.#plan.writesProtectedZnodes && (await isLoggedIn(zk))
       for (const path of this.#plan.parents) {
@@ -207,14 +208,18 @@ class Transfer {
       await this.#writes.finish()
       this.#showProgress()
       const behind = [...this.#plan.counters].filter(([, each]) => each.wanted > each.reached)
+      lacksCounters = true
       await this.#raiseCounters(behind.map(([path]) => path))
+      lacksCounters = false
       for (const [path, limits] of this.#quotas) await this.#setQuota(path, limits)
       await this.#setFinalAcls()
     } catch (error) {
       await this.#writes.settled()
       const open = this.#finalAcls.size
       const acls = open === 0 ? '' : `, up to ${open} with a temporary ACL`
-      const outcome = `${this.#done} of ${this.#total} znodes are written${acls}`
+      const counters = lacksCounters ? ', but their sequence counters are unfinished' : ''
+      const count = `${atLeastAfter(error)}${this.#done} of ${this.#total}`
+      const outcome = `${count} znodes are written${acls}${counters}`
       const repeat = 'repeat the command to continue: it skips existing znodes'
       throw errorWithOutcome(error, outcome, repeat)
     }

@@ -15,7 +15,7 @@ import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
 import { type AclEntry, grantsToEveryone } from '../znodes.ts'
 import type { SubtreeWalkOptions } from './job.ts'
-import { SubtreeError, UnfinishedError } from './job.ts'
+import { atLeastAfter, SubtreeError, UnfinishedError } from './job.ts'
 import { isDigestHidden } from './read.ts'
 import {
   BATCH_BYTES,
@@ -210,7 +210,7 @@ export async function deleteSubtree(
     )
   } catch (error) {
     const { deleted } = batch
-    const least = error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
+    const least = atLeastAfter(error)
     const part = deleted < total ? `${deleted} of ${total}` : deleted
     throw new UnfinishedError(error, `${least}${part} znodes of ${escapeName(top)} are deleted`)
   }
@@ -288,7 +288,7 @@ function requestBytes({ chroot }: ZkClient, path: string): number {
 export async function deleteUnchanged(
   { zk, pace, progress }: SubtreeWalkOptions,
   znodes: readonly { readonly path: string; readonly version: number }[],
-  outcome: (deleted: number) => string,
+  outcome: (deleted: string) => string,
   remedy: string,
 ): Promise<void> {
   let deleted = 0
@@ -305,6 +305,6 @@ export async function deleteUnchanged(
     const cause = hasErrorCode(error, 'badVersion', 'notEmpty', 'noNode')
       ? new SubtreeError(`Another client has changed ${escapeName(error.path ?? '')}`)
       : error
-    throw new UnfinishedError(cause, outcome(deleted), remedy)
+    throw new UnfinishedError(cause, outcome(`${atLeastAfter(error)}${deleted}`), remedy)
   }
 }

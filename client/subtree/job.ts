@@ -2,6 +2,7 @@
 
 import { errorMessageOf } from '../../lib/base/error-message.ts'
 import type { ZkClient } from '../client.ts'
+import { ZkError } from '../errors.ts'
 import { hasErrorCode } from '../retry.ts'
 import { ignoreDeletedZnode } from './requests.ts'
 import type { WritePace } from './write-pace.ts'
@@ -84,4 +85,9 @@ export class UnfinishedError extends SubtreeError {
     this.cause = cause
     this.outcome = outcome
   }
+}
+
+/** What to put before a count of finished writes, if the write that failed may have been applied. */
+export function atLeastAfter(error: unknown): string {
+  return error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
 }

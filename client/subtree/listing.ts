@@ -6,12 +6,11 @@ import { formatCount } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import { ChildNameReader } from '../child-list.ts'
 import type { ZkClient } from '../client.ts'
-import { ZkError } from '../errors.ts'
 import { op } from '../multi.ts'
 import { hasErrorCode, ignoreErrorCode } from '../retry.ts'
 import { walkSubtree } from '../walk.ts'
 import { countDeletable, DELETE_BATCH } from './delete.ts'
-import { SubtreeError, type SubtreeWalkOptions, UnfinishedError } from './job.ts'
+import { atLeastAfter, SubtreeError, type SubtreeWalkOptions, UnfinishedError } from './job.ts'
 import { ignoreDeletedZnode, mapConcurrently, splitIntoBatches } from './requests.ts'
 
 export interface SubtreeListing {
@@ -81,7 +80,7 @@ export async function deleteListed(
     }
   } catch (error) {
     const cause = error instanceof UnfinishedError ? error.cause : error
-    const least = isInDoubt && cause instanceof ZkError && cause.mayHaveHappened ? 'at least ' : ''
+    const least = isInDoubt ? atLeastAfter(cause) : ''
     const part = `${least}${formatCount(deleted)} of ${formatCount(total)} znodes are deleted`
     throw new UnfinishedError(cause, deleted === 0 && least === '' ? 'nothing was deleted' : part)
   }

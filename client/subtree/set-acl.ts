@@ -1,7 +1,12 @@
 /** Changes the ACLs of a whole subtree. */
-import { ZkError } from '../errors.ts'
+
 import { ignoreErrorCode } from '../retry.ts'
-import { ignoreSkippedZnode, type SubtreeWalkOptions, UnfinishedError } from './job.ts'
+import {
+  atLeastAfter,
+  ignoreSkippedZnode,
+  type SubtreeWalkOptions,
+  UnfinishedError,
+} from './job.ts'
 import { readSubtree, subtreePaths } from './paths.ts'
 import { ignoreDeletedZnode, mapConcurrently } from './requests.ts'
 
@@ -35,7 +40,7 @@ export async function setSubtreeAcl(
     await mapConcurrently(added.toReversed(), change, report)
     return changed
   } catch (error) {
-    const least = error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
+    const least = atLeastAfter(error)
     throw new UnfinishedError(error, `${least}${changed} of ${total} ACLs are changed`)
   }
 }
