@@ -180,6 +180,11 @@ export class SessionDriver implements SessionOutputs {
     this.#arm()
   }
 
+  abandon(): void {
+    this.session.abandon()
+    this.#arm()
+  }
+
   // ------------------------------------------------------------------------------ SessionOutputs
 
   dial(): void {

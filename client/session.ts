@@ -407,6 +407,11 @@ export class Session {
     this.flush(nowMs)
   }
 
+  /** Stops at once, and leaves the session to the servers. */
+  abandon(): void {
+    this.#finish('closed', 'closing')
+  }
+
   // ------------------------------------------------------------------------------- connections
 
   #dial(): void {

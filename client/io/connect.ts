@@ -188,6 +188,8 @@ async function open(
     // The answer may still arrive while the session is being closed.
     if (isGivenUp) throw new ZkError('closing', CONNECT)
   } catch (error) {
+    // A server that demands a login or TLS would also refuse each attempt to close the session.
+    if (hasErrorCode(error, 'sessionClosedRequireSaslAuth')) driver.abandon()
     await client.close()
     if (!(error instanceof ZkError)) throw error
     const isLate = ['requestTimeout', 'closing'].includes(error.code)
