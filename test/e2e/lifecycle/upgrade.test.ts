@@ -5,16 +5,12 @@
  * Add-ons: previous.
  */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
-import { parse } from 'yaml'
 import { packageVersion } from '../../../tools/release/version.ts'
 import { buildId } from '../../../tools/source-digest.ts'
-import { commandBlocks } from '../../../tools/test-helpers/manual.ts'
 import { poll } from '../../interop/harness/wait.ts'
 import { clustersIn, has, isArchiving } from '../harness/backups.ts'
-import { apply, awaitSettled, command, kubectl, read } from '../harness/kube.ts'
+import { apply, awaitSettled, kubectl, read } from '../harness/kube.ts'
 import {
   awaitCondition,
   removeEnsemble,
@@ -27,6 +23,12 @@ import {
 } from '../harness/members.ts'
 import { removeOperator } from '../harness/no-operator.ts'
 import {
+  follow,
+  installPreviousOperator,
+  PREVIOUS,
+  REPOSITORY,
+} from '../harness/previous-release.ts'
+import {
   assertUnnoticed,
   createEnsemble,
   leader,
@@ -38,32 +40,11 @@ import {
   VOTERS,
 } from '../harness/scenario-setup.ts'
 
-const PREVIOUS_CHART = join(process.env['E2E_STATE'] ?? '', 'previous', 'zk-operator')
-const { appVersion: PREVIOUS } = parse(
-  readFileSync(join(PREVIOUS_CHART, 'Chart.yaml'), 'utf8'),
-) as {
-  appVersion: string
-}
 const CURRENT = packageVersion()
-const REPOSITORY = 'localhost/zkcluster-node'
 const ARCHIVER = `deployment/${NAME}-archiver`
 const SECURED = 'secured'
 const CLAIM = 'upgrade-archive'
 const { awaitStatus } = clustersIn('default')
-
-/** Runs a code block of a section of the manual, with the names of this test. */
-function follow(heading: string, block = 0, name: string = NAME): Promise<string> {
-  return runBlock(commandBlocks('kubernetes/upgrade.md', heading)[block], name)
-}
-
-function runBlock(text: string | undefined, name: string): Promise<string> {
-  assert.ok(text !== undefined, 'the page has the commands')
-  const own = text
-    .replace('oci://registry.example/team/', '')
-    .replace('zk-system', OPERATOR_NAMESPACE)
-    .replace(' zk zk ', ` zk ${name} `)
-  return command('sh', '-ec', own)
-}
 
 function imageOf(...deployment: string[]): Promise<string> {
   return kubectl('get', ...deployment, '-o=jsonpath={.spec.template.spec.containers[0].image}')
@@ -131,9 +112,7 @@ void describe('the previous release', () => {
 
   void test('runs an ensemble with backups', async () => {
     assert.notEqual(CURRENT, PREVIOUS, 'with the same image tag, an upgrade would change nothing')
-    const where = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace', '--wait']
-    const images = `--set=image.repository=localhost/zkcluster-operator,nodeImage.repository=${REPOSITORY}`
-    await command('helm', 'install', 'zk-operator', PREVIOUS_CHART, ...where, images)
+    await installPreviousOperator()
     const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } }
     const metadata = { name: CLAIM, namespace: 'default' }
     await apply({ apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec })
