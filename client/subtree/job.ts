@@ -87,7 +87,7 @@ export class UnfinishedError extends SubtreeError {
   }
 }
 
-/** What to put before a count of finished writes, if the write that failed may have been applied. */
+/** What to put before a count of finished writes, if the failed write may have been applied. */
 export function atLeastAfter(error: unknown): string {
   return error instanceof ZkError && error.mayHaveHappened ? 'at least ' : ''
 }

@@ -60,7 +60,7 @@ test('many ACL entries for few ids are refused as well, and quickly', () => {
 test('the ephemerals of a session are listed unless there are too many', () => {
   const member = new TestMember({ config: { 'jute.maxbuffer': 3000 } })
   const watcher = member.connect()
-  for (const count of [10, 200]) {
+  for (const count of [10, 300]) {
     const owner = member.connect()
     for (let i = 0; i < count; i++) owner.create(`/${count}-${i}`, null, CreateMode.ephemeral)
     member.settle()
