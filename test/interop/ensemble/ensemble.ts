@@ -11,7 +11,7 @@ import type { Packaging } from '../harness/packagings.ts'
 import type { ConnectKnobs } from '../harness/raw-client.ts'
 import { Server, type ServerKind } from '../harness/server.ts'
 import { isConnectedTo, listensOn } from '../harness/sockets.ts'
-import { poll, until } from '../harness/wait.ts'
+import { poll, until, WAIT_MS } from '../harness/wait.ts'
 
 export type Settings = Readonly<Record<string, string | number | boolean | null>>
 
@@ -136,10 +136,12 @@ export class Member implements Place {
   }
 
   /** The answer to `srvr`. Undefined if the member does not serve. */
-  async srvr(): Promise<{ readonly mode: Mode; readonly zxid: bigint } | undefined> {
+  async srvr(
+    timeoutMs: number = PROBE_MS,
+  ): Promise<{ readonly mode: Mode; readonly zxid: bigint } | undefined> {
     if (!this.server.isRunning) return undefined
     try {
-      const text = await fourLetter(this.port, 'srvr', PROBE_MS)
+      const text = await fourLetter(this.port, 'srvr', timeoutMs)
       const mode = /^Mode: (\S+)/m.exec(text)?.[1]
       const zxid = /^Zxid: 0x([0-9a-f]+)/m.exec(text)?.[1]
       if (mode === undefined || zxid === undefined) return undefined
@@ -306,16 +308,17 @@ export class Ensemble {
   }
 
   /** Members of a mode, in order of their ids. */
-  async inMode(mode: Mode): Promise<readonly Member[]> {
+  async inMode(mode: Mode, timeoutMs?: number): Promise<readonly Member[]> {
     const found: Member[] = []
     for (const member of this.running) {
-      if ((await member.srvr())?.mode === mode) found.push(member)
+      if ((await member.srvr(timeoutMs))?.mode === mode) found.push(member)
     }
     return found
   }
 
   async leader(): Promise<Member> {
-    const [leader] = await this.inMode('leader')
+    // On a busy machine, the leader may need longer than a probe's usual timeout to answer.
+    const leader = (await this.inMode('leader'))[0] ?? (await this.inMode('leader', WAIT_MS))[0]
     assert.ok(leader !== undefined, 'a member leads')
     return leader
   }
