@@ -120,6 +120,16 @@ test('a connection stops waiting if the earlier write is lost with the leader', 
   deepEqual(errorsOf(moveAndRead(ensemble, old, 2)), [ErrorCode.noNode])
 })
 
+test('a connection that has waited stays open when the leader changes later', () => {
+  const ensemble = new TestEnsemble(2)
+  const old = clientAt(ensemble, 1)
+  old.create('/lock')
+  const again = moveAndRead(ensemble, old, 2)
+  ensemble.settle()
+  ensemble.killLeader(0)
+  ok(again.isOpen)
+})
+
 test("a learner doesn't wait for the start of the leader's epoch", () => {
   const ensemble = new TestEnsemble(2)
   const { session } = clientAt(ensemble, 1)
