@@ -108,6 +108,19 @@ test('so does a leader that answers on the election connection while its link is
   )
 })
 
+test("a member that has heard from the leader after an outage doesn't urge others to leave", () => {
+  const doubtsFromMs = (doesLeaderAnswer: boolean) => {
+    const { leavesAfterMs, watch } = watching()
+    return leavesAfterMs(ms => {
+      if (ms < 3000) return false
+      if (doesLeaderAnswer) watch.onNotification(LEADER, voteFor(LEADER, 'leading'))
+      watch.onNotification(3, DOUBTS)
+      return watch.doubts
+    })
+  }
+  deepEqual([doubtsFromMs(true), doubtsFromMs(false)], [6000, 3000])
+})
+
 test('the pings of a stuck leader count only if it commits, or waits for this disk', () => {
   const after = (proposals: 'none' | 'durable' | 'unwritten' | 'committed') => {
     const { core, leavesAfterMs, watch } = watching({ ping: proposals === 'none' ? PING : STUCK })

@@ -119,8 +119,28 @@ export class LeaderMonitor {
     return this.#isServed
   }
 
+  /**
+   * Whether to tell the other voters that this member doubts the leader. A member that has heard
+   * from the leader after an outage holds its doubt back until its extra time is nearly over.
+   * Otherwise a voter that hasn't noticed the outage would count that doubt, and leave.
+   */
   get doubts(): boolean {
+    const isRecovering = this.#isBack && this.#silentChecks < this.#recoveryChecks
+    return this.#isOverdue && !isRecovering
+  }
+
+  /** Whether the leader has shown no progress for half of its timeout. */
+  get #isOverdue(): boolean {
     return this.#silentChecks >= DOUBT_CHECKS
+  }
+
+  /**
+   * The extra time that the leader gets after a network outage, because the connection to it may be
+   * the last to recover. TCP doubles its pause after each retransmission, so a connection can stay
+   * silent for up to twice the length of the outage.
+   */
+  get #recoveryChecks(): number {
+    return this.#isServed ? 2 * this.#outageChecks : 0
   }
 
   start(): void {
@@ -178,7 +198,7 @@ export class LeaderMonitor {
    * stayed because one packet got through, the ensemble would lose another timeout.
    */
   get #mustLeaveToo(): boolean {
-    if (!this.doubts || !this.#isServed || this.#core.isObserver) return false
+    if (!this.#isOverdue || !this.#isServed || this.#core.isObserver) return false
     return this.#isQuorum(
       id => id !== this.#leader && (this.#opinionOf(id) ?? 'trusts') !== 'trusts',
     )
@@ -196,14 +216,14 @@ export class LeaderMonitor {
     this.#last = history.last
     this.#delivered = history.delivered
     if (hasLife) {
-      this.#wasOnlyWoken = this.doubts && this.#statedMs !== undefined
+      this.#wasOnlyWoken = this.#isOverdue && this.#statedMs !== undefined
       this.#silentChecks = this.#outageChecks = 0
       this.#isBack = false
       this.#opinions.clear()
       return false
     }
     this.#silentChecks++
-    if (!this.doubts) return false
+    if (!this.#isOverdue) return false
     // The other voters were first asked about the leader when `#silentChecks` reached
     // `DOUBT_CHECKS`. If too few of them have answered by now, suspect a network outage.
     if (this.#silentChecks > DOUBT_CHECKS && this.#isCutOff) this.#outageChecks = this.#silentChecks
@@ -272,7 +292,7 @@ export class LeaderMonitor {
     const stance = {
       ...NO_LEADER_CONTACT_REPORT,
       isServed: this.#isServed,
-      doubts: true,
+      doubts: this.doubts,
       asks: true,
     }
     if (isObserver) {
@@ -308,10 +328,7 @@ export class LeaderMonitor {
     if (this.#silentChecks < this.#limitChecks) return false
     if (this.#learner.hasMaster()) return !this.#isCutOff
     if (this.#isQuorum(id => this.#opinionOf(id) === 'elsewhere')) return true
-    // After a network outage, give the leader extra time, because the connection to it may be the
-    // last to recover. TCP doubles its pause after each retransmission, so a connection can stay
-    // silent for up to twice the length of the outage.
-    if (this.#isServed && this.#silentChecks < DOUBT_CHECKS + 2 * this.#outageChecks) return false
+    if (this.#silentChecks < DOUBT_CHECKS + this.#recoveryChecks) return false
     // Leave if a quorum of voters doubts the leader or doesn't follow it. A leader that is stuck
     // also answers with `doubts` about itself. That answer counts towards the quorum only if this
     // member can't even connect to the leader.

@@ -17,8 +17,8 @@ const MISTAKES: readonly Mutant[] = [
   {
     name: 'a leader gets no time to recover from an outage of the network',
     file: 'node/zab/following/leader-monitor.ts',
-    find: 'DOUBT_CHECKS + 2 * this.#outageChecks',
-    replace: 'DOUBT_CHECKS',
+    find: '2 * this.#outageChecks',
+    replace: '0',
   },
   {
     name: 'a member that has failed to lead is elected again at once',
