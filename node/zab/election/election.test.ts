@@ -8,7 +8,7 @@ import { ProtocolFeature } from '../../../lib/wire/records/quorum.ts'
 import { AlarmName } from '../inputs.ts'
 import { parseConfig } from '../membership/membership-tracker.ts'
 import { membership } from '../testing/configs.ts'
-import { diskOf } from '../testing/disks.ts'
+import { diskOf, termsOf } from '../testing/disks.ts'
 import { coreOf, Driver, voteFor } from '../testing/driver.ts'
 import { emptyState } from '../testing/state.ts'
 import { Election } from './election.ts'
@@ -570,6 +570,22 @@ test('a leader that has failed this member is joined again only if it serves a q
   equal(election.decided?.leader, undefined)
   hear(2, voteFor(3, 'following', { stance: SERVED }))
   equal(election.decided?.leader, 3n)
+})
+
+test('a member without an ensemble id completes the quorum of a leader with its history', () => {
+  const joinsLeaderWith = (terms: string) => {
+    const lineage = { terms: termsOf('1a:2'), recovery: undefined }
+    const recent = { base: makeZxid(1, 2), entries: [] }
+    const { alarm, election, hear } = looking(
+      coreOf(REPORTING, membership(5, 0), { lineage, recent }),
+    )
+    const served = { disk: diskOf(terms), ensembleId: 0xabn, peerEpoch: 2n, stance: SERVED }
+    hear(2, voteFor(2, 'leading', served))
+    hear(3, voteFor(2, 'following', served))
+    alarm('notify')
+    return election.decided?.leader === 2n
+  }
+  deepEqual(['1a:3 2b:5', '1x:3 2b:5', '1?:3 2b:5'].map(joinsLeaderWith), [true, false, false])
 })
 
 test('a member points to the recovery guide only if too few voters of its ensemble are there', () => {

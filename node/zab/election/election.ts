@@ -15,6 +15,7 @@ import { isQuorum, isQuorumOfAll, loneVoterRule } from '../../../lib/wire/quorum
 import type { PeerCore } from '../core.ts'
 import { DiskRules } from '../disks/disk-rules.ts'
 import { confirmedEnsembleId, isSameEnsemble, NO_ENSEMBLE_ID } from '../disks/ensemble-id.ts'
+import { haveCommonTerm } from '../disks/terms.ts'
 import { AlarmName } from '../inputs.ts'
 import { Oracle } from '../membership/oracle.ts'
 import { CandidateFilter } from './candidates.ts'
@@ -248,18 +249,13 @@ export class Election {
    */
   #joinInNeed(): boolean {
     const { disk, failedLeaders, survey, voting } = this.#core
-    const { currentEpoch, ensembleId, isBlank } = disk
+    const { currentEpoch, isBlank } = disk
     const { elected } = voting
     if (isBlank) return false
     for (const [id, ballot] of this.#established) {
       const isLeader = ballot.state === SenderState.leading && Number(ballot.leader) === id
       const isElected = elected?.leader === ballot.leader && elected.round === ballot.round
-      // This member's id may still be provisional, if it crashed just after the id was chosen.
-      const isOurs = isSameEnsemble(
-        confirmedEnsembleId(ballot.ensembleId),
-        confirmedEnsembleId(ensembleId),
-      )
-      if (!isLeader || !(isElected || isOurs)) continue
+      if (!isLeader || !(isElected || this.#isOfThisEnsemble(id, ballot))) continue
       if (ballot.peerEpoch < currentEpoch || survey.hasRefused(ballot, true)) continue
       if (!this.#disks.isFit(ballot) || this.#candidates.isDispensable(id)) continue
       // This member has just given that leader up. The voters that left with it may be slow to
@@ -272,6 +268,17 @@ export class Election {
       return true
     }
     return false
+  }
+
+  #isOfThisEnsemble(id: PeerId, ballot: Ballot): boolean {
+    const { ensembleId, terms } = this.#core.report()
+    // An ensemble has no id until a quorum runs zkcluster, and this member may have been away since
+    // then. A transaction that both members have is proof too.
+    if (ensembleId === NO_ENSEMBLE_ID) {
+      return haveCommonTerm(terms, this.#core.survey.reports.get(id)?.terms ?? [])
+    }
+    // This member's id may still be provisional, if it crashed just after the id was chosen.
+    return isSameEnsemble(confirmedEnsembleId(ballot.ensembleId), confirmedEnsembleId(ensembleId))
   }
 
   /**
