@@ -47,11 +47,15 @@ async function createWithData(cluster: string, voters: number): Promise<void> {
   await zkIn('default', `${cluster}-0`, 'create', '/before', cluster)
 }
 
-/** Only tags with a version can be a downgrade. */
+/**
+ * Only tags with a version can be a downgrade. By default, a stopped ensemble would keep its image,
+ * so the limit on upgrades is turned off.
+ */
 function installVersion(image: string): Promise<void> {
   const colon = image.lastIndexOf(':')
   const [repository, tag] = [image.slice(0, colon), image.slice(colon + 1)]
-  return installOperator(`nodeImage.repository=${repository}`, `nodeImage.tag=${tag}`)
+  const nodeImage = [`nodeImage.repository=${repository}`, `nodeImage.tag=${tag}`]
+  return installOperator(...nodeImage, 'maxConcurrentUpgrades=0')
 }
 
 void describe('small ensembles', () => {

@@ -16,8 +16,6 @@ import {
 } from '../harness/scenario-setup.ts'
 import { follow } from '../harness/terminal.ts'
 
-const ARCHIVER = `zkcluster.dev/backup-of=${NAME}`
-
 const keptUids = (): Promise<string> =>
   kubectl('get', 'pvc,service', '-l', VOTERS, '-o=jsonpath={.items[*].metadata.uid}')
 
@@ -56,13 +54,9 @@ void describe('a stopped cluster', () => {
     await follow('kubernetes/scale.md', 'Stop and start')
     await awaitCondition('Stopped', 'True', /keeps its data/)
     process.stdout.write(`# stopped after ${Math.round(performance.now() - beganMs)} ms\n`)
-    assert.deepEqual(await pods(VOTERS), [])
-    await until(
-      'the archiver is gone',
-      async () => (await pods(ARCHIVER)).length === 0,
-      STEP_MS,
-      500,
-    )
+    // The archiver has the cluster's label too, and stops after the members.
+    assert.deepEqual(await pods(`${VOTERS},zkcluster.dev/role!=archiver`), [])
+    await until('no pod is left', async () => (await pods(VOTERS)).length === 0, STEP_MS, 500)
     assert.equal((await awaitCondition('Ready', 'True', /stopped/)).reason, 'Stopped')
     await awaitCondition('Degraded', 'False', /stopped/)
     await kubectl('wait', '--for=condition=Ready', `zkobservers/${NAME}`, '--timeout=30s')
