@@ -2830,8 +2830,8 @@ spec:
                     minimum: 0
                     type: integer
                   order:
-                    description: When this ensemble gets a new operator's image, if
-                      the operator's chart sets `maxConcurrentUpgrades`. It waits
+                    description: When this ensemble gets a new operator's image, unless
+                      `maxConcurrentUpgrades` is 0 in the operator's chart. It waits
                       until all ensembles with a lower number have been upgraded,
                       except for those that are pinned, paused, stopped or migrating.
                       Defaults to 0, or to 1000 for one or two voters, which a broken

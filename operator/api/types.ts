@@ -615,8 +615,8 @@ export interface Update {
    */
   readonly allowDowngrade: boolean
   /**
-   * When this ensemble gets a new operator's image, if the operator's chart sets
-   * `maxConcurrentUpgrades`.
+   * When this ensemble gets a new operator's image, unless `maxConcurrentUpgrades` is 0 in
+   * the operator's chart.
    */
   readonly order?: number
   /**

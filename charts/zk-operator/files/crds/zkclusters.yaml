@@ -2355,9 +2355,9 @@ spec:
                       format: int64
                       minimum: -1000
                       maximum: 1000
-                      description: When this ensemble gets a new operator's image, if the operator's chart sets
-                        `maxConcurrentUpgrades`. It waits until all ensembles with a lower number
-                        have been upgraded, except for those that are pinned, paused, stopped or
+                      description: When this ensemble gets a new operator's image, unless `maxConcurrentUpgrades` is 0 in
+                        the operator's chart. It waits until all ensembles with a lower number have
+                        been upgraded, except for those that are pinned, paused, stopped or
                         migrating. Defaults to 0, or to 1000 for one or two voters, which a broken
                         image would take down. An ensemble that isn't Ready holds up another one
                         only if one of the two sets this field.
