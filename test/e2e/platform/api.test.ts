@@ -98,7 +98,11 @@ const REFUSED: readonly (readonly [name: string, spec: JsonObject, reason: RegEx
     /a dedicated pool needs at least 1/,
   ],
   ['secret', { tls: { members: { secretName: 'A b' } } }, /spec.tls.members.secretName/],
-  ['nobody', { tls: { clients: { clientAuth: 'need' } } }, /secretName: Required value/],
+  [
+    'nobody',
+    { tls: { clients: { secretName: 'own', dnsNames: ['zk.example.com'] } } },
+    /only to certificates that the operator issues/,
+  ],
   [
     'shared',
     { tls: { clients: { secretName: 'one' }, members: { secretName: 'one' } } },
