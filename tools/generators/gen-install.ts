@@ -20,8 +20,8 @@ const NAMESPACE =
   '  labels:\n    pod-security.kubernetes.io/enforce: restricted\n'
 
 /**
- * The Kubernetes version that Helm renders for. Every version that the chart accepts gives the same
- * result.
+ * The Kubernetes version that Helm renders for. The result also works on the older versions that
+ * the chart accepts, which drop the `matchLabelKeys` of the anti-affinity.
  */
 const KUBE_VERSION = '1.33.0'
 

@@ -117,6 +117,10 @@ spec:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
+                {{- /* Without this, the old pods count too, and an upgrade can put all new ones on one node. */}}
+                {{- if semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version }}
+                matchLabelKeys: [pod-template-hash]
+                {{- end }}
                 labelSelector:
                   matchLabels:
                     {{- include "zk-operator.selector" . | nindent 20 }}
@@ -129,6 +133,7 @@ spec:
         - maxSkew: 1
           topologyKey: topology.kubernetes.io/zone
           whenUnsatisfiable: ScheduleAnyway
+          matchLabelKeys: [pod-template-hash]
           labelSelector:
             matchLabels:
               {{- include "zk-operator.selector" . | nindent 14 }}
