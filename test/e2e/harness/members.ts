@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { poll } from '../../interop/harness/wait.ts'
 import { type Cluster, IMAGES, isReady, kubectl, type Pod, pods, read } from './kube.ts'
-import { members, NAME, ready, VOTERS } from './scenario-setup.ts'
+import { MEMBER_PODS, members, NAME, ready, VOTERS } from './scenario-setup.ts'
 
 export const STEP_MS = 60_000
 /** The annotation that requests a restart of all members. */
@@ -41,7 +41,7 @@ export async function restartAll(): Promise<void> {
 
 /** Names of the voters whose pod is ready. */
 export async function readyVoters(): Promise<readonly string[]> {
-  return (await pods(VOTERS)).filter(isReady).map(pod => pod.metadata.name)
+  return (await pods(MEMBER_PODS)).filter(isReady).map(pod => pod.metadata.name)
 }
 
 /** How far each voter is on its way to TLS between members. Voters without TLS are left out. */

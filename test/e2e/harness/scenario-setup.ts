@@ -20,6 +20,8 @@ import type { Report } from './load.ts'
 
 export const NAME = 'demo'
 export const VOTERS: string = `zkcluster.dev/cluster=${NAME}`
+/** With TLS between the members, the archiver's pod has the cluster's label too. */
+export const MEMBER_PODS: string = `${VOTERS},zkcluster.dev/role!=archiver`
 
 export const OPERATOR_NAMESPACE = 'zk-operator'
 export const READY_MS = 120_000
@@ -102,7 +104,7 @@ export async function ready(voters: number): Promise<void> {
 }
 
 export async function members(): Promise<readonly Pod[]> {
-  return (await pods(VOTERS)).filter(pod => pod.metadata.deletionTimestamp === undefined)
+  return (await pods(MEMBER_PODS)).filter(pod => pod.metadata.deletionTimestamp === undefined)
 }
 
 export async function member(ordinal: number): Promise<Pod> {

@@ -7,6 +7,7 @@ import { awaitCondition, removeEnsemble, STEP_MS, valuesOf, zkIn } from '../harn
 import {
   createEnsemble,
   installOperator,
+  MEMBER_PODS,
   NAME,
   patch,
   ready,
@@ -54,8 +55,7 @@ void describe('a stopped cluster', () => {
     await follow('kubernetes/scale.md', 'Stop and start')
     await awaitCondition('Stopped', 'True', /keeps its data/)
     process.stdout.write(`# stopped after ${Math.round(performance.now() - beganMs)} ms\n`)
-    // The archiver has the cluster's label too, and stops after the members.
-    assert.deepEqual(await pods(`${VOTERS},zkcluster.dev/role!=archiver`), [])
+    assert.deepEqual(await pods(MEMBER_PODS), [])
     await until('no pod is left', async () => (await pods(VOTERS)).length === 0, STEP_MS, 500)
     assert.equal((await awaitCondition('Ready', 'True', /stopped/)).reason, 'Stopped')
     await awaitCondition('Degraded', 'False', /stopped/)

@@ -10,6 +10,7 @@ import { apply, command, IMAGES, kubectl, pods, read } from '../harness/kube.ts'
 import {
   installOperator,
   killOperator,
+  MEMBER_PODS,
   member,
   members,
   NAME,
@@ -75,7 +76,7 @@ async function assertAcceptedByAll(login: Login): Promise<void> {
 /** Changes when a pod is replaced or its container restarts. */
 async function starts(): Promise<string> {
   const path = 'jsonpath={.items[*].status.containerStatuses[*].containerID}'
-  return await kubectl('get', 'pods', '-l', VOTERS, '-o', path)
+  return await kubectl('get', 'pods', '-l', MEMBER_PODS, '-o', path)
 }
 
 async function takeCopy(name: string): Promise<void> {
