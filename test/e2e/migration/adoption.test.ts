@@ -248,7 +248,7 @@ void describe('adoption', { concurrency: true }, () => {
         kubectl wait pod zookeeper-0 --for=delete --timeout=2m`)
       const before = await site.files()
       await site.patch({ paused: false })
-      await site.degraded(/that of member 0, and this is member 1; .* with firstId: 0$/)
+      await site.degraded(/that of member 0, and this is member 1; .* with firstId: 0\. /)
       await assert.rejects(site.patch({ firstId: 0 }), /firstId: cannot be changed/)
       await assert.rejects(site.patch({ adoptFrom: null }), /adoptFrom: cannot be changed/)
       await site.type('kubectl delete zkcluster zookeeper --cascade=foreground')
