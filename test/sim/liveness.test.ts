@@ -9,7 +9,7 @@ import { ACCEPTED_PAUSES_MS } from './liveness/slow-seeds.ts'
 const SEEDS = 100
 const QUICK_SEEDS = 3
 const RARE_SEEDS = [
-  1434, 1565, 2391, 2480, 3052, 3234, 3846, 5066, 5105, 5338, 5955, 6116, 9075, 9173,
+  418, 1434, 1565, 2391, 2480, 3052, 3234, 3846, 4455, 5066, 5105, 5338, 5955, 6116, 9075, 9173,
 ]
 
 async function playAll(chosen: readonly number[]): Promise<void> {
