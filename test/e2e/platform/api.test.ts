@@ -99,7 +99,7 @@ const REFUSED: readonly (readonly [name: string, spec: JsonObject, reason: RegEx
   ],
   ['secret', { tls: { members: { secretName: 'A b' } } }, /spec.tls.members.secretName/],
   [
-    'nobody',
+    'own-names',
     { tls: { clients: { secretName: 'own', dnsNames: ['zk.example.com'] } } },
     /only to certificates that the operator issues/,
   ],
