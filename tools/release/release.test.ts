@@ -22,6 +22,7 @@ test('charts, manifests, the Dockerfile and the manual have the version of packa
 test('versions are found in sample output and chart values, but not in prose', () => {
   deepEqual(versionsIn('1  zk1:2181  leader  0  0x100000002  1        zkcluster 1.2.3'), ['1.2.3'])
   deepEqual(versionsIn('image: {repository: zkcluster-as-bitnami, tag: 1.2.3}'), ['1.2.3'])
+  deepEqual(versionsIn('app.kubernetes.io/version: 1.2.3'), ['1.2.3'])
   deepEqual(versionsIn('Before zkcluster 1.2.3, use {repository: zookeeper, tag: 3.9.3}.'), [])
 })
 

@@ -20,7 +20,7 @@ const FILES = [...SHIPPED, ...PAGES]
 const BEFORE_VERSION = [
   '^ARG VERSION=',
   '^(?:version|appVersion): ',
-  'app\\.kubernetes\\.io/version: "',
+  'app\\.kubernetes\\.io/version: "?',
   '\\b(?:zkcluster|zk-operator|zk-cluster)-',
   '\\bzkcluster-(?:node|operator|kerberos|minimal|as-bitnami|as-official)[:-]',
   '--version ',
