@@ -20,10 +20,10 @@ const NAMESPACE =
   '  labels:\n    pod-security.kubernetes.io/enforce: restricted\n'
 
 /**
- * The Kubernetes version that Helm renders for. The result also works on the older versions that
- * the chart accepts, which drop the `matchLabelKeys` of the anti-affinity.
+ * Helm renders for the oldest Kubernetes that the chart accepts. An API server drops fields that it
+ * doesn't know yet, and tools for GitOps would then report drift.
  */
-const KUBE_VERSION = '1.33.0'
+const KUBE_VERSION = '1.29.0'
 
 function template(helm: string, ...more: readonly string[]): string {
   const text = execFileSync(

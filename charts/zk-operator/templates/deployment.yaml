@@ -117,13 +117,16 @@ spec:
             - weight: 100
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
-                {{- /* Without this, the old pods count too, and an upgrade can put all new ones on one node. */}}
+                {{- /*
+                If the old pods counted too, an upgrade could put all new ones on one node. The labels tell
+                versions apart, and matchLabelKeys, which older API servers drop, any other change.
+                */}}
                 {{- if semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version }}
                 matchLabelKeys: [pod-template-hash]
                 {{- end }}
                 labelSelector:
                   matchLabels:
-                    {{- include "zk-operator.selector" . | nindent 20 }}
+                    {{- include "zk-operator.labelsWith" (list $ .Values.podLabels) | nindent 20 }}
       {{- end }}
       {{- if .Values.topologySpreadConstraints }}
       topologySpreadConstraints:

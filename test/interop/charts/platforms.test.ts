@@ -3,6 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parse } from 'yaml'
+import { listAt, objectAt } from '../../../operator/api/read.ts'
 import { settled } from '../../../operator/controller/testing/scenario-helpers.ts'
 import { TestWorld } from '../../../operator/controller/testing/simulated-cluster.ts'
 import { needProgram, run } from '../peers/command.ts'
@@ -54,6 +55,16 @@ test('only several operators get a budget and are spread', async () => {
       equal(text.includes(`"${word}"`), count > 1, word)
     }
   }
+})
+
+test('an operator avoids the nodes of its own version, but not those of the previous one', async () => {
+  const objects = await render('op', 'zk-operator', ['crds.install=false,podLabels.team=a'])
+  const pod = objectAt(only(objects, 'Deployment').spec, 'template')
+  const antiAffinity = objectAt(pod, 'spec', 'affinity', 'podAntiAffinity')
+  const [term] = listAt(antiAffinity, 'preferredDuringSchedulingIgnoredDuringExecution')
+  const avoided = objectAt(term, 'podAffinityTerm', 'labelSelector', 'matchLabels')
+  deepEqual(avoided, objectAt(pod, 'metadata', 'labels'))
+  ok('app.kubernetes.io/version' in avoided)
 })
 
 test('the standard roles get all kinds, and write no status', async () => {

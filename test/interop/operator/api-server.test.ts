@@ -67,10 +67,12 @@ void describe('Kubernetes 1.29', () => {
       'migrateFrom.servers=old:2181,migrateFrom.accept={MemberDown,MemberDown:2}',
       'service.ipFamilies={IPv6},headlessService.ipFamilyPolicy=PreferDualStack',
     ]
+    // helm install asks the server for its version, but helm template has to be told.
+    const version = ['--kube-version=1.29.0']
     const objects = [
       ...objectsIn('manifests/examples/*.yaml'),
-      ...(await render('zk', 'zk-cluster', values)),
-      ...(await render('op', 'zk-operator', ['replicaCount=2,crds.install=false'])),
+      ...(await render('zk', 'zk-cluster', values, version)),
+      ...(await render('op', 'zk-operator', ['replicaCount=2,crds.install=false'], version)),
     ]
     await apply(objects, '--dry-run=server')
   })
