@@ -97,7 +97,9 @@ export const COPIES: readonly Scene[] = [
       // No copy has these writes.
       stage.batches.pop()
       await stage.start()
-      await stage.judge('together', 'all')
+      // A copy that records a later commit than its log has can't be told from a log that lost its
+      // end. So the members ask, and must all serve after the decision.
+      await stage.judge('together', 'perhaps')
     },
   },
   {
