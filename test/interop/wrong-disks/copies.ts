@@ -1,4 +1,5 @@
 /** Disks from an earlier time or from another member. */
+import assert from 'node:assert/strict'
 import { until } from '../harness/wait.ts'
 import {
   copySmallFiles,
@@ -87,19 +88,25 @@ export const COPIES: readonly Scene[] = [
     play: async stage => {
       await beginWith(stage, 'before')
       const copies = stage.voters.map(voter => [voter, stage.copyOf(voter)] as const)
-      await stage.write('during')
-      for (const [voter, copy] of copies) {
-        await until(`member ${voter.id} notes the commits`, () => hasNotedSince(voter, copy))
-        copySmallFiles(voter, copy)
+      // A member's first note may still be about a write that its copy has.
+      for (const name of ['during', 'later']) {
+        await stage.write(name)
+        for (const [voter, copy] of copies) {
+          await until(`member ${voter.id} notes the commits`, () => hasNotedSince(voter, copy))
+          copySmallFiles(voter, copy)
+        }
       }
       await stage.stop()
       for (const [voter, copy] of copies) putBack(voter, copy)
       // No copy has these writes.
-      stage.batches.pop()
+      stage.batches.splice(-2)
       await stage.start()
-      // A copy that records a later commit than its log has can't be told from a log that lost its
-      // end. So the members ask, and must all serve after the decision.
+      const kinds = new Set(stage.voters.map(({ kind }) => kind))
+      if (!kinds.has('ours')) return stage.judge('together', 'all')
+      // Each copy records a later commit than its log has, just like a log that has lost its end.
+      // So the members must ask, and all serve after the decision.
       await stage.judge('together', 'perhaps')
+      if (!kinds.has('apache')) assert.deepEqual(stage.views.at(-1)?.serving, [])
     },
   },
   {
