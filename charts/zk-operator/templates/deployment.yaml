@@ -119,7 +119,7 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 {{- /*
                 If the old pods counted too, an upgrade could put all new ones on one node. The labels tell
-                versions apart, and matchLabelKeys, which older API servers drop, any other change.
+                versions apart. matchLabelKeys covers other changes too, but older API servers drop it.
                 */}}
                 {{- if semverCompare ">=1.31.0-0" .Capabilities.KubeVersion.Version }}
                 matchLabelKeys: [pod-template-hash]
