@@ -22,6 +22,12 @@ const PAUSE_MS = 2500
  * let a harmful remedy pass by luck.
  */
 const PLAYS_IN_DOUBT = 20
+/**
+ * A scene fails only if its totals are still worse after this many plays. After a rolling restart,
+ * a client that lands on a slow member loses 100 s, with or without remedies. Among the clients of
+ * a thousand seeds, some have that bad luck in most of the first plays.
+ */
+const PLAYS_BEFORE_FAILING = 80
 /** What one client has waited in one period, summed over the plays. */
 interface Balance {
   withMs: number
@@ -39,6 +45,7 @@ export async function judgeRemedies(
   const balances = new Map<string, Balance>()
   let first: Omit<Outcome, 'isVoid'> | undefined
   let isVoid = true
+  let plays = 1
   for (let play = 0; ; play++) {
     const options = { seed: seed + play * 1_000_003, isTracing }
     const withRemedies = await playRun(plan, { ...options, hasRemedies: true }, soon, see)
@@ -53,14 +60,17 @@ export async function judgeRemedies(
     const waitedMs = { with: totalMs(withRemedies), without: totalMs(without) }
     first ??= { ensemble: withRemedies.ensemble, remedies: withRemedies.remedies, waitedMs }
     const worse = [...balances].filter(([, { allowedMs, withMs }]) => withMs > allowedMs)
-    const isInDoubt = play > 0 || worse.length > 0
-    if (isInDoubt && play + 1 < PLAYS_IN_DOUBT) continue
+    if (play + 1 < plays) continue
+    if (worse.length > 0 && plays < PLAYS_BEFORE_FAILING) {
+      plays = plays === 1 ? PLAYS_IN_DOUBT : PLAYS_BEFORE_FAILING
+      continue
+    }
     if (worse.length === 0) {
       const outcome = { ...first, isVoid }
       plan.expect?.(outcome)
       return outcome
     }
-    const seconds = (ms: number): string => `${(ms / PLAYS_IN_DOUBT / 1000).toFixed(1)} s`
+    const seconds = (ms: number): string => `${(ms / PLAYS_BEFORE_FAILING / 1000).toFixed(1)} s`
     const lines = worse.map(
       ([who, each]) => `${who} waits ${seconds(each.withMs)} instead of ${seconds(each.withoutMs)}`,
     )
