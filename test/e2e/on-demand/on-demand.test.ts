@@ -172,13 +172,20 @@ class Recording {
       replicas: this.pool.spec.replicas,
     })
     const { reason } = this.pool.status.autoscaling ?? {}
-    process.stdout.write(`# ${JSON.stringify({ ...point, reason, movable: this.movable })}\n`)
+    const { state, message } = (await readRebalancing()) ?? {}
+    const rebalancing = state === 'Waiting' ? message : state
+    const line = { ...point, reason, movable: this.movable, rebalancing }
+    process.stdout.write(`# ${JSON.stringify(line)}\n`)
   }
 }
 
-async function isBalanced(): Promise<boolean> {
+async function readRebalancing() {
   const { status } = await read<{ status: ZkClusterStatus }>('zk', NAME)
-  return status.rebalance?.[0]?.state === 'Balanced'
+  return status.rebalance?.[0]
+}
+
+async function isBalanced(): Promise<boolean> {
+  return (await readRebalancing())?.state === 'Balanced'
 }
 
 function throughput(points: readonly Point[]): number {
