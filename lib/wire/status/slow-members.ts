@@ -53,7 +53,8 @@ export function mergedFindings(reported: readonly DelayFinding[]): readonly Dela
  * Decides whether clients should be on this member. They should not if its process or one of its
  * links is slow. A member may send its clients away only if this is false. The operator, `zk` and
  * the dashboard neither start nor recommend a rebalancing while it is false for any member, because
- * a disconnected client chooses its next member at random.
+ * a disconnected client chooses its next member at random. The operator makes one exception, for
+ * members that their own clients overload (operator/plan/clients/rebalance.ts).
  */
 export function shouldHaveClients(id: PeerId, findings: readonly DelayFinding[]): boolean {
   return !findings.some(finding => {

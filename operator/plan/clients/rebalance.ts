@@ -23,6 +23,7 @@ import {
   type ClientGroup,
   clientGroups,
   isOverloaded,
+  mean,
   movableConnections,
 } from '../observers/demand.ts'
 import { leavingPods } from '../observers/drain-observers.ts'
@@ -92,6 +93,23 @@ function isOnlyBusy(observed: ObservedState, { rule }: Plan): boolean {
   )
 }
 
+/**
+ * An overload makes a member and its links look slow too, and waiting for that to pass would keep
+ * the clients that cause it in place. So a finding doesn't count if it is about an overloaded
+ * member with more than its share of the clients, because that member is going to lose clients.
+ */
+function couldClientsMoveToSlowMember(observed: ObservedState, group: ClientGroup): boolean {
+  const share = mean(group.pods, pod => movableConnections(observed, pod))
+  const crowded = group.pods.filter(
+    pod => movableConnections(observed, pod) > share && isOverloaded({ ...group, pods: [pod] }),
+  )
+  const findings = mergedFindings(observed.pods.flatMap(({ answer }) => answer?.slow ?? []))
+  const unexplained = findings.filter(finding =>
+    crowded.every(({ id }) => shouldHaveClients(id, [finding])),
+  )
+  return !group.pods.every(({ id }) => shouldHaveClients(id, unexplained))
+}
+
 /** Whether the rebalancing has an outcome. */
 export function hasRebalanceEnded({ state }: RebalanceStatus): boolean {
   return Object.hasOwn(REBALANCE_OUTCOME_TEXTS, state)
@@ -124,8 +142,7 @@ function advance(
       status: { ...waiting, time: before.time, ...omitUndefined({ progress: before.progress }) },
     }
   }
-  const findings = mergedFindings(observed.pods.flatMap(({ answer }) => answer?.slow ?? []))
-  if (!pods.every(({ id }) => shouldHaveClients(id, findings))) {
+  if (couldClientsMoveToSlowMember(observed, { ...group, pods })) {
     return {
       status: hasRebalanceEnded(before) ? before : { ...waiting, time: before.time, message: SLOW },
     }
