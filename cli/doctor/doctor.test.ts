@@ -231,6 +231,8 @@ test('each risky setting or count of a member is one finding', () => {
     enforcesQuota: false,
     areOurs: true,
   })
+  const out = { ...strict, status: { ...strict.status, isServing: false } }
+  assert.equal(summarizeServerSettings([sound, out], undefined).maxBufferBytes, 0xfffff)
 })
 
 test('no quorum and a split are problems', () => {

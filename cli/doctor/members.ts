@@ -71,14 +71,19 @@ export function summarizeServerSettings(
   const reported = members.flatMap(({ properties }) =>
     properties === undefined ? [] : [properties],
   )
-  const buffers = reported.map(each => Number(each['jute.maxbuffer']) || DEFAULT_MAX_BUFFER)
+  // A member whose low limit keeps it from joining rejects no write, and has a finding of its own.
+  const buffers = members.flatMap(({ properties, status }) =>
+    properties === undefined || !status.isServing
+      ? []
+      : [Number(properties['jute.maxbuffer']) || DEFAULT_MAX_BUFFER],
+  )
   const isOn = (each: AdminAnswer): boolean =>
     /^true$/i.test(String(each['zookeeper.enforceQuota']))
-  const fallback = reported.length === 0 ? 'default' : 'members'
+  const fallback = buffers.length === 0 ? 'default' : 'members'
   return {
     maxBufferSource: ownMaxBuffer === undefined ? fallback : 'client',
     maxBufferBytes:
-      ownMaxBuffer ?? (reported.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
+      ownMaxBuffer ?? (buffers.length === 0 ? DEFAULT_MAX_BUFFER : Math.min(...buffers)),
     // Quotas count as enforced only if all members that answered enforce them, because any voter
     // may become the leader.
     enforcesQuota: reported.length === 0 ? undefined : reported.every(isOn),
