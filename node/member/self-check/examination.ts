@@ -52,6 +52,11 @@ const CATCH_UP_MS = 1000
 const CATCH_UP_POLL_MS = 20
 /** A new follower opens its quorum port with its next ping, which comes about once a second. */
 const PORT_OPENS_MS = 1200
+/**
+ * On a slow disk, the check's own test file delays a write of the log, which then seems to hang.
+ * So a problem of the log counts only if it is still there after this time.
+ */
+const DISK_SETTLES_MS = 1000
 const UNTESTED: PortsReach = { election: null, quorum: null }
 
 export async function examine(
@@ -74,6 +79,7 @@ export async function examine(
     caughtUp(),
   ])
   const peers = files.usesObserverMasters ? await withFallback(member, probes, tested) : tested
+  if (member.logProblem() !== undefined) await pause(DISK_SETTLES_MS)
   const logProblem = member.logProblem()
   return {
     id: member.id,

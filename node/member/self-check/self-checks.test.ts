@@ -37,6 +37,9 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
     ackedByOne: (): Zxid => world.committed,
     /** Until then, member 1 refuses connections to its quorum port. */
     refusesUntilMs: 0,
+    /** For this long, the check of member 1's files holds up a write of its log. */
+    probeDelaysLogMs: 0,
+    hangsUntilMs: 0,
     examinations: 0,
     contacted: new Set<number>(),
   }
@@ -67,7 +70,7 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
         appliedZxid: () => world.committed,
         describe: () => describe() as unknown as PeerDescription,
         lostFiles: () => undefined,
-        logProblem: () => undefined,
+        logProblem: () => (id === 1 && Date.now() < world.hangsUntilMs ? 'it hangs' : undefined),
         isWaitingForSpace: () => false,
       },
     })
@@ -79,6 +82,7 @@ function setUp(t: TestContext, { isOneApache = false } = {}) {
     member.start(() => ({
       checkFiles: async () => {
         world.examinations++
+        if (id === 1) world.hangsUntilMs = Date.now() + world.probeDelaysLogMs
         return world.files.get(id) ?? {}
       },
       testPorts: async to => {
@@ -135,6 +139,15 @@ test('without a request, a fault shows within 32 seconds, and its repair within 
   world.files.clear()
   await pass(12_500)
   assert.equal(answers(), 'yes yes yes')
+})
+
+test('a disk does not count as hung if only the check itself has delayed a write', async t => {
+  const { world, pass, ask } = setUp(t)
+  await pass(3000)
+  world.probeDelaysLogMs = 600
+  assert.equal(await ask(), 'yes yes yes')
+  world.probeDelaysLogMs = 60_000
+  assert.equal(await ask(), 'yes no no')
 })
 
 test('a refused quorum port counts only if it is not about to open', async t => {
