@@ -24,7 +24,8 @@ NODE="$(node -p process.execPath)"
 mkdir -p "$ROOT"/{bin,proc,sys,dev,tmp,repo}
 cp /bin/busybox "$NODE" "$ROOT/bin"
 ldd "$NODE" | grep -o '/[^ ]*' | xargs cp -L --parents -t "$ROOT"
-cp -r --parents Dockerfile package.json cli client dist lib node test/interop tools "$ROOT/repo"
+cp -r --parents Dockerfile package.json cli client dist lib node test/interop tools \
+  node_modules/@exodus/bytes "$ROOT/repo"
 cat > "$ROOT/init" << EOF
 #!/bin/busybox sh
 /bin/busybox --install /bin
