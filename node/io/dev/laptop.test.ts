@@ -6,23 +6,56 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync 
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { after, test } from 'node:test'
+import { after, type TestContext, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import { Client, ok } from '../../../test/interop/harness/client.ts'
 
 const REPOSITORY = join(import.meta.dirname, '..', '..', '..')
 const START = /"start": "(.*)"/.exec(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'))?.[1]
 
-const dataDir = mkdtempSync(join(tmpdir(), 'zkcluster-laptop-'))
-let started: ChildProcess | undefined
-after(() => {
-  // A failed test must not leave processes behind.
-  if (started?.exitCode === null) signalAll(started, 'SIGKILL')
-  rmSync(dataDir, { recursive: true, force: true })
-})
+const MAIN = join(REPOSITORY, 'node', 'main.ts')
+/** Each test loads the sources in at least four processes, while other tests need the cores too. */
+const timeout = 300_000
 
-/** A terminal sends signals to the whole process group, so to the members too. */
-function signalAll({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  if (pid !== undefined) process.kill(-pid, signal)
+const dataDirs = mkdtempSync(join(tmpdir(), 'zkcluster-laptop-'))
+after(() => rmSync(dataDirs, { recursive: true, force: true }))
+
+const newDataDir = (): string => mkdtempSync(join(dataDirs, 'data-'))
+const optionsFor = (dataDir: string): string[] => ['--observers', '0', '--data', dataDir]
+
+/** Starts a process group that ends with the test, even if only the members are left of it. */
+function launch(t: TestContext, program: string, args: readonly string[]): ChildProcess {
+  const child = spawn(program, args, {
+    cwd: REPOSITORY,
+    env: { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}` },
+    detached: true,
+    stdio: ['ignore', 'pipe', 'inherit'],
+  })
+  t.after(async () => {
+    signalAll(child, 'SIGKILL')
+    await endOfAll(child)
+  })
+  return child
+}
+
+function launchLaptop(t: TestContext, dataDir: string): ChildProcess {
+  return launch(t, process.execPath, [MAIN, '--laptop', ...optionsFor(dataDir)])
+}
+
+async function endOfAll(child: ChildProcess): Promise<void> {
+  while (signalAll(child, 0)) await setTimeout(10)
+}
+
+/**
+ * Sends a signal to the whole process group, as a terminal does, so to the members too. Returns
+ * false if no process of the group is left.
+ */
+function signalAll({ pid }: ChildProcess, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return process.kill(-pid!, signal)
+  } catch {
+    return false
+  }
 }
 
 /** `2 leads (pid 16914)` of each member, by id. */
@@ -47,16 +80,9 @@ function linesOf({ stdout }: ChildProcess): (is: (line: string) => boolean) => P
   }
 }
 
-test('a killed leader is restarted, with all data', {
-  timeout: 90_000,
-}, async () => {
-  started = spawn(`${START} --observers 0 --data '${dataDir}'`, {
-    cwd: REPOSITORY,
-    shell: true,
-    env: { ...process.env, PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH']}` },
-    detached: true,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+test('a killed leader is restarted, with all data', { timeout }, async t => {
+  const dataDir = newDataDir()
+  const started = launch(t, 'sh', ['-c', `${START} "$@"`, 'sh', ...optionsFor(dataDir)])
   const ended = once(started, 'exit')
   const lineWith = linesOf(started)
   const allServe = async (): Promise<ReturnType<typeof membersIn>> => {
@@ -112,73 +138,52 @@ test('a killed leader is restarted, with all data', {
   }
 })
 
-test('when `npm start` ends, its members end, too', { timeout: 60_000 }, async () => {
-  const main = join(REPOSITORY, 'node', 'main.ts')
-  const options = ['--observers', '0', '--data', dataDir]
-  const ways: readonly (readonly [NodeJS.Signals, string, readonly string[]])[] = [
-    ['SIGKILL', process.execPath, [main, '--laptop', ...options]],
-    // npm passes the signal on to a shell.
-    ['SIGTERM', 'npm', ['start', '--', ...options]],
-  ]
-  for (const [signal, program, args] of ways) {
-    const stdio = ['ignore', 'pipe', 'inherit'] as const
-    started = spawn(program, args, { cwd: REPOSITORY, detached: true, stdio: [...stdio] })
-    const members = membersIn(await linesOf(started)(line => line.includes(' leads ')))
-    started.kill(signal)
-    for (const { pid } of members.values()) {
-      while (isRunning(pid)) await new Promise(resolve => setTimeout(resolve, 10))
-    }
-  }
-  started = undefined
+test('when `npm start` ends, its members end, too', { timeout }, async t => {
+  // Without `--ignore-scripts`, npm would build the dashboard while other tests write to dist/.
+  const started = launch(t, 'npm', ['start', '--ignore-scripts', '--', ...optionsFor(newDataDir())])
+  await linesOf(started)(line => line.includes(' leads '))
+  // npm passes the signal on to a shell.
+  started.kill('SIGTERM')
+  await endOfAll(started)
 })
+
+for (const [state, text] of [
+  ['serve', ' leads '],
+  ['are still loading', 'are starting'],
+] as const) {
+  test(`members that ${state} end when their parent is killed`, { timeout }, async t => {
+    const started = launchLaptop(t, newDataDir())
+    await linesOf(started)(line => line.includes(text))
+    started.kill('SIGKILL')
+    await endOfAll(started)
+  })
+}
 
 test('a disk without space for the logs does not end the ensemble', {
   skip: process.platform !== 'linux',
-  timeout: 60_000,
+  timeout,
 }, async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'zkcluster-laptop-'))
-  t.after(() => rmSync(folder, { recursive: true, force: true }))
-  mkdirSync(join(folder, 'member-1'))
-  symlinkSync('/dev/full', join(folder, 'member-1', 'member.log'))
-  const main = join(REPOSITORY, 'node', 'main.ts')
-  const args = [main, '--laptop', '--observers', '0', '--data', folder]
-  started = spawn(process.execPath, args, { detached: true, stdio: ['ignore', 'pipe', 'ignore'] })
+  const dataDir = newDataDir()
+  mkdirSync(join(dataDir, 'member-1'))
+  symlinkSync('/dev/full', join(dataDir, 'member-1', 'member.log'))
+  const started = launchLaptop(t, dataDir)
   const ended = once(started, 'exit')
-  await linesOf(started)(line =>
-    [...membersIn(line).values()].some(({ state }) => state === 'leads'),
-  )
+  await linesOf(started)(line => line.includes(' leads '))
   signalAll(started, 'SIGINT')
   equal((await ended)[0], 0)
 })
 
-test('an ensemble keeps its ports while its members are not listening', {
-  timeout: 60_000,
-}, async t => {
-  const main = join(REPOSITORY, 'node', 'main.ts')
+test('an ensemble keeps its ports while its members are not listening', { timeout }, async t => {
   const addresses: string[] = []
-  for (const name of ['first', 'second']) {
-    const args = [main, '--laptop', '--observers', '0', '--data', join(dataDir, name)]
-    const child = spawn(process.execPath, args, { detached: true })
-    const ended = once(child, 'exit')
-    t.after(async () => {
-      signalAll(child, 'SIGKILL')
-      await ended
-    })
-    await linesOf(child)(line => line.includes('are starting'))
+  for (const dataDir of [newDataDir(), newDataDir()]) {
+    const started = launchLaptop(t, dataDir)
+    await linesOf(started)(line => line.includes('are starting'))
     // The members are still loading, and stay that way.
-    signalAll(child, 'SIGSTOP')
-    const folder = join(dataDir, name, 'member-1')
+    signalAll(started, 'SIGSTOP')
+    const folder = join(dataDir, 'member-1')
     const files = readdirSync(folder).filter(file => file.startsWith('zoo.cfg'))
     const settings = files.map(file => readFileSync(join(folder, file), 'utf8')).join('\n')
     addresses.push(/^server\.1=.*/m.exec(settings)![0])
   }
   notEqual(addresses[0], addresses[1])
 })
-
-function isRunning(pid: number): boolean {
-  try {
-    return process.kill(pid, 0)
-  } catch {
-    return false
-  }
-}
