@@ -44,10 +44,17 @@ const BUILDING = 'test/interop/{dashboard,memory,package}/*.test.ts'
  */
 const LONGEST = `test/interop/{${[
   'backups/stores',
+  'dashboard/causes',
+  'dashboard/statements',
   'days/days',
+  'ensemble/observer-masters',
   'ensemble/packagings',
   'ensemble/previous-release',
+  'faults/slow-network',
+  'manual/setup',
+  'memory/full-tree',
   'memory/greedy',
+  'monitoring/alerts',
   'package/consumers',
   'restarts/restarts',
 ].join()}}.test.ts`
