@@ -28,7 +28,7 @@ const WITH_SUPER = { 'DigestAuthenticationProvider.superDigest': idOf('super:x')
 
 async function memberWith(keys: Keys = {}, jaas?: string) {
   const { config, database, schemes } = (await openServer(configOf(keys, jaas))).pipeline
-  const member = { config, database, schemes }
+  const member = { config, database, schemes, isServing: true }
   const { tree } = database
   const create = (path: string, acl: readonly Acl[], parent = ROOT) =>
     tree.create(parent, pathAndData(path, null), acl, 0, 0)
@@ -49,6 +49,24 @@ test('one protected znode takes the rights away, and its deletion gives them bac
   assert.deepEqual(rights(as('ann:x')), ['listRoot'])
   tree.delete(id)
   assert.deepEqual(rights(), ALL)
+})
+
+test('an empty member hides its details until it has joined, if a super user can read them', async () => {
+  const { quorum } = configOf({
+    'server.1': 'a:1:2',
+    'server.2': 'b:1:2',
+    initLimit: 5,
+    syncLimit: 2,
+  })
+  const showsDetails = async (keys: Keys, isServing: boolean, requester: Requester = {}) => {
+    const { member } = await memberWith(keys)
+    const config = { ...member.config, quorum }
+    return hasRight({ ...member, config, isServing }, 'readAll', requester)
+  }
+  assert.equal(await showsDetails(WITH_SUPER, false), false)
+  assert.equal(await showsDetails(WITH_SUPER, false, as('super:x')), true)
+  assert.equal(await showsDetails(WITH_SUPER, true), true)
+  assert.equal(await showsDetails({}, false), true)
 })
 
 test('a restore needs every permission to change, and a download hides no password hash', async () => {

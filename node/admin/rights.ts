@@ -16,7 +16,7 @@ import { type DataTree, ROOT } from '../tree/data-tree.ts'
 import { Field } from '../tree/memory/columns.ts'
 import type { Requester, TreeRight } from './view.ts'
 
-type Member = Pick<Pipeline, 'config' | 'database' | 'schemes'>
+type Member = Pick<Pipeline, 'config' | 'database' | 'schemes' | 'isServing'>
 
 const CHANGES = [Perms.write, Perms.create, Perms.delete, Perms.admin]
 /**
@@ -38,6 +38,9 @@ export function hasRight(member: Member, right: TreeRight, requester: Requester)
     case 'listRoot':
       return allows(tree.acl(ROOT), Perms.read)
     case 'readAll':
+      // An empty member that hasn't joined yet doesn't know whether its ensemble protects data.
+      // Without a super user, nobody on another machine could read why the member can't join.
+      if (awaitsItsTree(member) && hasSuperUser(config)) return false
       return holdsEverywhere(tree, tree.acls.notWorldReadable, acl => allows(acl, Perms.read))
     case 'download':
       return holdsEverywhere(tree, tree.acls.all(), acl =>
@@ -53,6 +56,10 @@ export function hasRight(member: Member, right: TreeRight, requester: Requester)
       // member whose disk was emptied has none of its own.
       return !hasSuperUser(config) && holdsEverywhere(tree, tree.acls.all(), allowsChanges)
   }
+}
+
+function awaitsItsTree({ config, database, isServing }: Member): boolean {
+  return config.quorum !== undefined && !isServing && database.lastZxid <= 0n
 }
 
 function isForSomebody({ id }: Acl): boolean {
