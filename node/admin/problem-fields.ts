@@ -95,10 +95,10 @@ export function joinProblemOf(view: AdminView): Failure<JoinTroubleKind> | undef
     const text = `its connections to member ${id} fail: ${now[port]}`
     return kind === undefined ? [] : [{ kind, port, text } as const]
   })
-  for (const { kind, text } of failures) {
+  for (const { kind, text } of joinProblem ? [...failures, joinProblem] : failures) {
     const telling = TELLING.find(each => each === kind)
     if (telling === undefined) continue
-    return { kind: telling, text: `${text}. ${remedyOfLinkFailure(kind) ?? CHECK_ADDRESS}` }
+    return { kind: telling, text: `${text}. ${remedyOfLinkFailure(telling) ?? CHECK_ADDRESS}` }
   }
   const address = (joinProblem ?? failures[0]) && view.addressProblem()
   if (address !== undefined) {

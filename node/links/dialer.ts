@@ -38,7 +38,7 @@ export interface DialRequest<Socket> {
   /** Replaces the configured limit for connecting. */
   readonly timeoutMs?: number
   readonly onConnected: (socket: Socket) => void
-  /** Reports a failure, whose code is ECONNREFUSED if any address has refused the connection. */
+  /** Reports a failure. Its code is ECONNREFUSED if any address has refused, or else the first. */
   readonly onFailed: (failure: ConnectFailure) => void
 }
 
@@ -250,7 +250,8 @@ class DialAttempt<Socket> {
   #fail(): void {
     this.cancel()
     const message = [...new Set(this.#failures.map(each => each.message))].join(', ')
-    const code = this.#failures.find(each => each.code === 'ECONNREFUSED')?.code
+    const codes = this.#failures.flatMap(({ code }) => code ?? [])
+    const code = codes.includes('ECONNREFUSED') ? 'ECONNREFUSED' : codes[0]
     this.#request.onFailed({ message, code })
   }
 

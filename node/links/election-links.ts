@@ -9,6 +9,7 @@
  * without an answer, either side replaces the connection.
  */
 import type { Alarm, Clock, Log } from '../../lib/base/ports.ts'
+import { explainTlsError } from '../../lib/base/tls-failure.ts'
 import { WarningLimiter } from '../../lib/base/warning-limiter.ts'
 import { findMember, type HostPort, type Membership } from '../../lib/wire/config-string.ts'
 import { FrameCutter } from '../../lib/wire/frames/frame.ts'
@@ -22,6 +23,7 @@ import {
   InitialVersion,
   readInitialMessage,
 } from '../../lib/wire/records/quorum.ts'
+import { type HandshakeFailure, linkFailureOfError } from '../../lib/wire/status/failure-kinds.ts'
 import { PORT_TEST_ID } from '../../lib/wire/status/self-check-messages.ts'
 import { Writer } from '../../lib/wire/writer.ts'
 import {
@@ -54,7 +56,7 @@ export interface ElectionEvents {
   /** Called with the content of each frame that arrives. */
   onNotification(from: PeerId, content: Uint8Array): void
   onPeerUp(peer: PeerId): void
-  onPeerDown(peer: PeerId): void
+  onPeerDown(peer: PeerId, failure?: HandshakeFailure): void
 }
 
 class PeerLink {
@@ -307,7 +309,7 @@ export class ElectionLinks {
         if (how !== 'quietly') this.#warnUnreachable(id, peer, candidates, error)
         // Report the peer as down only if it has no connection. The failed attempt may have been
         // meant to replace an older connection that still works.
-        if (peer.socket === undefined) this.#events?.onPeerDown(id)
+        if (peer.socket === undefined) this.#events?.onPeerDown(id, tlsFailureOf(error))
       },
     })
     peer.attempt = { candidates, giveUp }
@@ -346,7 +348,7 @@ export class ElectionLinks {
     // sent and authentication has finished.
     peer.attempt = attempt
     this.#track(socket).onClose(() => {
-      if (end() && peer.socket === undefined) this.#events?.onPeerDown(id)
+      if (end() && peer.socket === undefined) this.#events?.onPeerDown(id, socket.loginFailure)
     })
     socket.write(this.#initialMessage())
     // For authentication, use the peer's host name from the configuration if there is one.
@@ -509,6 +511,11 @@ export class ElectionLinks {
     if (++peer.unanswered === 2) peer.unansweredSinceMs = this.#options.clock.monotonicMs()
     socket.write(new Writer(4 + content.length).buffer(content).written())
   }
+}
+
+function tlsFailureOf(error: ConnectFailure): HandshakeFailure | undefined {
+  if (linkFailureOfError(error) !== 'tls') return undefined
+  return { kind: 'tls', text: explainTlsError(error)?.text ?? error.message }
 }
 
 /** Reads length-prefixed messages. An invalid length, including 0, ends the connection. */

@@ -3,6 +3,7 @@
  * implements them.
  */
 import type { HostPort } from '../../lib/wire/config-string.ts'
+import type { HandshakeFailure } from '../../lib/wire/status/failure-kinds.ts'
 
 /** Why a lookup or a connection has failed. `code` is the system's, such as ECONNREFUSED. */
 export interface ConnectFailure {
@@ -43,6 +44,8 @@ export interface ElectionConnection {
   readonly remoteAddress: string
   /** True if the send buffer is full. It stays full until the listener of `onDrain` is called. */
   readonly isFull: boolean
+  /** Set if the connection has closed because the other side answered `authenticateTo` badly. */
+  readonly loginFailure?: HandshakeFailure | undefined
   write(bytes: Uint8Array): void
   /**
    * Sets the callback for received data. Data that arrives while there is no callback is buffered.

@@ -5,6 +5,7 @@
 import type { Membership } from '../../lib/wire/config-string.ts'
 import type { PeerId, Zxid } from '../../lib/wire/ids.ts'
 import type { QuorumPacket } from '../../lib/wire/records/quorum.ts'
+import type { HandshakeFailure } from '../../lib/wire/status/failure-kinds.ts'
 import type { DelayNetwork } from '../delays/measurements.ts'
 import type { TreeWriter } from '../storage/snapshots/tree-stream.ts'
 import type { Database } from '../tree/database.ts'
@@ -21,7 +22,7 @@ export interface NetworkEvents {
    */
   onNotification(from: PeerId, content: Uint8Array): void
   onPeerUp(peer: PeerId): void
-  onPeerDown(peer: PeerId): void
+  onPeerDown(peer: PeerId, failure?: HandshakeFailure): void
   onAccepted(link: LinkId): void
   onConnected(attempt: number, link: LinkId): void
   onConnectFailed(attempt: number, reason: string): void

@@ -40,6 +40,9 @@ export const LINK_FAILURES = [
 ] as const
 export type LinkFailure = (typeof LINK_FAILURES)[number]
 
+/** Why a member that could be reached has been refused, or has refused this member. */
+export type HandshakeFailure = Failure<'tls' | 'sasl'>
+
 const LINK_FAILURES_BY_CODE: readonly (readonly [RegExp, LinkFailure])[] = [
   [/^ECONNREFUSED$/, 'refused'],
   [/^(ETIMEDOUT|ABORT_ERR)$/, 'timedOut'],

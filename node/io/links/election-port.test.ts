@@ -154,6 +154,23 @@ test('votes do not keep connecting to a proxy that closes every connection', IN_
   ok(upAtMs[3]! - upAtMs[0]! > 250, `connected at ${upAtMs.join()}`)
 })
 
+test(
+  'a connection that a proxy closes during the login is no failure of SASL',
+  IN_TIME,
+  async t => {
+    const [own = 0, peer = 0] = await freePorts(2)
+    const proxy = createServer(socket => socket.on('error', NOTHING).resume().end())
+    await once(proxy.listen(peer, '127.0.0.1'), 'listening')
+    const mine = links(3, members({ 2: peer, 3: own }), false, sasl(true))
+    const down = Promise.withResolvers<unknown>()
+    const onPeerDown = (_peer: PeerId, failure: unknown): void => down.resolve(failure)
+    await mine.start({ onPeerDown } as unknown as NetworkEvents, noneSeen)
+    t.after(() => [mine.stop(), proxy.close()])
+    mine.notify(2, new Uint8Array([1]))
+    equal(await down.promise, undefined)
+  },
+)
+
 async function callsBack(multiAddress: boolean, auth?: LinkAuth): Promise<void> {
   const [small = 0, large = 0] = await freePorts(2)
   const both = members({ 2: small, 3: large })

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import type { Log } from '../../../lib/base/ports.ts'
 import type { HostPort, Membership } from '../../../lib/wire/config-string.ts'
+import type { HandshakeFailure } from '../../../lib/wire/status/failure-kinds.ts'
 import { ElectionLinks, type ElectionSettings } from '../../links/election-links.ts'
 import type { ElectionConnection, Transport } from '../../links/ports.ts'
 import type { NetworkEvents } from '../../member/ports.ts'
@@ -88,6 +89,7 @@ function electionTransport(options: ElectionPortOptions): Transport<ElectionConn
 
 class SocketConnection implements ElectionConnection {
   readonly remoteAddress: string
+  loginFailure: HandshakeFailure | undefined = undefined
   readonly #socket: Socket
   readonly #auth: LinkAuth
   #onData: ((chunk: Uint8Array) => void) | undefined = undefined
@@ -121,7 +123,18 @@ class SocketConnection implements ElectionConnection {
   }
 
   authenticateTo(host: string, onReady: () => void): void {
-    this.#auth.opened(this.#socket, host, onReady)
+    const socket = this.#socket
+    // The system and OpenSSL give their errors a code, and a failed login has none. A proxy for a
+    // member that is down closes the connection without an answer, which says nothing about SASL.
+    const onError = ({ code, message }: NodeJS.ErrnoException): void => {
+      if (code === undefined && socket.bytesRead > 0) {
+        this.loginFailure = { kind: 'sasl', text: message }
+      }
+    }
+    this.#auth.opened(socket.once('error', onError), host, () => {
+      socket.off('error', onError)
+      onReady()
+    })
   }
 
   authenticateCaller(onReady: () => void): void {

@@ -75,22 +75,21 @@ function openSecure(
   onReady: () => void,
 ): Socket {
   const { hostnameVerification, allowReverseDnsLookup } = credentials.config
+  // The code lets `linkFailureOfError` tell this failure from one of the network.
+  const refuse = (message: string): void =>
+    void socket.destroy(Object.assign(new Error(message), { code: 'CERT_REFUSED' }))
   const verify = async (): Promise<void> => {
     const rejection = credentials.verifyPeer(socket, 'server')
-    if (rejection !== undefined) {
-      socket.destroy(new Error(`certificate of ${host}: ${rejection}`))
-      return
-    }
+    if (rejection !== undefined) return refuse(`certificate of ${host}: ${rejection}`)
     const certificate = peerCertificateOf(socket)
     if (!hostnameVerification) return socket.destroyed ? undefined : onReady()
-    if (certificate === undefined)
-      return void socket.destroy(new Error(`${host} has no certificate`))
+    if (certificate === undefined) return refuse(`${host} has no certificate`)
     const peer = { address: socket.remoteAddress ?? '', host, isMember: true }
     const check = await checkPeerName(certificate, peer, allowReverseDnsLookup)
     // The caller may have given up during the DNS lookup.
     if (socket.destroyed) return
     if (check === 'matches') onReady()
-    else socket.destroy(new Error(`certificate of ${host} ${nameProblem(certificate, check)}`))
+    else refuse(`certificate of ${host} ${nameProblem(certificate, check)}`)
   }
   const socket: TLSSocket = connect(
     {

@@ -11,6 +11,7 @@ import type { PeerId, Zxid } from '../../../lib/wire/ids.ts'
 import { readClientNotes } from '../../../lib/wire/records/client-notes.ts'
 import { type PingNotes, readPingNotes } from '../../../lib/wire/records/ping-notes.ts'
 import { PacketType, type QuorumPacket } from '../../../lib/wire/records/quorum.ts'
+import type { HandshakeFailure } from '../../../lib/wire/status/failure-kinds.ts'
 import { readSelfCheckFrame } from '../../../lib/wire/status/self-check-messages.ts'
 import { onSessionTouches } from '../../pipeline/forwarding/leader.ts'
 import { TreeComparison } from '../../tree/continuation.ts'
@@ -69,8 +70,8 @@ export class NetworkInputs implements NetworkEvents {
     this.#parts.input({ on: 'peerUp', peer })
   }
 
-  onPeerDown(peer: PeerId): void {
-    this.#parts.join.onPeerDown(peer)
+  onPeerDown(peer: PeerId, failure?: HandshakeFailure): void {
+    this.#parts.join.onPeerDown(peer, failure)
     this.#parts.measurements.onPeerDown(peer)
     this.#parts.checks.forget(peer)
     this.#parts.onChange()

@@ -147,3 +147,14 @@ test('only the unplanned end of a role in which the member has served counts as 
   ])
   assert.deepEqual([watch.roles.total, leading], [2, [true, false]])
 })
+
+void test('a failed handshake is named instead of the port, until an attempt fails otherwise', () => {
+  const { watch, state } = member([])
+  state.nowMs += 6000
+  watch.onPeerDown(2)
+  watch.onPeerDown(3, { kind: 'sasl', text: 'SASL: refused' })
+  const text = 'its connections to member 3 fail: SASL: refused'
+  assert.deepEqual(watch.problem, { kind: 'sasl', text })
+  watch.onPeerDown(3)
+  assert.equal(watch.problem?.kind, 'electionPort')
+})

@@ -7,7 +7,11 @@ import type { Clock, Log } from '../../../lib/base/ports.ts'
 import { WarningLimiter } from '../../../lib/base/warning-limiter.ts'
 import { findMember, printHostPort } from '../../../lib/wire/config-string.ts'
 import type { PeerId } from '../../../lib/wire/ids.ts'
-import type { Failure, JoinTroubleKind } from '../../../lib/wire/status/failure-kinds.ts'
+import type {
+  Failure,
+  HandshakeFailure,
+  JoinTroubleKind,
+} from '../../../lib/wire/status/failure-kinds.ts'
 import type { QuorumPortCall, Role } from '../../zab/effects.ts'
 import type { LinkId } from '../../zab/inputs.ts'
 import type { PeerDescription } from '../../zab/peer-description.ts'
@@ -51,6 +55,8 @@ export class JoinMonitor {
   readonly #warnings: WarningLimiter
   /** The members to which an election connection is open. */
   readonly #connected = new Set<PeerId>()
+  /** The members with which the latest election connection has failed in its handshake. */
+  readonly #handshakes = new Map<PeerId, HandshakeFailure>()
   #attempt: Attempt | undefined = undefined
   #failure:
     | { readonly to: PeerId; readonly problem: JoinProblem; readonly atMs: number }
@@ -93,8 +99,10 @@ export class JoinMonitor {
     this.#connected.add(peer)
   }
 
-  onPeerDown(peer: PeerId): void {
+  onPeerDown(peer: PeerId, failure?: HandshakeFailure): void {
     this.#connected.delete(peer)
+    if (failure === undefined) this.#handshakes.delete(peer)
+    else this.#handshakes.set(peer, failure)
   }
 
   onCall(call: QuorumPortCall): void {
@@ -218,14 +226,17 @@ export class JoinMonitor {
     const missing = committedConfig.members
       .filter(each => each.role === 'participant' && each.id !== id)
       .filter(each => !this.#connected.has(each.id))
-      .map(({ id, addresses }) => {
-        const places = addresses.map(({ host, electionPort: port }) =>
-          printHostPort({ host, port }),
-        )
-        return `member ${id} at ${places.join('|')}`
-      })
     if (role !== 'looking' || missing.length === 0) return undefined
-    const text = `it has no connection to the election port of ${missing.join(' and of ')}`
+    for (const { id } of missing) {
+      const failure = this.#handshakes.get(id)
+      if (failure === undefined) continue
+      return { ...failure, text: `its connections to member ${id} fail: ${failure.text}` }
+    }
+    const names = missing.map(({ id, addresses }) => {
+      const places = addresses.map(({ host, electionPort: port }) => printHostPort({ host, port }))
+      return `member ${id} at ${places.join('|')}`
+    })
+    const text = `it has no connection to the election port of ${names.join(' and of ')}`
     return { kind: 'electionPort', text }
   }
 
