@@ -3,6 +3,7 @@
  * `main.js --hand-over`.
  */
 
+import { escapeName } from '../../../lib/base/escape-text.ts'
 import { handOver } from '../../../node/io/process/hand-over-command.ts'
 import { healthProblem, memberArguments } from '../../../node/io/process/health-check.ts'
 import { environmentAsMap } from '../../../node/io/process/member-config.ts'
@@ -25,7 +26,10 @@ export async function runHealth(
     const members = await namedMembers(settings)
     const reasons = members
       .filter(({ isServing }) => !isServing)
-      .map(({ server, role }) => `no member serves at ${server}: ${role}`)
+      .map(({ server, role, refusal, join }) => {
+        const why = (refusal ?? join)?.reason
+        return `no member serves at ${server}: ${role}${why ? `: ${escapeName(why)}` : ''}`
+      })
     const reason = reasons.length === 0 ? undefined : reasons.join('\n')
     return healthResult(reason, members.length)
   }

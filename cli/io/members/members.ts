@@ -301,13 +301,18 @@ function namedIn(server: string): readonly MemberAddress[] {
 
 /**
  * Returns the state of the servers that `server` lists. It doesn't look for the other members of
- * their ensemble.
+ * their ensemble. A server that runs, but doesn't serve, is asked for the reason.
  */
 export async function namedMembers({
   server,
   options,
 }: ConnectionSettings): Promise<readonly MemberStatus[]> {
-  const { members } = judgeEnsembleStatus(await askAll(namedIn(server), { options }, undefined))
+  const named = namedIn(server)
+  const first = await askAll(named, { options }, undefined)
+  const replies = first.some(({ srvr }) => saysNotServing(srvr))
+    ? await askAll(named, { options }, { given: undefined, usual: ADMIN_PORT }, first)
+    : first
+  const { members } = judgeEnsembleStatus(replies)
   return await Promise.all(
     members.map(async member => {
       if (seenRole(member) !== 'serving') return member

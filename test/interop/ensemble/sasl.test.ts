@@ -2,6 +2,7 @@
  * Our members and Apache's authenticate each other with SASL (quorum.md "Authentication between
  * members").
  */
+
 import assert from 'node:assert/strict'
 import { describe, test } from 'node:test'
 import { LOCALHOST } from '../../../tools/test-helpers/certificates.ts'
@@ -19,6 +20,7 @@ import {
   withEnsemble,
 } from './ensemble.ts'
 import { writeSome } from './faults.ts'
+import { awaitJoinTrouble } from './join-trouble.ts'
 import { assertSameState } from './state.ts'
 
 const jaas = jaasFile({
@@ -80,10 +82,11 @@ void test('SASL within TLS: the ensemble serves after the loss of any member', a
 const REFUSALS = /SASL between members failed.*wrong password|Failed to authenticate using SASL/
 
 void describe('a member with the wrong password', () => {
-  const stranger = { cfg: { 'quorum.auth.learner.saslLoginContext': 'Stranger' } }
+  const login = { 'quorum.auth.learner.saslLoginContext': 'Stranger' }
   for (const plan of [OURS, APACHE]) {
     void test(`${plan.kind} is refused by members of both kinds`, async () => {
-      const plans = [OURS, APACHE, { ...plan, ...stranger }]
+      const cfg = { ...login, 'admin.enableServer': plan === OURS }
+      const plans = [OURS, APACHE, { ...plan, cfg }]
       const ensemble = await Ensemble.prepare(plans, options(DEMANDING))
       await ensemble.during(async () => {
         for (const member of ensemble.members) await member.server.launch()
@@ -95,6 +98,8 @@ void describe('a member with the wrong password', () => {
         }
         for (const member of [one, two]) await writeSome(member, `/without-${member.id}`)
         assert.equal(await three.srvr(), undefined)
+        if (plan === OURS)
+          await awaitJoinTrouble(three, /connections to member \d fail: SASL.* JAAS/)
       })
     })
   }

@@ -10,6 +10,7 @@ import { fails, ok } from '../harness/client.ts'
 import { AUTHORITY, pemStores, tlsFile } from '../harness/tls-files.ts'
 import { until } from '../harness/wait.ts'
 import { APACHE, Ensemble, OURS, type Settings, withEnsemble } from './ensemble.ts'
+import { awaitJoinTrouble } from './join-trouble.ts'
 
 const NODE_EXISTS = -110
 const PASSWORD = 'changeit'
@@ -180,4 +181,14 @@ test('a member with a certificate for another host is refused if names are verif
   const stranger = pemStores('ssl.quorum.', 'elsewhere', wrong)
   const cfg = { 'ssl.quorum.hostnameVerification': true }
   await keepsOut(stranger, cfg, /connection was refused.*elsewhere\.example/)
+})
+
+test('a member that does not trust the others blames TLS, and not the election port', async () => {
+  const cfg = pemStores('ssl.quorum.', 'distrustful', own, new Authority('another authority'))
+  const plans = [{ ...OURS, cfg: { ...cfg, 'admin.enableServer': true } }, OURS, OURS]
+  const ensemble = await Ensemble.prepare(plans, { cfg: { ...KEYS, sslQuorum: true } })
+  await ensemble.during(async () => {
+    for (const { server } of ensemble.members) await server.launch()
+    await awaitJoinTrouble(ensemble.member(1), /connections to member \d fail: .*TLS settings/)
+  })
 })
