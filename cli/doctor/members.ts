@@ -20,6 +20,7 @@ import { WATCHES_REMEDY } from '../../lib/verdicts/findings/members.ts'
 import type { AdminAnswer } from '../../lib/wire/status/admin-answers.ts'
 import type { MemoryShortage } from '../../lib/wire/status/failure-kinds.ts'
 import { shouldHaveClients } from '../../lib/wire/status/slow-members.ts'
+import { SET_ADMIN_AUTH } from '../login-advice.ts'
 import { DEFAULT_MAX_BUFFER } from '../request-size.ts'
 import type { EnsembleStatus, MemberStatus } from '../status/status.ts'
 import { adminGapText, nameOf } from '../status/status-findings.ts'
@@ -202,7 +203,7 @@ function gapsOf(members: readonly ExaminedMember[]): readonly string[] {
     [foreign, 'memory and disk of %: Apache ZooKeeper and earlier releases do not report them.'],
     [
       closed,
-      'the settings, largest znodes and sessions of %: they need a login, so set ZK_ADMIN_AUTH.',
+      `the settings, largest znodes and sessions of %: they need a login, so ${SET_ADMIN_AUTH}.`,
     ],
     [
       withheld,

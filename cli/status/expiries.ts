@@ -1,7 +1,9 @@
 /** The text of `zk expiries`. */
+
 import { formatDuration } from '../../lib/base/amounts.ts'
 import { escapeName } from '../../lib/base/escape-text.ts'
 import type { ExpiryRow } from '../../lib/wire/status/expired-sessions.ts'
+import { SET_ADMIN_AUTH } from '../login-advice.ts'
 import { formatTable } from '../table.ts'
 
 export interface ExpiryReport {
@@ -39,7 +41,7 @@ export function expiriesText(
     },
   )
   const others = unchecked.filter(admin => !needLogin.includes(admin))
-  const closed = `Not checked: ${escapeName(needLogin.join(', '))}. Sessions need a login that may read every znode, so set ZK_ADMIN_AUTH.`
+  const closed = `Not checked: ${escapeName(needLogin.join(', '))}. Sessions need a login that may read every znode, so ${SET_ADMIN_AUTH}.`
   const silent = `Not checked: ${escapeName(others.join(', '))}. The AdminServer there may be down, need --admin-port, or belong to Apache or an earlier release.`
   const unlisted = 'Not checked: any other members, because the list of members could not be read.'
   const gaps = [

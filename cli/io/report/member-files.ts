@@ -1,8 +1,10 @@
 /** Collects what a member's AdminServer tells about it. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { AdminServer } from '../../../lib/base/admin-server.ts'
 import { largestItems } from '../../../lib/base/largest.ts'
 import { type AdminAnswer, asList, asText } from '../../../lib/wire/status/admin-answers.ts'
+import { SET_ADMIN_AUTH } from '../../login-advice.ts'
 import type { ReportSubject } from '../../report/evidence.ts'
 import { askWithLogin } from '../members/admin-login.ts'
 import type { EvidenceCollector } from './evidence-collector.ts'
@@ -53,7 +55,7 @@ export async function collectMember(
       const advice =
         diagnostics['login_withheld'] === true
           ? 'they need a login, which could not be sent safely'
-          : "they need a login, so set ZK_ADMIN_AUTH, or run zk report in that member's pod or as its user"
+          : `they need a login, so ${SET_ADMIN_AUTH}, or run zk report in that member's pod or as its user`
       collection.gaps.push(`${name}'s log, settings, clients and paths: ${advice}`)
     }
   } else {

@@ -53,7 +53,7 @@ export async function runLaptop(options: LaptopOptions): Promise<void> {
   const taken = await new DirectoryLocks().take([options.dataDir])
   if (taken !== undefined) {
     const owner = `${resolve(options.dataDir)} already (pid ${taken.pid ?? 'unknown'})`
-    print(`an ensemble runs in ${owner}; --data names another place`)
+    print(`an ensemble runs in ${owner}; stop that process, or name another place with --data`)
     process.exit(1)
   }
   const members = await prepare(options)
