@@ -6,23 +6,23 @@ import { mainStack, TESTED_NODE_VERSIONS } from './main-stack.ts'
 
 const STACKS = 2000
 
+/** Like the watchdog's thread, this one runs until the process ends. */
 const TAKER = `
 const { workerData: counts } = require('node:worker_threads')
 import('${import.meta.resolve('./main-stack.ts')}').then(async ({ mainStack }) => {
-  const alive = setInterval(() => {}, 1000)
+  setInterval(() => {}, 1000)
   while (counts[0] < ${STACKS}) {
     if ((await mainStack()).some(frame => frame.includes('busy'))) Atomics.add(counts, 1, 1)
     Atomics.add(counts, 0, 1)
     await new Promise(setImmediate)
   }
-  clearInterval(alive)
 })`
 
 /** Keeps V8 busy in ways that an interrupt could disturb, and checks the results. */
 const PROGRAM = `
 const { ok } = require('node:assert')
 const counts = new Int32Array(new SharedArrayBuffer(8))
-new (require('node:worker_threads').Worker)(${JSON.stringify(TAKER)}, { eval: true, workerData: counts })
+new (require('node:worker_threads').Worker)(${JSON.stringify(TAKER)}, { eval: true, workerData: counts }).unref()
 const numbers = Array.from({ length: 2000 }, (_, i) => (i * 7919) % 2000)
 const fib = n => (n < 2 ? n : fib(n - 1) + fib(n - 2))
 const ways = [
@@ -40,7 +40,8 @@ const ways = [
 ;(function busy() {
   for (let i = 0; Atomics.load(counts, 0) < ${STACKS}; i++) ok(ways[i % ways.length]())
 })()
-console.log(counts[1])`
+console.log(counts[1])
+process.exit()`
 
 // Run this test before you add a major version of Node.js to TESTED_NODE_VERSIONS.
 void test('taking many stacks disturbs no busy code', { tags: ['slow'] }, async () => {

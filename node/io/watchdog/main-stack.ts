@@ -25,6 +25,9 @@ export const TESTED_NODE_VERSIONS: readonly number[] = [24, 26]
 /**
  * Resolves to the frames, innermost first. There are none if the thread is between two tasks. If
  * the thread is in a system call, this waits until that call returns.
+ *
+ * The calling thread must run until the process ends. Node.js aborts if that thread is ending while
+ * the main thread closes its side of the session.
  */
 export function mainStack(version: string = process.versions.node): Promise<readonly string[]> {
   if (!TESTED_NODE_VERSIONS.includes(Number.parseInt(version, 10))) {
