@@ -39,7 +39,8 @@ export function hasRight(member: Member, right: TreeRight, requester: Requester)
       return allows(tree.acl(ROOT), Perms.read)
     case 'readAll':
       // An empty member that hasn't joined yet doesn't know whether its ensemble protects data.
-      // Without a super user, nobody on another machine could read why the member can't join.
+      // So it hides its details, but only if it has a super user. Otherwise no administrator on
+      // another machine could log in to read why this member can't join.
       if (awaitsItsTree(member) && hasSuperUser(config)) return false
       return holdsEverywhere(tree, tree.acls.notWorldReadable, acl => allows(acl, Perms.read))
     case 'download':
